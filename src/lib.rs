@@ -53,6 +53,7 @@
 //!
 //! # Further
 //!
+//! - Whether a real system does what its model does: [`conformance`].
 //! - Nodes that say different things to different nodes: [`Scenario::with_liars`].
 //! - Property tests over fault plans, with proptest: [`simulate::Storms`].
 //! - The engines with limits, progress and all their figures: [`explore::explore`],
@@ -78,6 +79,7 @@ pub mod explore;
 pub mod play;
 pub mod shrink;
 
+pub mod conformance;
 pub mod counterexample;
 pub mod report;
 
@@ -118,7 +120,7 @@ pub use protocol::transitions::compact::Compact;
 pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
-pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Terms};
+pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, Observed, Violation};

@@ -50,7 +50,7 @@ fn with_parts(sources: &[(String, String)], parts: &[&str]) -> Vec<String> {
 }
 
 /// The folders of the engine, in the order in which data goes through them.
-const FOLDERS: [&str; 12] = [
+const FOLDERS: [&str; 13] = [
     "protocol",
     "scenario",
     "system",
@@ -60,6 +60,7 @@ const FOLDERS: [&str; 12] = [
     "shrink",
     "counterexample",
     "play",
+    "conformance",
     "report",
     "catalog",
     "testing",

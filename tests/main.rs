@@ -5,6 +5,7 @@
 mod architecture;
 mod assertions;
 mod bugs;
+mod conformance;
 mod counterexamples;
 mod determinism;
 mod each;

@@ -65,6 +65,7 @@ fn written(command: &Command) -> Vec<PathBuf> {
         Command::Shrink(it) => vec![it.out.clone()],
         Command::Explain(it) => vec![it.out.clone()],
         Command::Reach(it) => vec![it.out.clone()],
+        Command::Cover(it) => vec![Some(it.out.join("any"))],
         Command::List(it) => vec![it.markdown.clone()],
         Command::Bugs(it) => {
             let tables = [&it.markdown, &it.hits, &it.guidance].map(Clone::clone);
@@ -74,6 +75,7 @@ fn written(command: &Command) -> Vec<PathBuf> {
         | Command::Check(_)
         | Command::Replay(_)
         | Command::Play(_)
+        | Command::Follow(_)
         | Command::Linearize(_)
         | Command::Serialize(_)
         | Command::Bench(_)

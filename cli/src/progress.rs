@@ -185,6 +185,13 @@ impl Watch {
         })
     }
 
+    /// As [`Observer::look`], for work that has done so many of these things.
+    pub(crate) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
+        self.look_with(|elapsed| {
+            format!("{} of {}, {} s", count(done as u64), of(all as u64, thing), elapsed.as_secs())
+        })
+    }
+
     /// Shows these words and says what is up, unless it did so a moment ago.
     fn look_with(&mut self, words: impl FnOnce(Duration) -> String) -> Option<String> {
         let now = Clock::now();

@@ -75,6 +75,7 @@
 
 mod file;
 mod links;
+mod log;
 mod node;
 
 use std::io::{self, Error, ErrorKind};
@@ -91,6 +92,7 @@ use splitbrain::{NodeId, Protocol, Span};
 
 use crate::file::File;
 use crate::links::{WAITING, listen};
+use crate::log::Log;
 use crate::node::{Arrival, Node};
 
 /// One node of a cluster, before it runs.
@@ -102,6 +104,7 @@ pub struct Driver<P: Protocol> {
     nodes: Vec<SocketAddr>,
     tick: Span,
     file: Option<File<P>>,
+    log: Option<Log<P>>,
 }
 
 impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
@@ -134,6 +137,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
             nodes: nodes.to_vec(),
             tick: Span::seconds(1),
             file: None,
+            log: None,
         })
     }
 
@@ -161,6 +165,22 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         Ok(self)
     }
 
+    /// Adds a line of JSON to that file for all that reaches the node and all that it does. `splitbrain follow
+    /// MODEL FILES --always all` holds the logs of all nodes to the model ([`splitbrain::conformance`]).
+    ///
+    /// A step is logged before the state is kept. The log is not synced: it outlasts its process, and no failure
+    /// of power.
+    ///
+    /// # Errors
+    /// The file cannot be opened.
+    pub fn log(mut self, path: impl Into<PathBuf>) -> io::Result<Driver<P>>
+    where
+        P: Protocol<Timer: Serialize, Input: Serialize>,
+    {
+        self.log = Some(Log::open(path.into())?);
+        Ok(self)
+    }
+
     /// Runs the node until it is stopped. What it tells the outside goes to `events`, in the node's own
     /// thread: the node waits until that returns.
     ///
@@ -173,7 +193,8 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         let thread = thread::Builder::new().name(self.me.to_string());
         let (cluster, own) = (nodes.clone(), inbox.clone());
         let node = thread.spawn(move || {
-            Node::new(self.protocol, self.me, &cluster, tick, self.file, own).run(&arrivals, events)
+            Node::new(self.protocol, self.me, &cluster, tick, (self.file, self.log), own)
+                .run(&arrivals, events)
         })?;
         let stopped = Arc::new(AtomicBool::new(false));
         let (listener, to, until) = (self.listener, inbox.clone(), stopped.clone());

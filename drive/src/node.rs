@@ -10,10 +10,11 @@ use std::time::Duration;
 
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
-use splitbrain::{Delay, Effects, NodeId, Protocol, RawNode, Span};
+use splitbrain::{Delay, Effects, NodeId, Occurrence, Protocol, RawNode, Span};
 
 use crate::file::File;
 use crate::links::{WAITING, deliver, line};
+use crate::log::Log;
 
 #[expect(clippy::disallowed_types, reason = "timers run for real here")]
 type Moment = std::time::Instant;
@@ -41,6 +42,7 @@ pub(crate) struct Node<P: Protocol> {
     clock: u64,
     tick: Span,
     file: Option<File<P>>,
+    log: Option<Log<P>>,
     /// Its own inbox, for what it sends to itself.
     inbox: SyncSender<Arrival<P>>,
     /// What goes to each node; nothing goes to itself this way.
@@ -53,7 +55,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         me: NodeId,
         nodes: &[SocketAddr],
         tick: Span,
-        file: Option<File<P>>,
+        (file, log): (Option<File<P>>, Option<Log<P>>),
         inbox: SyncSender<Arrival<P>>,
     ) -> Node<P> {
         let mut raw = RawNode::new(protocol, me, nodes.len());
@@ -66,7 +68,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             lines
         });
         let (timers, deferred, lines) = (BTreeMap::new(), Vec::new(), lines.collect());
-        Node { me, raw, timers, deferred, clock: 0, tick, file, inbox, lines }
+        Node { me, raw, timers, deferred, clock: 0, tick, file, log, inbox, lines }
     }
 
     /// Runs until it is stopped, or cannot do what a handler said.
@@ -76,29 +78,24 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         mut events: impl FnMut(P::Event),
     ) -> io::Result<()> {
         let kept = self.file.as_ref().and_then(|file| file.kept().cloned());
-        let began = self.at_this_time(|raw| match kept {
-            Some(state) => {
-                *raw.state_mut() = state;
-                raw.restart()
-            }
-            None => raw.start(),
+        let begins = kept.map_or(Occurrence::Wiped, |state| {
+            *self.raw.state_mut() = state;
+            Occurrence::Restart
         });
-        self.carry_out(began, &mut events)?;
+        self.handle(begins, &mut events)?;
         loop {
             // One timer, then one arrival: neither keeps the other waiting.
             if let Some(timer) = self.due() {
                 self.timers.remove(&timer);
-                let did = self.at_this_time(|raw| raw.on_timeout(timer));
-                self.carry_out(did, &mut events)?;
+                self.handle(Occurrence::Timeout(timer), &mut events)?;
             }
             if let Some((from, message)) = self.not_deferred() {
-                let did = self.at_this_time(|raw| raw.on_message(from, message));
-                self.carry_out(did, &mut events)?;
+                self.handle(Occurrence::Message { from, message }, &mut events)?;
                 continue;
             }
             let next = self.timers.values().min();
             let wait = next.map_or(IDLE, |at| at.saturating_duration_since(Moment::now()));
-            let did = match arrivals.recv_timeout(wait) {
+            let what = match arrivals.recv_timeout(wait) {
                 Ok(Arrival::Message(from, message)) if self.raw.defers(from, &message) => {
                     // Where too much waits already, the message is lost.
                     if self.deferred.len() < WAITING {
@@ -106,16 +103,12 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
                     }
                     continue;
                 }
-                Ok(Arrival::Message(from, message)) => {
-                    self.at_this_time(|raw| raw.on_message(from, message))
-                }
-                Ok(Arrival::Input(input)) if self.raw.accepts(&input) => {
-                    self.at_this_time(|raw| raw.on_input(input))
-                }
+                Ok(Arrival::Message(from, message)) => Occurrence::Message { from, message },
+                Ok(Arrival::Input(input)) if self.raw.accepts(&input) => Occurrence::Input(input),
                 Ok(Arrival::Input(_)) | Err(RecvTimeoutError::Timeout) => continue,
                 Ok(Arrival::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             };
-            self.carry_out(did, &mut events)?;
+            self.handle(what, &mut events)?;
         }
     }
 
@@ -132,13 +125,25 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         (*at <= Moment::now()).then(|| timer.clone())
     }
 
-    /// Calls a handler with the clock set right.
-    fn at_this_time(&mut self, call: impl FnOnce(&mut RawNode<P>) -> Effects<P>) -> Effects<P> {
+    /// Calls a handler with the clock set right, logs the step, and does what the handler said.
+    fn handle(&mut self, what: Occurrence<P>, events: &mut impl FnMut(P::Event)) -> io::Result<()> {
         let since = WallClock::now().duration_since(WallClock::UNIX_EPOCH).unwrap_or_default();
         let ticks = since.as_micros() / u128::from(self.tick.as_micros().max(1));
         self.clock = self.clock.max(ticks as u64);
         self.raw.set_clock(self.clock);
-        call(&mut self.raw)
+        let logged = self.log.as_mut().map(|log| (log, what.clone()));
+        let did = match what {
+            Occurrence::Message { from, message } => self.raw.on_message(from, message),
+            Occurrence::Timeout(timer) => self.raw.on_timeout(timer),
+            Occurrence::Input(input) => self.raw.on_input(input),
+            Occurrence::Restart => self.raw.restart(),
+            Occurrence::Wiped => self.raw.start(),
+            Occurrence::Tick | Occurrence::Crash => unreachable!("these call no handler"),
+        };
+        if let Some((log, what)) = logged {
+            log.write((self.me, self.clock), &what, (&self.raw, &did))?;
+        }
+        self.carry_out(did, events)
     }
 
     /// Does what a handler said. Its state is safe before anybody hears of it.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
 use crate::catalog::{Misfit, built};
+use crate::conformance::{Covering, Followed, Log, Oversight, covering, followed, untyped_log_of};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{Story, tell};
 use crate::explore::Limits;
@@ -112,6 +113,54 @@ impl dyn AnyModel + '_ {
     pub fn to_itf(&self, text: &str, place: &str) -> Result<String, Error> {
         let (file, scenario) = restored(self, text, place)?;
         Ok(file.to_itf(&scenario))
+    }
+
+    /// A saved counterexample as the log that a real system would write of it.
+    ///
+    /// # Errors
+    /// The file is no sound counterexample of this model, or has no steps that can be taken.
+    pub fn to_log(&self, text: &str, place: &str) -> Result<String, Error> {
+        let (file, scenario) = restored(self, text, place)?;
+        let log = match file.run {
+            Some(_) => Err("it is a run that makes no progress, and has no steps".to_string()),
+            None => untyped_log_of(&scenario, &file.steps),
+        };
+        Ok(log.map_err(|why| Misfit(format!("{place}: {why}")))?)
+    }
+
+    /// Looks for a run of a scenario that explains a log of a real system.
+    ///
+    /// # Errors
+    /// The request does not fit the model, or the log cannot be read.
+    pub fn follow(
+        &self,
+        request: &Request,
+        log: &Log,
+        watch: Oversight<'_>,
+    ) -> Result<Followed, Error> {
+        Ok(followed(&requested(self, request)?, log, watch).map_err(Misfit)?)
+    }
+
+    /// Makes tests for a real system from so many states of each scenario. Scenarios are left out whose nodes
+    /// or protocol differ from the first one's, or that make no sense with the parameters given.
+    ///
+    /// # Errors
+    /// The first request does not fit the model.
+    pub fn cover(
+        &self,
+        requests: &[Request],
+        states: usize,
+        watch: Oversight<'_>,
+    ) -> Result<Covering, Error> {
+        let first = requests.first().map(|first| requested(self, first)).transpose()?;
+        let is_alike = |other: &AnyScenario| {
+            first
+                .as_ref()
+                .is_some_and(|it| (it.nodes, &it.protocol) == (other.nodes, &other.protocol))
+        };
+        let all = requests.iter().filter_map(|request| requested(self, request).ok());
+        let scenarios: Vec<AnyScenario> = all.filter(is_alike).collect();
+        covering(&scenarios, states, watch).map_err(Error::Scenario)
     }
 
     /// A shortest run that reaches a goal of a scenario, as a file.

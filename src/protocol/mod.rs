@@ -224,6 +224,15 @@ pub trait Protocol: Data {
         let _ = (message, terms);
     }
 
+    /// Names the few fields by which logs and tests of a real system speak of a state:
+    /// `summary.field("last_index", state.log.len())`. See [`conformance`](crate::conformance).
+    ///
+    /// By default they speak of the whole state, as `Debug` prints it. A state that grows for ever needs a
+    /// summary, or a long log takes long.
+    fn summarize(&self, state: &Self::State, summary: &mut Summary) {
+        let _ = (state, summary);
+    }
+
     /// What a node remembers after a crash: the one place that says what is durable.
     ///
     /// By default nothing is, and a restarted node starts afresh.
@@ -274,6 +283,21 @@ pub trait Protocol: Data {
     #[doc(hidden)]
     fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
+    }
+}
+
+/// The fields by which logs and tests speak of a state; see [`Protocol::summarize`].
+#[derive(Debug, Default)]
+pub struct Summary(pub(crate) serde_json::Map<String, serde_json::Value>);
+
+impl Summary {
+    /// Adds a field.
+    ///
+    /// # Panics
+    /// When the value cannot be written as JSON.
+    pub fn field(&mut self, name: &str, value: impl Serialize) {
+        let value = serde_json::to_value(value).expect("a value that can be written as JSON");
+        self.0.insert(name.to_string(), value);
     }
 }
 

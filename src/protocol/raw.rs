@@ -45,9 +45,9 @@ use crate::random::{Purpose, stream};
 /// panics does so here, too.
 #[derive(Debug)]
 pub struct RawNode<P: Protocol> {
-    protocol: P,
+    pub(crate) protocol: P,
     me: NodeId,
-    node: Node<P>,
+    pub(crate) node: Node<P>,
     out: Outbox<P>,
 }
 

@@ -12,6 +12,7 @@ mod watch;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use crate::conformance::{Covering, Followed, Log, covering, followed};
 use crate::counterexample::{Counterexample, parse, read, write_whole};
 use crate::explain::Story;
 use crate::explore::{Limits, explore};
@@ -102,6 +103,38 @@ impl<P: Saved> Scenario<P> {
     pub fn simulate(&self, runs: u64, seed: u64) -> Checked<P> {
         let simulated = simulated(&self.saved_system(), runs, seed);
         simulated.unwrap_or_else(|why| panic!("{why}")).typed(self)
+    }
+}
+
+impl<P: Saved> Scenario<P> {
+    /// Looks for a run of it that explains a log of a real system:
+    /// `scenario.follow(&log).assert_fits()`.
+    ///
+    /// # Panics
+    /// When the log cannot be read.
+    #[track_caller]
+    pub fn follow(&self, log: &Log) -> Followed {
+        let mut watch = CheckWatch::over(&self.name);
+        match followed(&self.saved_system(), log, &mut |done, all| watch.counts(done, all, "line"))
+        {
+            Ok(followed) => followed,
+            Err(why) => panic!("{why}"),
+        }
+    }
+
+    /// Makes tests for a real system from it: `scenario.cover().suite.assert_passes(…)`.
+    ///
+    /// # Panics
+    /// When the scenario makes no sense, or memory runs out.
+    #[track_caller]
+    pub fn cover(&self) -> Covering {
+        let (system, mut watch) =
+            ([self.saved_system().into_owned()], CheckWatch::over(&self.name));
+        match covering(&system, Covering::STATES, &mut |done, all| watch.counts(done, all, "state"))
+        {
+            Ok(Covering { stopped: Some(why), .. }) | Err(why) => panic!("{}: {why}", self.name),
+            Ok(covering) => covering,
+        }
     }
 }
 
@@ -470,7 +503,9 @@ fn for_each_file(
             let names: Vec<&str> = scenarios.iter().map(|one| one.name.as_str()).collect();
             panic!("{place}: no scenario `{}` among: {}", file.scenario, names.join(", "))
         });
-        scenario.promised(&file.invariant).unwrap_or_else(|why| panic!("{place}: {why}"));
+        if !file.breaks_nothing() {
+            scenario.promised(&file.invariant).unwrap_or_else(|why| panic!("{place}: {why}"));
+        }
         let scenario = file.restore(scenario.clone());
         file.can_be_in(&scenario, &place).unwrap_or_else(|error| panic!("{error}"));
         check(&place, &file, &scenario);

@@ -83,12 +83,23 @@ impl Observer for CheckWatch {
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        self.look_with(|| in_words(progress))
+    }
+}
+
+impl CheckWatch {
+    /// As [`Observer::look`], for work that counts these things.
+    pub(super) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
+        self.look_with(|| format!("{done} of {}", many(all, thing)))
+    }
+
+    fn look_with(&mut self, words: impl FnOnce() -> String) -> Option<String> {
         let now = Stopwatch::now();
         if now.duration_since(self.looked) < LOOKS_APART {
             return None;
         }
         self.looked = now;
-        self.show(|| in_words(progress), now);
+        self.show(words, now);
         if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINKS_FOR) {
             self.gave_up = true;
             return Some("it was made shorter for long enough".to_string());

@@ -14,11 +14,11 @@ use crate::print::command::Command;
 use crate::session::exit;
 
 /// The commands that build scenarios, and so take a model's parameters.
-const BUILDERS: [&str; 5] = ["check", "explore", "simulate", "reach", "play"];
+const BUILDERS: [&str; 7] = ["check", "explore", "simulate", "reach", "play", "follow", "cover"];
 
 /// Flags whose names a parameter may have, since models had them first. With such a model, the flag has
 /// its command in front: `--explore-checkpoint`.
-const YIELDING: [&str; 11] = [
+const YIELDING: [&str; 17] = [
     "by-name",
     "alike",
     "checkpoint",
@@ -30,6 +30,12 @@ const YIELDING: [&str; 11] = [
     "process",
     "shard",
     "merge",
+    "names",
+    "always",
+    "sometimes",
+    "ignore",
+    "unlogged",
+    "effort",
 ];
 
 /// The whole command line, the parameters of the catalog's models included.
@@ -121,6 +127,14 @@ fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String
                 line("play found/one.json"),
             ],
         ),
+        (
+            "follow",
+            vec![
+                line(&format!("follow {model} n0.jsonl n1.jsonl n2.jsonl")),
+                line(&format!("follow {model} all.jsonl --names a,b,c --always all")),
+            ],
+        ),
+        ("cover", vec![line(&format!("cover {model} --out conformance"))]),
         (
             "linearize",
             vec![

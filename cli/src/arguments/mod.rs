@@ -2,6 +2,7 @@
 //! of the catalog's models, and reads what was typed.
 
 mod bench;
+mod conformance;
 mod large;
 mod line;
 mod long;
@@ -22,6 +23,7 @@ use splitbrain_histories::transactions::Level;
 use crate::values;
 
 pub use bench::Bench;
+pub(crate) use conformance::{Cover, Follow};
 pub(crate) use large::Large;
 pub(crate) use line::{command, parse};
 pub(crate) use long::Long;
@@ -75,6 +77,10 @@ pub(crate) enum Command {
     Reach(Reach),
     /// Step through a model or a counterexample, on a page in the browser
     Play(Play),
+    /// Hold a log of a real system to its model: does a run explain it?
+    Follow(Follow),
+    /// Make tests for a real system: few runs through all that its model does
+    Cover(Cover),
     /// Hold a recorded history of a real system to the object it is of
     Linearize(Linearize),
     /// Hold the recorded transactions of a real database to a level of isolation
@@ -448,6 +454,8 @@ pub(crate) enum Format {
     Itf,
     /// A log with vector clocks, for that viewer
     Shiviz,
+    /// The lines that a real system would write of it, for `follow`
+    Log,
 }
 
 impl Format {
@@ -460,6 +468,7 @@ impl Format {
             Format::Mermaid => "mermaid",
             Format::Itf => "itf",
             Format::Shiviz => "shiviz",
+            Format::Log => "log",
         }
     }
 }

@@ -57,6 +57,7 @@ pub(super) fn told(
         Format::Mermaid => story.to_mermaid(),
         Format::Itf => model.to_itf(text, place)?,
         Format::Shiviz => story.to_shiviz(),
+        Format::Log => model.to_log(text, place)?,
     })
 }
 

@@ -3,8 +3,10 @@
 mod bugs;
 mod check;
 mod completions;
+mod cover;
 mod explain;
 mod explore;
+mod follow;
 mod guided;
 mod linearize;
 mod list;
@@ -42,6 +44,8 @@ pub(crate) fn perform(session: &mut Session<'_>, asked: &Asked) -> Result<u8, Pr
         Command::Explain(explain) => explain::explain(session, explain),
         Command::Reach(reach) => reach::reach(session, asked, reach),
         Command::Play(play) => play::play(session, asked, play),
+        Command::Follow(follow) => follow::follow(session, asked, follow),
+        Command::Cover(cover) => cover::cover(session, asked, cover),
         Command::Linearize(asked) => linearize::linearize(session, asked),
         Command::Serialize(asked) => serialize::serialize(session, asked),
         Command::Bench(_) => workshop::run(&asked.typed, !session.progress),

@@ -54,7 +54,7 @@ mod state;
 
 use std::ops::Range;
 
-use splitbrain::{NodeId, Outbox, Protocol, Span, data};
+use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, data};
 
 use self::extensions::ignores_extension;
 use self::replication::{go_back, send_heartbeats};
@@ -319,6 +319,22 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 leader.transfer.is_none() && *to != me && state.members.votes(*to)
             }
         }
+    }
+
+    /// What every Raft knows of itself, however it keeps its log.
+    fn summarize(&self, state: &State<S>, summary: &mut Summary) {
+        let role = match state.role {
+            Role::Follower => "follower",
+            Role::PreCandidate { .. } => "pre_candidate",
+            Role::Candidate { .. } => "candidate",
+            Role::Leader(_) => "leader",
+        };
+        summary.field("role", role);
+        summary.field("term", state.term);
+        summary.field("voted_for", state.voted_for);
+        summary.field("last_index", state.log.last());
+        summary.field("last_term", state.log.last_term());
+        summary.field("commit", state.commit);
     }
 
     /// Results of calls made in an earlier term, or in this one by a server that has since lost,

@@ -7,7 +7,7 @@
 //! taken, and leaving a field of a local state out of the table says how many local states it makes.
 
 pub(super) mod parts;
-pub(super) mod reading;
+pub(crate) mod reading;
 
 // Its name in the first releases.
 #[doc(hidden)]

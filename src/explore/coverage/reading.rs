@@ -26,7 +26,7 @@ pub(in crate::explore) fn kind(text: &str) -> String {
 
 /// The parts of a value, each with a name: fields one deep and, of fields that are structs, two
 /// deep. The variant of a value of an enum is a part, too.
-pub(in crate::explore) fn parts(value: &Shape) -> Vec<(String, String)> {
+pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
     let mut parts = Vec::new();
     let mut inner = value;
     // `Server(Server { … })` has a variant, and the fields of what is in it.
@@ -98,7 +98,7 @@ fn name_of(value: &Shape) -> Option<&str> {
 
 /// The variant that a part's text begins with, if it is one of an enum of the protocol: `Leader`, not
 /// `true` or `Some`.
-pub(in crate::explore) fn variant(text: &str) -> Option<String> {
+pub(crate) fn variant(text: &str) -> Option<String> {
     let kind = kind(text);
     let first = kind.chars().next().is_some_and(char::is_uppercase);
     (first && !["None", "Some", "Ok", "Err"].contains(&kind.as_str())).then_some(kind)

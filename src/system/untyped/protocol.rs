@@ -11,7 +11,8 @@ use crate::protocol::lying::Liars;
 use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
-use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Terms};
+use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
+use crate::scenario::To;
 use crate::system::untyped::{
     AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, Files, Value, typed,
 };
@@ -42,6 +43,9 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn ignores(&self, me: NodeId, node: &AnyState, from: NodeId, message: &Value) -> bool;
     fn terms_in_state(&self, node: &mut AnyState, terms: &mut Terms<'_>);
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>);
+    fn summarize(&self, node: &AnyState, summary: &mut Summary);
+    /// What a client of its storm may ask as the request of that number.
+    fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn learns(&self) -> Option<bool>;
@@ -70,6 +74,11 @@ impl AnyProtocol {
     /// Brings what stands in the node up to date, so that whoever looks at it needs no copy.
     pub(crate) fn update(&self, node: &mut AnyNode) {
         self.0.update(node);
+    }
+
+    /// What a client of its storm may ask as the request of that number.
+    pub(crate) fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
+        self.0.requests(client, number)
     }
 
     /// Whether its values are saved in files.
@@ -133,6 +142,10 @@ impl Protocol for AnyProtocol {
 
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>) {
         self.0.terms_in_message(message, terms);
+    }
+
+    fn summarize(&self, node: &AnyState, summary: &mut Summary) {
+        self.0.summarize(node, summary);
     }
 
     fn action(&self, timer: &Value) -> Option<String> {

@@ -13,8 +13,9 @@ use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::space::StateSpace;
-use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Terms};
-use crate::scenario::Scenario;
+use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
+use crate::scenario::storm::Asked;
+use crate::scenario::{Scenario, To};
 use crate::system::untyped::numbered_cluster::Clusters;
 use crate::system::untyped::saved_values::Files;
 use crate::system::untyped::typed_cluster::{TypedClusters, typed};
@@ -140,6 +141,29 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         let mut typed = message.as_typed::<P::Message>().clone();
         self.scenario.protocol.terms_in_message(&mut typed, terms);
         *message = Value::of(typed);
+    }
+
+    fn summarize(&self, node: &AnyState, summary: &mut Summary) {
+        self.scenario.protocol.summarize(&node.as_typed::<P>().state, summary);
+    }
+
+    fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
+        let Scenario { protocol, storm, .. } = &self.scenario;
+        let mut requests = Vec::new();
+        let mut add = |request: Option<(To, P::Input)>| {
+            requests.extend(request.map(|(to, input)| (to, Value::of(input))));
+        };
+        match &storm.operations {
+            Some(all) => {
+                for at in 0..all.names.len() * all.keys as usize {
+                    let (operation, key) = (all.names[at % all.names.len()], at / all.names.len());
+                    let asked = Asked { client, number, operation, key: key as u32 };
+                    add((all.request)(protocol, &asked));
+                }
+            }
+            None => add(storm.request.and_then(|request| request(protocol, client, number))),
+        }
+        requests
     }
 
     fn action(&self, timer: &Value) -> Option<String> {

@@ -1,0 +1,131 @@
+//! `cover`: tests for a real system, made from its model.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+use splitbrain::catalog::{Engine, Request};
+use splitbrain::conformance::{Covering, ScenarioCover};
+
+use super::Answer;
+use crate::arguments::{Asked, Cover};
+use crate::print::command::Command;
+use crate::print::{Mood, Page, count, of};
+use crate::progress::Watch;
+use crate::session::{Problem, Session, exit};
+
+/// Makes the tests, writes them, and says what they cover.
+pub(super) fn cover(
+    session: &mut Session<'_>,
+    asked: &Asked,
+    cover: &Cover,
+) -> Result<u8, Problem> {
+    let model = session.catalog.model(&cover.model)?;
+    let mut names: Vec<&str> = cover.scenario.iter().map(String::as_str).collect();
+    for name in &names {
+        model.describe(&asked.request(name, None))?;
+    }
+    if names.is_empty() {
+        model.first_for(Engine::Explore)?;
+        for engine in [Engine::Explore, Engine::ExploreDeep] {
+            names.extend(
+                model.scenarios().iter().filter(|it| it.engine == engine).map(|it| it.name),
+            );
+        }
+    }
+    let requests: Vec<Request> = names.iter().map(|name| asked.request(name, None)).collect();
+    let mut watch = Watch::new(model.name(), &cover.ends, session.progress)?;
+    let states = cover.states as usize;
+    let covering =
+        model.cover(&requests, states, &mut |done, all| watch.counts(done, all, "state"))?;
+    drop(watch);
+    covering.suite.save(&cover.out)?;
+    names.retain(|name| covering.scenarios.iter().all(|searched| searched.name != *name));
+
+    let (tests, steps) = (covering.suite.tests.len() as u64, covering.suite.steps() as u64);
+    let (mood, sign, code) = match (&covering.stopped, tests) {
+        (Some(_), _) => (Mood::Unsure, "?", exit::INCONCLUSIVE),
+        (None, 0) => (Mood::Unsure, "∅", exit::VACUOUS),
+        (None, _) => (Mood::Good, "✓", exit::HOLDS),
+    };
+    let mut page = Page::new(session.colour);
+    page.headline(
+        mood,
+        &format!("{sign} {}: {} with {}", model.name(), of(tests, "test"), of(steps, "step")),
+    );
+    numbers(&mut page, &covering, &names);
+    arms(&mut page, &covering);
+    let searched: Vec<_> =
+        covering.scenarios.iter().map(|it| (it.name.clone(), searched(it))).collect();
+    page.table("where cases were looked for", &searched);
+    if let Some(test) = covering.suite.tests.first() {
+        let run = cover.out.join("runs").join(format!("{}.json", test.name));
+        page.gap();
+        page.whole_row("written", &cover.out.join("tests").display().to_string());
+        page.whole_row(
+            "play",
+            &Command::new(session.program, "play").file(run.display()).to_string(),
+        );
+    }
+    let mut value = json!(covering);
+    for (field, said) in
+        [("tests", json!(tests)), ("steps", json!(steps)), ("left_out", json!(names))]
+    {
+        value[field] = said;
+    }
+    Answer { page, value, code, unsaved: None }.print(session)
+}
+
+fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
+    page.row("why", covering.stopped.as_deref().unwrap_or_default());
+    let (arms, cases) = (of(covering.arms.len() as u64, "arm"), of(covering.cases as u64, "case"));
+    let missed: Vec<&str> =
+        covering.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();
+    let (all, reached) = (covering.goals.len(), covering.goals.len() - missed.len());
+    page.row(
+        "covered",
+        &format!("all {arms} and {cases} that were found; {reached} of {}", of(all as u64, "goal")),
+    );
+    page.row("not reached", &missed.join(", "));
+    if covering.scenarios.iter().any(|it| !it.complete) {
+        page.row(
+            "note",
+            "not every scenario was searched to its end, so there may be more cases (--states)",
+        );
+    }
+    if !left_out.is_empty() {
+        let why = "other nodes or another protocol than the first scenario (--scenario)";
+        page.row("left out", &format!("{}: {why}", left_out.join(", ")));
+    }
+}
+
+/// The cases by what reaches a node and by its role.
+fn arms(page: &mut Page, covering: &Covering) {
+    let roles: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.role.as_str()).collect();
+    let kinds: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.what.as_str()).collect();
+    let Some(widest) = kinds.iter().map(|kind| kind.chars().count()).max() else { return };
+    let row = |first: &str, cell: &dyn Fn(&str) -> String| {
+        let cells =
+            roles.iter().map(|role| format!("  {:>1$}", cell(role), role.chars().count().max(4)));
+        format!("  {first:widest$}{}", cells.collect::<String>()).trim_end().to_string()
+    };
+    page.gap();
+    page.headline(Mood::Plain, "cases, by what reaches a node and what the node is");
+    if roles.len() > 1 {
+        page.line(&row("", &str::to_string));
+    }
+    for kind in &kinds {
+        page.line(&row(kind, &|role| {
+            let arm = covering.arms.iter().find(|arm| arm.what == *kind && arm.role == role);
+            arm.map_or("·".to_string(), |arm| count(arm.cases as u64))
+        }));
+    }
+}
+
+fn searched(scenario: &ScenarioCover) -> String {
+    let states = of(scenario.states as u64, "state");
+    let states = format!("{} {states}", if scenario.complete { "all" } else { "the first" });
+    match (scenario.new_cases as u64, count(scenario.last_new_at as u64)) {
+        (0, _) => format!("{states}: nothing new"),
+        (new, last) => format!("{states}: {} new, the last in state {last}", count(new)),
+    }
+}

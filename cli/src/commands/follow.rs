@@ -1,0 +1,98 @@
+//! `follow`: does a log of a real system fit its model?
+
+use serde_json::json;
+use splitbrain::Verdict;
+use splitbrain::catalog::{AnyModel, Engine};
+use splitbrain::conformance::{Followed, Log};
+
+use super::Answer;
+use crate::arguments::{Asked, Follow};
+use crate::files::text_of;
+use crate::print::command::Command;
+use crate::print::{Mood, Page};
+use crate::progress::Watch;
+use crate::session::{Problem, Session};
+
+/// A run of up to so many steps is drawn. Of a longer one the last steps are told.
+const DRAWN: usize = 30;
+
+/// Looks for a run that explains the log, and tells it.
+pub(super) fn follow(
+    session: &mut Session<'_>,
+    asked: &Asked,
+    follow: &Follow,
+) -> Result<u8, Problem> {
+    let model = session.catalog.model(&follow.model)?;
+    let scenario = match &follow.scenario {
+        Some(scenario) => scenario,
+        None => {
+            model.first_for(Engine::Simulate).or_else(|_| model.first_for(Engine::Explore))?.name
+        }
+    };
+    let request = asked.request(scenario, follow.bug.as_deref());
+    let bug = follow.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
+    let title = format!("{} {scenario}{bug}", model.name());
+    let log = log_of(follow)?;
+    let mut watch = Watch::new(&title, &follow.ends, session.progress)?;
+    let followed =
+        model.follow(&request, &log, &mut |done, all| watch.counts(done, all, "line"))?;
+    drop(watch);
+
+    let saved = (!follow.saving.no_save && followed.steps > 0).then(|| {
+        let name = super::file_name(model.name(), scenario, "followed");
+        session.save_beside(&follow.saving.save, &name, "json", &followed.run)
+    });
+    let (saved, unsaved) = saved.transpose().map_or_else(|why| (None, Some(why)), |it| (it, None));
+    let mut page = Page::new(session.colour);
+    let (mood, sign) = match followed.verdict {
+        Verdict::Holds { .. } => (Mood::Good, "✓"),
+        Verdict::Violated { .. } => (Mood::Bad, "✗"),
+        Verdict::Inconclusive { .. } => (Mood::Unsure, "?"),
+        Verdict::Vacuous { .. } => (Mood::Unsure, "∅"),
+    };
+    page.headline(mood, &format!("{sign} {title}, followed: {}", followed.headline()));
+    for (label, text) in followed.rows() {
+        match label {
+            "the log" => page.whole_row(label, &text),
+            _ => page.row(label, &text),
+        }
+    }
+    tell_run(&mut page, model, &followed)?;
+    if let Some(path) = &saved {
+        page.gap();
+        page.whole_row("saved", path);
+        page.whole_row("play", &Command::new(session.program, "play").file(path).to_string());
+    }
+    let mut value = json!(followed);
+    for (field, said) in
+        [("model", json!(model.name())), ("scenario", json!(scenario)), ("saved", json!(saved))]
+    {
+        value[field] = said;
+    }
+    Answer { page, value, code: followed.verdict.exit_code(), unsaved }.print(session)
+}
+
+fn log_of(follow: &Follow) -> Result<Log, Problem> {
+    let mut log = Log::default().names(&follow.names);
+    for path in &follow.logs {
+        let (name, text) = text_of(path)?;
+        log = log.and(&name, text);
+    }
+    log = follow.always.iter().fold(log, |log, what| log.always(what));
+    log = follow.sometimes.iter().fold(log, |log, what| log.sometimes(what));
+    log = follow.ignore.iter().fold(log, |log, field| log.ignore(field));
+    log = follow.unlogged.into_iter().fold(log, Log::unlogged);
+    Ok(follow.effort.into_iter().fold(log, Log::effort))
+}
+
+fn tell_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
+    if followed.steps > DRAWN {
+        page.gap();
+        page.headline(Mood::Plain, "The run's last steps");
+        followed.last_steps.iter().for_each(|step| page.row_of(0, "", step));
+    } else if followed.steps > 0 {
+        page.gap();
+        page.block(&model.story(&followed.run, "the run")?.to_text());
+    }
+    Ok(())
+}

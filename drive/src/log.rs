@@ -1,0 +1,72 @@
+//! A node's log: the lines by which `splitbrain follow` holds it to its model.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Error, Write};
+use std::path::PathBuf;
+
+use splitbrain::conformance::{Response, Stimulus};
+use splitbrain::serde::Serialize;
+use splitbrain::{Effects, NodeId, Occurrence, Protocol, RawNode};
+
+/// The lines of a step, given its node, what reached that, its clock, and what it did.
+type Lines<P> =
+    fn(NodeId, &Occurrence<P>, u64, (&RawNode<P>, &Effects<P>), bool) -> io::Result<String>;
+
+#[derive(Debug)]
+pub(crate) struct Log<P: Protocol> {
+    path: PathBuf,
+    file: File,
+    /// Whether the node had never run when the log was opened.
+    is_new: bool,
+    lines: Lines<P>,
+}
+
+impl<P: Protocol> Log<P> {
+    /// The log in that file, to which lines are added.
+    pub(crate) fn open(path: PathBuf) -> io::Result<Log<P>>
+    where
+        P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>,
+    {
+        let opened = OpenOptions::new().create(true).append(true).open(&path);
+        let opened = opened.and_then(|file| Ok((file.metadata()?.len() == 0, file)));
+        let (is_new, file) = opened.map_err(|error| unwritable(&path, &error))?;
+        Ok(Log { path, file, is_new, lines })
+    }
+
+    /// Writes all lines of a step at once, so that a process that is killed leaves no half of them.
+    pub(crate) fn write(
+        &mut self,
+        (me, clock): (NodeId, u64),
+        what: &Occurrence<P>,
+        step: (&RawNode<P>, &Effects<P>),
+    ) -> io::Result<()> {
+        let lines = (self.lines)(me, what, clock, step, self.is_new)?;
+        self.file.write_all(lines.as_bytes()).map_err(|error| unwritable(&self.path, &error))
+    }
+}
+
+fn unwritable(path: &std::path::Path, error: &Error) -> Error {
+    Error::new(error.kind(), format!("the log {} cannot be written: {error}", path.display()))
+}
+
+fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
+    me: NodeId,
+    what: &Occurrence<P>,
+    clock: u64,
+    (node, did): (&RawNode<P>, &Effects<P>),
+    is_new: bool,
+) -> io::Result<String> {
+    let stimulus = match what {
+        Occurrence::Message { from, message } => {
+            Stimulus::Receive { from: *from, message: serde_json::to_value(message)? }
+        }
+        Occurrence::Timeout(timer) => Stimulus::Timeout(serde_json::to_value(timer)?),
+        Occurrence::Input(input) => Stimulus::Input(serde_json::to_value(input)?),
+        Occurrence::Tick => Stimulus::Tick,
+        Occurrence::Crash => Stimulus::Crash,
+        Occurrence::Restart => Stimulus::Restart,
+        Occurrence::Wiped if is_new => Stimulus::Start,
+        Occurrence::Wiped => Stimulus::Wipe,
+    };
+    Ok(Response::of(node, did).to_log(me, &stimulus, Some(clock)))
+}

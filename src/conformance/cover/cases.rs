@@ -1,0 +1,172 @@
+//! What there is to cover. An *arm* is a kind of thing that reaches a node in one role. A *case* is an arm, a
+//! way in which it goes, and one fact about the node before.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use indexmap::{IndexMap, IndexSet};
+use rustc_hash::FxBuildHasher;
+use serde_json::Value as Json;
+
+use crate::conformance::fields::{self, bare, kind};
+use crate::explore::coverage::reading::{parts, variant};
+use crate::protocol::NodeId;
+use crate::protocol::step::Act;
+use crate::shape::Shape;
+use crate::system::situation::Situation;
+use crate::system::untyped::{
+    AnyNode, AnyOutbox, AnyProtocol, AnyState, AnyStep, Value, ValueRole,
+};
+
+/// Something to cover.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum Case {
+    Step {
+        /// What reaches the node: `receive vote`.
+        what: String,
+        /// The variants in the node's state, each with the field that has it.
+        variants: Rc<Vec<(String, String)>>,
+        /// How it goes, and the fact.
+        way: String,
+    },
+    Goal(&'static str),
+}
+
+/// A state, taken apart.
+struct StateParts {
+    fields: Vec<(String, Json)>,
+    variants: Rc<Vec<(String, String)>>,
+}
+
+/// Gives cases their numbers, and remembers which a step has.
+#[derive(Default)]
+pub(super) struct Cases {
+    pub(super) all: IndexSet<Case, FxBuildHasher>,
+    calls: IndexMap<(AnyNode, AnyStep), Rc<Vec<usize>>, FxBuildHasher>,
+    states: IndexMap<AnyState, Rc<StateParts>, FxBuildHasher>,
+    /// How each node starts.
+    first: IndexMap<NodeId, Rc<StateParts>, FxBuildHasher>,
+}
+
+impl Cases {
+    pub(super) fn number(&mut self, case: Case) -> usize {
+        self.all.insert_full(case).0
+    }
+
+    /// Takes a situation for the one in which the nodes start, unless one is known.
+    pub(super) fn begin(&mut self, protocol: &AnyProtocol, here: &Situation) {
+        for (node, at) in here.world.nodes.iter().zip(0..) {
+            let parts = self.parts(protocol, &node.state);
+            self.first.entry(NodeId(at)).or_insert(parts);
+        }
+    }
+
+    fn parts(&mut self, protocol: &AnyProtocol, state: &AnyState) -> Rc<StateParts> {
+        Rc::clone(self.states.entry(state.clone()).or_insert_with(|| {
+            let (whole, summary) = (fields::whole_state(state), fields::summary(protocol, state));
+            let mut fields = fields_of(&whole);
+            fields.retain(|(name, _)| !summary.contains_key(name));
+            fields.extend(summary);
+            let named = parts(&Shape::clear(&format!("{state:?}"))).into_iter();
+            let named = named.filter(|(field, _)| !field.contains('.'));
+            let is_variant = |text: &String| text.chars().all(char::is_alphanumeric);
+            let named = named.filter(|(_, text)| is_variant(text));
+            let variants = named.filter_map(|(field, text)| Some((field, variant(&text)?)));
+            Rc::new(StateParts { fields, variants: Rc::new(variants.collect()) })
+        }))
+    }
+
+    /// The cases of a step between two nodes, and whether nobody has asked for that step at that node.
+    pub(super) fn of(
+        &mut self,
+        protocol: &AnyProtocol,
+        (before, step, after): (&AnyNode, &AnyStep, &AnyNode),
+        out: &AnyOutbox,
+    ) -> (Rc<Vec<usize>>, bool) {
+        let call = (before.clone(), step.clone());
+        if let Some(known) = self.calls.get(&call) {
+            return (Rc::clone(known), false);
+        }
+        let [old, new] = [before, after].map(|node| self.parts(protocol, &node.state));
+        let (what, carried) = reaching(protocol, step);
+        let mut facts = vec![String::new()];
+        let mut way = String::new();
+        if step.act.is_handled() {
+            way = format!(
+                "{:?}",
+                (&step.choices, relations(&carried, &old), outcome(protocol, [&old, &new], out))
+            );
+            let first = &self.first[&step.node];
+            let fact =
+                |field: &(String, Json)| format!("{} {}", field.0, first.fields.contains(field));
+            facts.extend(old.fields.iter().map(fact));
+        }
+        let case = |fact: &String| {
+            let (what, variants) = (what.clone(), Rc::clone(&old.variants));
+            self.all.insert_full(Case::Step { what, variants, way: format!("{way} {fact}") }).0
+        };
+        let cases = Rc::new(facts.iter().map(case).collect());
+        self.calls.insert(call, Rc::clone(&cases));
+        (cases, true)
+    }
+}
+
+fn fields_of(value: &Json) -> Vec<(String, Json)> {
+    match fields::innermost(value) {
+        Json::Object(fields) => fields.clone().into_iter().collect(),
+        other => vec![(String::new(), other.clone())],
+    }
+}
+
+/// What reaches the node, as a line of a log would begin, and its value.
+fn reaching(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
+    let (verb, role, value) = match &step.act {
+        Act::Deliver { message, .. } => ("receive", ValueRole::Message, message),
+        Act::Timeout(timer) => ("timeout", ValueRole::Timer, timer),
+        Act::Input { input, .. } => ("input", ValueRole::Input, input),
+        Act::Drop { .. } => return ("lost message".to_string(), Json::Null),
+        Act::Duplicate { .. } => return ("doubled message".to_string(), Json::Null),
+        Act::Wiped => return ("wipe".to_string(), Json::Null),
+        other => return (other.to_string(), Json::Null),
+    };
+    let value = fields::saved(protocol, role, value);
+    (format!("{verb} {}", kind(&value)).trim_end().to_string(), value)
+}
+
+/// What a handler may look at in a value: what is true in it, which of its lists are empty, and whether its
+/// numbers are below or above the state's of the same name.
+fn relations(value: &Json, state: &StateParts) -> Vec<String> {
+    let relation = |(name, field): (String, Json)| {
+        let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, it)| bare(it));
+        let relation = match (bare(&field), own.and_then(Json::as_i64)) {
+            (Json::Bool(is), _) => is.to_string(),
+            (Json::Array(items), _) => items.len().min(2).to_string(),
+            (number, Some(own)) => format!("{:?}", number.as_i64()?.cmp(&own)),
+            _ => return None,
+        };
+        Some(format!("{name} {relation}"))
+    };
+    fields_of(value).into_iter().filter_map(relation).collect()
+}
+
+/// What comes of a step: which fields change, what is sent, told, set and marked.
+fn outcome(
+    protocol: &AnyProtocol,
+    [old, new]: [&StateParts; 2],
+    out: &AnyOutbox,
+) -> BTreeSet<String> {
+    let saved = |role, value: &Value| fields::saved(protocol, role, value);
+    let changed = new.fields.iter().filter(|field| !old.fields.contains(field));
+    let mut said: BTreeSet<String> = changed.map(|(name, _)| format!("changes {name}")).collect();
+    said.extend(new.variants.iter().map(|(_, variant)| format!("is {variant}")));
+    said.extend(out.sends.iter().map(|(_, message)| {
+        let message = saved(ValueRole::Message, message);
+        format!("sends {} {:?}", kind(&message), relations(&message, new))
+    }));
+    said.extend(out.events.iter().map(|it| format!("tells {}", kind(&fields::printed(it)))));
+    said.extend(out.timers.iter().map(|(timer, delay)| {
+        format!("sets {} {}", kind(&saved(ValueRole::Timer, timer)), delay.is_some())
+    }));
+    said.extend(out.marks.iter().map(|mark| format!("marks {mark}")));
+    said
+}

@@ -1,0 +1,229 @@
+//! Tests for a real system, made from its model: few runs that together go through all that the model does.
+//!
+//! - `cases` says what there is to cover, and `survey` searches a scenario for it;
+//! - `suite` is the tests and their files, and `system` the loop that replays them.
+
+mod cases;
+pub(super) mod suite;
+mod survey;
+pub(super) mod system;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use self::cases::{Case, Cases};
+use self::suite::{Suite, Test};
+use self::survey::{Survey, cases_in, widened};
+use super::Oversight;
+use crate::protocol::Saved;
+use crate::scenario::Scenario;
+use crate::system::replay::prefix;
+use crate::system::situation::Situation;
+use crate::system::starts::can_try_all;
+use crate::system::untyped::{AnyScenario, AnyStep};
+
+/// From the end of a run, so many states are searched for one more case.
+const NEARBY: usize = 60;
+
+/// A run gets no more cases once it has so many steps.
+const LONGEST: usize = 100;
+
+/// Tests, and how much they cover.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Covering {
+    /// The tests.
+    #[serde(skip)]
+    pub suite: Suite,
+    /// How many cases were found; the tests have each. A case is an arm, a way in which it goes (what is
+    /// sent, told, set and changed), and whether one field of the node is still as it began.
+    pub cases: usize,
+    /// Each kind of thing that reaches a node in each role.
+    pub arms: Vec<ArmCover>,
+    /// The goals of the scenarios, and whether a test reaches each.
+    pub goals: Vec<(String, bool)>,
+    /// How far each scenario was searched.
+    pub scenarios: Vec<ScenarioCover>,
+    /// Why the work ended early, if it did.
+    pub stopped: Option<String>,
+}
+
+impl Covering {
+    /// How many states of each scenario are visited, where nobody says otherwise.
+    pub const STATES: usize = 10_000;
+}
+
+/// A kind of thing that reaches a node in one role.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ArmCover {
+    /// What reaches it: `receive vote`, `timeout election`, `crash`.
+    pub what: String,
+    /// The variant of the node's state, or of its first field that has several; empty if there is none.
+    pub role: String,
+    /// How many cases it has.
+    pub cases: usize,
+}
+
+/// How far a scenario was searched for cases.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ScenarioCover {
+    /// Its name.
+    pub name: String,
+    /// How many states were visited.
+    pub states: usize,
+    /// Whether those are all. If not, it may have more cases.
+    pub complete: bool,
+    /// How many cases it has that no scenario before it has.
+    pub new_cases: usize,
+    /// How many states had been visited when the last of them was found.
+    pub last_new_at: usize,
+}
+
+/// A run that may become a test.
+struct Proposal {
+    scenario: usize,
+    steps: Vec<AnyStep>,
+    cases: BTreeSet<usize>,
+}
+
+/// Makes tests from scenarios of one protocol and one size of cluster. So many states of each are visited at
+/// most. In a test, [`Scenario::cover`] is shorter.
+///
+/// # Errors
+/// A sentence when a scenario makes no sense, or they are not of one system.
+pub fn cover<P: Saved>(
+    scenarios: &[Scenario<P>],
+    states: usize,
+    watch: Oversight<'_>,
+) -> Result<Covering, String> {
+    let scenarios: Vec<AnyScenario> =
+        scenarios.iter().map(|it| it.saved_system().into_owned()).collect();
+    covering(&scenarios, states, watch)
+}
+
+pub(crate) fn covering(
+    given: &[AnyScenario],
+    states: usize,
+    watch: Oversight<'_>,
+) -> Result<Covering, String> {
+    let first = given.first().ok_or("there is no scenario to make tests from")?;
+    if let Some(other) =
+        given.iter().find(|it| (it.nodes, &it.protocol) != (first.nodes, &first.protocol))
+    {
+        let (one, other) = (&first.name, &other.name);
+        return Err(format!(
+            "`{one}` and `{other}` differ in their nodes or their protocol; cover each by itself"
+        ));
+    }
+    let scenarios: Vec<AnyScenario> = given.iter().map(widened).collect();
+    let (mut cases, mut proposals, mut searched) = (Cases::default(), Vec::new(), Vec::new());
+    let (mut found, mut stopped) = (BTreeSet::new(), None);
+    cases.begin(&first.protocol, &Situation::first(&scenarios[0]));
+    for (number, scenario) in scenarios.iter().enumerate() {
+        given[number].validate().and_then(|()| can_try_all(scenario))?;
+        let (mut survey, mut out) =
+            (Survey::behind(scenario, &prefix(scenario)?), scenario.outbox());
+        let (before, mut last_new_at) = (found.len(), 0);
+        while !survey.is_done() && survey.visited() < states && stopped.is_none() {
+            let mut is_new =
+                |own: &[usize]| own.iter().filter(|case| found.insert(**case)).count() > 0;
+            for steps in survey.visit(&mut cases, &mut out, &mut is_new) {
+                let cases = cases_in(scenario, &mut cases, &steps);
+                found.extend(&cases);
+                proposals.push(Proposal { scenario: number, steps, cases });
+                last_new_at = survey.visited();
+            }
+            stopped =
+                watch(number * states + survey.visited(), scenarios.len().saturating_mul(states));
+        }
+        let (name, states, complete) = (scenario.name.clone(), survey.visited(), survey.is_done());
+        searched.push(ScenarioCover {
+            name,
+            states,
+            complete,
+            new_cases: found.len() - before,
+            last_new_at,
+        });
+    }
+    let chosen = chosen(&scenarios, &mut cases, proposals, found);
+    let covered: BTreeSet<usize> =
+        chosen.iter().flat_map(|run| run.cases.iter().copied()).collect();
+    let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
+    let goals: BTreeSet<&str> =
+        scenarios.iter().flat_map(|it| &it.goals).map(|goal| goal.name).collect();
+    let tests = chosen
+        .iter()
+        .zip(1..)
+        .map(|(run, number)| Test::of(number, &given[run.scenario], &run.steps));
+    Ok(Covering {
+        suite: Suite { tests: tests.collect::<Result<_, _>>()? },
+        cases: covered.iter().filter(|case| matches!(case, Case::Step { .. })).count(),
+        arms: arms(&covered),
+        goals: goals
+            .iter()
+            .map(|goal| (goal.to_string(), covered.contains(&&Case::Goal(goal))))
+            .collect(),
+        scenarios: searched,
+        stopped,
+    })
+}
+
+/// Few runs that have all open cases: the one with most of them, made longer while more are near; and so on.
+fn chosen(
+    scenarios: &[AnyScenario],
+    cases: &mut Cases,
+    mut proposals: Vec<Proposal>,
+    mut open: BTreeSet<usize>,
+) -> Vec<Proposal> {
+    let mut chosen: Vec<Proposal> = Vec::new();
+    while !open.is_empty() {
+        let gain = |at: &usize| (proposals[*at].cases.intersection(&open).count(), Reverse(*at));
+        let best = (0..proposals.len()).max_by_key(gain).expect("a run for each case");
+        let mut run = proposals.remove(best);
+        let scenario = &scenarios[run.scenario];
+        loop {
+            open.retain(|case| !run.cases.contains(case));
+            let (mut survey, mut out) = (Survey::behind(scenario, &run.steps), scenario.outbox());
+            let mut longer = None;
+            while longer.is_none()
+                && run.steps.len() < LONGEST
+                && !survey.is_done()
+                && survey.visited() < NEARBY
+            {
+                let mut is_open = |own: &[usize]| own.iter().any(|case| open.contains(case));
+                longer = survey.visit(cases, &mut out, &mut is_open).into_iter().next();
+            }
+            let Some(steps) = longer else { break };
+            (run.cases, run.steps) = (cases_in(scenario, cases, &steps), steps);
+        }
+        chosen.push(run);
+    }
+    // The short ones first: a fault is easier to read in them.
+    chosen.sort_by_key(|run| run.steps.len());
+    chosen
+}
+
+/// The cases by what reaches a node, and by the first field that has several variants.
+fn arms(covered: &[&Case]) -> Vec<ArmCover> {
+    let steps = || {
+        covered.iter().filter_map(|case| match case {
+            Case::Step { what, variants, .. } => Some((what, variants)),
+            Case::Goal(_) => None,
+        })
+    };
+    let all = || steps().flat_map(|(_, variants)| variants.iter());
+    let first = steps().next().map(|(_, variants)| variants.iter()).into_iter().flatten();
+    let role = { first }.find(|(field, one)| all().any(|(of, other)| of == field && other != one));
+    let mut arms: BTreeMap<(&String, String), usize> = BTreeMap::new();
+    for (what, variants) in steps() {
+        let own = variants.iter().find(|(field, _)| role.is_some_and(|(role, _)| role == field));
+        *arms.entry((what, own.map(|(_, it)| it.clone()).unwrap_or_default())).or_default() += 1;
+    }
+    arms.into_iter()
+        .map(|((what, role), cases)| ArmCover { what: what.clone(), role, cases })
+        .collect()
+}

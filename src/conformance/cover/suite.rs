@@ -1,0 +1,190 @@
+//! Tests and their files.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use crate::conformance::exchange::{Response, Stimulus, exchanges};
+use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
+use crate::protocol::NodeId;
+use crate::scenario::invariant::Violation;
+use crate::shrink::Minimality;
+use crate::system::untyped::{AnyScenario, AnyStep};
+
+/// What the field `format` of every test says.
+const FORMAT: &str = "splitbrain-test";
+
+/// The version of the format that is written, and the only one that is read.
+const VERSION: u32 = 1;
+
+/// The folders of a suite: its tests, and the same runs as files that can be played.
+const TESTS: &str = "tests";
+const RUNS: &str = "runs";
+
+/// Tests that were made from a model.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Suite {
+    /// The tests, the short ones first.
+    pub tests: Vec<Test>,
+}
+
+/// One run of the model, as what to feed to which node and what it must answer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Test {
+    format: String,
+    version: u32,
+    /// Its name: `007`.
+    pub name: String,
+    /// The model, by name.
+    pub model: String,
+    /// The scenario, by name.
+    pub scenario: String,
+    /// How many nodes there are.
+    pub nodes: usize,
+    /// The protocol's configuration.
+    pub protocol: Json,
+    /// The steps. Each node starts before anything else happens.
+    pub steps: Vec<TestStep>,
+    /// The text of the run's own file; empty where the test was loaded.
+    #[serde(skip)]
+    run: String,
+}
+
+/// One step of a test.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct TestStep {
+    /// The node.
+    pub node: NodeId,
+    /// What reaches it.
+    pub feed: Stimulus,
+    /// What its clock reads, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<u64>,
+    /// The alternatives that its handler takes, where it [chooses](crate::Outbox::choose).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub choices: Vec<u32>,
+    /// What it must answer.
+    pub expect: Response,
+}
+
+impl Test {
+    pub(super) fn of(
+        number: usize,
+        scenario: &AnyScenario,
+        run: &[AnyStep],
+    ) -> Result<Test, String> {
+        let protocol = scenario.protocol.files().write_protocol(&scenario.protocol);
+        let (by, short) = (FoundBy::Explore, Minimality::AsFound);
+        Ok(Test {
+            format: FORMAT.to_string(),
+            version: VERSION,
+            name: format!("{number:03}"),
+            model: scenario.model.clone(),
+            scenario: scenario.name.clone(),
+            nodes: scenario.nodes,
+            protocol: protocol
+                .and_then(|it| serde_json::from_str(&it))
+                .map_err(|it| it.to_string())?,
+            steps: exchanges(scenario, run)?,
+            run: Counterexample::new(scenario, run.to_vec(), Violation::none(), by, short).text(),
+        })
+    }
+
+    /// The text of its file: a step a line.
+    pub fn to_json(&self) -> String {
+        let text = |value: serde_json::Result<String>| value.expect("JSON can be written as JSON");
+        let head = text(serde_json::to_string(&Test { steps: Vec::new(), ..self.clone() }));
+        let steps: Vec<String> =
+            self.steps.iter().map(|it| text(serde_json::to_string(it))).collect();
+        format!("{}\n  {}\n]}}\n", head.trim_end_matches("]}"), steps.join(",\n  "))
+    }
+
+    fn load(path: &Path) -> Result<Test, FileError> {
+        let unfit = |why: String| FileError::Unknown { place: path.display().to_string(), why };
+        let again = "make the tests again (`splitbrain cover`)";
+        let test: Test = serde_json::from_str(&read(path)?)
+            .map_err(|error| unfit(format!("it is no test: {error}; {again}")))?;
+        if (test.format.as_str(), test.version) != (FORMAT, VERSION) {
+            let Test { format, version, .. } = test;
+            return Err(unfit(format!(
+                "it is version {version} of `{format}`, expected {VERSION} of `{FORMAT}`; {again}"
+            )));
+        }
+        match test.steps.iter().find(|step| step.node.index() >= test.nodes) {
+            Some(step) => Err(unfit(format!("its cluster has no {}; {again}", step.node))),
+            None => Ok(test),
+        }
+    }
+}
+
+impl Suite {
+    /// The tests that were [saved](Suite::save) in a folder.
+    ///
+    /// # Errors
+    /// It has none, or a file is no sound test.
+    pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
+        let folder = folder.as_ref().join(TESTS);
+        let files = numbered(&folder)
+            .map_err(|source| FileError::Unreadable { path: folder.clone(), source })?;
+        if files.is_empty() {
+            let why = "it has no tests; make some (`splitbrain cover`)".to_string();
+            return Err(FileError::Unknown { place: folder.display().to_string(), why });
+        }
+        Ok(Suite { tests: files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()? })
+    }
+
+    /// Writes `tests/001.json` and so on into a folder, and each run as `runs/001.json`. Tests of an earlier
+    /// suite there are removed, with their runs.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn save(&self, folder: impl AsRef<Path>) -> Result<(), FileError> {
+        let [tests, runs] = [TESTS, RUNS].map(|name| folder.as_ref().join(name));
+        for old in numbered(&tests).unwrap_or_default() {
+            let Ok(Test { name, .. }) = Test::load(&old) else {
+                let why = "it is no test, and would be replaced; name another folder".to_string();
+                return Err(FileError::Unknown { place: old.display().to_string(), why });
+            };
+            if self.tests.iter().all(|test| test.name != name) {
+                let run = old.file_name().map(|name| runs.join(name)).filter(|run| run.exists());
+                for path in [old].into_iter().chain(run) {
+                    std::fs::remove_file(&path)
+                        .map_err(|source| FileError::Unwritable { path, source })?;
+                }
+            }
+        }
+        for test in &self.tests {
+            let file = format!("{}.json", test.name);
+            write_whole(&tests.join(&file), &test.to_json())?;
+            if !test.run.is_empty() {
+                write_whole(&runs.join(&file), &test.run)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// How many steps all tests have.
+    pub fn steps(&self) -> usize {
+        self.tests.iter().map(|test| test.steps.len()).sum()
+    }
+}
+
+/// The files in a folder that are named as tests are, in order.
+fn numbered(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        let name = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".json"));
+        files.extend(
+            name.and_then(|name| name.parse::<u64>().ok()).map(|number| (number, path.clone())),
+        );
+    }
+    files.sort();
+    Ok(files.into_iter().map(|(_, path)| path).collect())
+}

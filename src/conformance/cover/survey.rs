@@ -1,0 +1,139 @@
+//! A search of one scenario for steps with cases: from its start for all of them, or from the end of a run for
+//! the nearest that is still open.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+
+use super::cases::{Case, Cases};
+use crate::protocol::step::Act;
+use crate::scenario::budget::Firing;
+use crate::system::monitors::Shown;
+use crate::system::situation::Situation;
+use crate::system::starts::{Start, starts_in};
+use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep};
+
+/// A scenario as it is searched: without invariants, whose monitors cost states, and with one firing of the
+/// timers that it never lets fire.
+pub(super) fn widened(scenario: &AnyScenario) -> AnyScenario {
+    let mut wide = scenario.clone();
+    wide.invariants.clear();
+    for rule in wide.timers.iter_mut().filter(|rule| rule.firing == Firing::Times(0)) {
+        rule.firing = Firing::Times(1);
+    }
+    wide
+}
+
+/// A search whose states are visited first where a node has just done something new.
+pub(super) struct Survey<'a> {
+    scenario: &'a AnyScenario,
+    states: IndexSet<Situation, FxBuildHasher>,
+    /// The steps to each state from the one before it, and that one.
+    ways: Vec<(Vec<AnyStep>, Option<usize>)>,
+    /// Behind something new, and all others.
+    waiting: [VecDeque<usize>; 2],
+}
+
+impl<'a> Survey<'a> {
+    /// One that begins behind these steps; wherever the system may start, if there are none.
+    pub(super) fn behind(scenario: &'a AnyScenario, way: &[AnyStep]) -> Survey<'a> {
+        let (states, ways, waiting) = Default::default();
+        let mut survey = Survey { scenario, states, ways, waiting };
+        for start in Start::of_search(scenario, way).into_iter().filter(|start| start.within) {
+            survey.add(start.here, ([way, &start.steps].concat(), None), true);
+        }
+        survey
+    }
+
+    fn add(&mut self, here: Situation, way: (Vec<AnyStep>, Option<usize>), is_new: bool) {
+        if let (number, true) = self.states.insert_full(here) {
+            self.ways.push(way);
+            self.waiting[usize::from(!is_new)].push_back(number);
+        }
+    }
+
+    /// How many states it has visited.
+    pub(super) fn visited(&self) -> usize {
+        self.states.len() - self.waiting.iter().map(VecDeque::len).sum::<usize>()
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.waiting.iter().all(VecDeque::is_empty)
+    }
+
+    fn run_to(&self, state: usize, last: &AnyStep) -> Vec<AnyStep> {
+        let ways = std::iter::successors(Some(&self.ways[state]), |(_, before)| {
+            Some(&self.ways[(*before)?])
+        });
+        let mut steps: Vec<AnyStep> =
+            ways.flat_map(|(steps, _)| steps.iter().rev().cloned()).collect();
+        steps.reverse();
+        steps.push(last.clone());
+        steps
+    }
+
+    /// Visits the next state, and returns the runs to those of its steps whose cases are `wanted`.
+    pub(super) fn visit(
+        &mut self,
+        cases: &mut Cases,
+        out: &mut AnyOutbox,
+        wanted: &mut dyn FnMut(&[usize]) -> bool,
+    ) -> Vec<Vec<AnyStep>> {
+        let Some(state) = self.waiting.iter_mut().find_map(VecDeque::pop_front) else {
+            return Vec::new();
+        };
+        let (scenario, here, mut runs) = (self.scenario, self.states[state].clone(), Vec::new());
+        for act in here.acts(scenario, &mut BTreeSet::new()) {
+            here.outcomes(scenario, &act, out, |step, after, (shown, out)| {
+                if after.panicked.is_some() {
+                    return;
+                }
+                let (own, is_new) =
+                    cases_of(scenario, cases, (&here, &step, &after), (&shown, out));
+                if wanted(&own) {
+                    runs.push(self.run_to(state, &step));
+                }
+                if after != here && scenario.includes(&after.world) {
+                    self.add(after, (vec![step], Some(state)), is_new);
+                }
+            });
+        }
+        runs
+    }
+}
+
+/// The cases of a step, goals included, and whether its node has not taken it before.
+fn cases_of(
+    scenario: &AnyScenario,
+    cases: &mut Cases,
+    (before, step, after): (&Situation, &AnyStep, &Situation),
+    (shown, out): (&Shown, &AnyOutbox),
+) -> (Vec<usize>, bool) {
+    let [old, new] = [before, after].map(|it| &*it.world.nodes[step.node.index()]);
+    let (own, is_new) = cases.of(&scenario.protocol, (old, step, new), out);
+    let mut own = own.to_vec();
+    let changes = old != new && !matches!(step.act, Act::Drop { .. } | Act::Duplicate { .. });
+    for (index, goal) in scenario.goals.iter().enumerate() {
+        if shown.goals.contains(&index) || changes && after.reaches(scenario, goal) == Ok(true) {
+            own.push(cases.number(Case::Goal(goal.name)));
+        }
+    }
+    (own, is_new)
+}
+
+/// The cases of a whole run.
+pub(super) fn cases_in(
+    scenario: &AnyScenario,
+    cases: &mut Cases,
+    run: &[AnyStep],
+) -> BTreeSet<usize> {
+    let (mut here, mut out) = (Start::of_trace(scenario, run).here, scenario.outbox());
+    let mut found = BTreeSet::new();
+    for step in &run[starts_in(run)..] {
+        let before = here.clone();
+        let shown = here.take(scenario, step, &mut out);
+        found.extend(cases_of(scenario, cases, (&before, step, &here), (&shown, &out)).0);
+    }
+    found
+}

@@ -1,0 +1,247 @@
+//! The loop that feeds a test to a real system, and says where its answers part from the model's.
+
+use std::fmt;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
+
+use super::suite::{Suite, Test, TestStep};
+use crate::conformance::exchange::{Response, Sent, Stimulus};
+use crate::conformance::fields::{Difference, NodeNames, Pairing, kind, plain, shown};
+use crate::protocol::node::{Panicked, asked};
+use crate::protocol::raw::RawNode;
+use crate::protocol::{NodeId, Protocol};
+use crate::words::many;
+
+/// The nodes of a real system, as a test sees them. A closure is one, too.
+pub trait System {
+    /// Lets `step.feed` reach `step.node`, waits until the node is idle, and returns what it did. What it
+    /// sends goes nowhere: the test feeds each message itself.
+    ///
+    /// # Errors
+    /// A sentence where the step cannot be taken, such as a timeout whose timer is not set.
+    fn step(&mut self, step: &TestStep) -> Result<Response, String>;
+}
+
+impl<F: FnMut(&TestStep) -> Result<Response, String>> System for F {
+    fn step(&mut self, step: &TestStep) -> Result<Response, String> {
+        self(step)
+    }
+}
+
+/// A [`System`] of nodes that are a [`Protocol`]: an adapter of a crate, or an async service. Its messages,
+/// timers and inputs are read from the model's JSON.
+#[derive(Debug)]
+pub struct Handlers<P: Protocol>(Vec<RawNode<P>>);
+
+impl<P: Protocol> Handlers<P> {
+    /// So many nodes of that protocol.
+    pub fn new(protocol: P, nodes: usize) -> Handlers<P> {
+        Handlers(
+            (0..nodes).map(|at| RawNode::new(protocol.clone(), NodeId::at(at), nodes)).collect(),
+        )
+    }
+
+    /// One of the nodes.
+    ///
+    /// # Panics
+    /// When there is no such node.
+    pub fn node(&mut self, node: NodeId) -> &mut RawNode<P> {
+        &mut self.0[node.index()]
+    }
+}
+
+fn typed<T: DeserializeOwned>(value: &Json) -> Result<T, String> {
+    T::deserialize(value)
+        .map_err(|error| format!("the system cannot read {}: {error}", shown(value)))
+}
+
+impl<P> System for Handlers<P>
+where
+    P: Protocol<
+            Message: Serialize + DeserializeOwned,
+            Timer: Serialize + DeserializeOwned,
+            Input: DeserializeOwned,
+        >,
+{
+    fn step(&mut self, step: &TestStep) -> Result<Response, String> {
+        let node = self.0.get_mut(step.node.index()).ok_or("the system has no such node")?;
+        node.set_choices(&step.choices);
+        node.set_clock(step.clock.unwrap_or(0));
+        let did = match &step.feed {
+            Stimulus::Start | Stimulus::Wipe => node.start(),
+            Stimulus::Restart => node.restart(),
+            Stimulus::Crash | Stimulus::Tick => return Ok(Response::default()),
+            Stimulus::Receive { from, message } => match typed(message)? {
+                message if node.defers(*from, &message) => {
+                    return Err("the system defers it".into());
+                }
+                message => node.on_message(*from, message),
+            },
+            Stimulus::Timeout(timer) => match typed(timer)? {
+                timer if node.node.has_set(&timer) => node.on_timeout(timer),
+                _ => return Err("the system has not set that timer".into()),
+            },
+            Stimulus::Input(input) => match typed(input)? {
+                input if node.accepts(&input) => node.on_input(input),
+                _ => return Err("the system does not accept it".into()),
+            },
+        };
+        Ok(Response::of(node, &did))
+    }
+}
+
+/// The step at which a system parts from its model.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Divergence {
+    /// The test, by name.
+    pub test: String,
+    /// The step, from 1.
+    pub step: usize,
+    /// Its node.
+    pub node: NodeId,
+    /// What was fed.
+    pub feed: Stimulus,
+    /// The fields that differ. What only one of the two sends, tells or sets is `nothing` in the other.
+    pub differences: Vec<Difference>,
+    /// Why the system did not take the step, if it did not.
+    pub refused: Option<String>,
+    /// What this node was fed before, in words.
+    pub before: Vec<String>,
+}
+
+impl fmt::Display for Divergence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Divergence { test, step, node, feed, .. } = self;
+        writeln!(f, "test {test}, step {step}: {node}: {feed}")?;
+        self.refused.iter().try_for_each(|why| writeln!(f, "  {why}"))?;
+        self.differences.iter().try_for_each(|differs| writeln!(f, "  {differs}"))?;
+        if !self.before.is_empty() {
+            writeln!(f, "before that, at {node}:")?;
+        }
+        self.before.iter().try_for_each(|earlier| writeln!(f, "  {earlier}"))
+    }
+}
+
+impl Test {
+    /// Feeds its steps to a system that has not started, and returns how many parts of its answers were
+    /// compared.
+    ///
+    /// # Errors
+    /// The first step at which the system answers otherwise than the model, refuses or panics.
+    pub fn replay(&self, system: &mut dyn System) -> Result<usize, Box<Divergence>> {
+        let mut compared = 0;
+        for (at, step) in self.steps.iter().enumerate() {
+            // A system that is shown the answer cannot be wrong.
+            let blind = TestStep { expect: Response::default(), ..step.clone() };
+            let panics = |Panicked(why)| Err(format!("the system panics: {why}"));
+            let answer = asked(|| system.step(&blind)).unwrap_or_else(panics);
+            let parts = answer.as_ref().map(|it| differences(it, &step.expect)).unwrap_or_default();
+            compared += parts.len();
+            let differences = parts.concat();
+            if answer.is_err() || !differences.is_empty() {
+                let own = self.steps[..at].iter().zip(1..).filter(|(it, _)| it.node == step.node);
+                return Err(Box::new(Divergence {
+                    test: self.name.clone(),
+                    step: at + 1,
+                    node: step.node,
+                    feed: step.feed.clone(),
+                    differences,
+                    refused: answer.err(),
+                    before: own.map(|(it, number)| format!("{number}: {}", it.feed)).collect(),
+                }));
+            }
+        }
+        Ok(compared)
+    }
+}
+
+impl Suite {
+    /// Replays each test on a new system. Returns where they part from the model, the earliest step first.
+    ///
+    /// # Panics
+    /// When nothing was compared: there is no test, or the system's answers say nothing.
+    #[track_caller]
+    pub fn replay<S: System>(&self, mut new: impl FnMut(&Test) -> S) -> Vec<Divergence> {
+        let (mut found, mut compared) = (Vec::new(), 0);
+        for test in &self.tests {
+            match test.replay(&mut new(test)) {
+                Ok(parts) => compared += parts,
+                Err(divergence) => found.push(*divergence),
+            }
+        }
+        assert!(
+            compared + found.len() > 0,
+            "nothing was compared: no test had an answer with a part"
+        );
+        found.sort_by_key(|divergence| divergence.step);
+        found
+    }
+
+    /// Asserts that a new system answers each test as the model does.
+    ///
+    /// # Panics
+    /// When one does not; with the step and the fields. Or when nothing was compared.
+    #[track_caller]
+    pub fn assert_passes<S: System>(&self, new: impl FnMut(&Test) -> S) {
+        let found = self.replay(new);
+        if let Some(first) = found.first() {
+            let (failed, all) = (found.len(), many(self.tests.len(), "test"));
+            panic!("the system parts from the model in {failed} of {all}, soonest in\n{first}");
+        }
+    }
+}
+
+/// The differences in each part that both have.
+fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
+    let whole = |sends: &Option<Vec<Sent>>| Some(sends.as_ref()?.iter().map(Sent::whole).collect());
+    let lists = [
+        ("sends", &whole(&system.sends), &whole(&model.sends)),
+        ("events", &system.events, &model.events),
+        ("sets", &system.sets, &model.sets),
+        ("timers", &system.timers, &model.timers),
+    ];
+    let lists = lists
+        .into_iter()
+        .filter_map(|(part, said, known)| Some(unpaired(part, said.as_ref()?, known.as_ref()?)));
+    let states = system.state.as_ref().zip(model.state.as_ref());
+    let states = states.map(|(said, known)| NodeNames::default().differences(said, known, "state"));
+    lists.chain(states).collect()
+}
+
+/// How two lists differ whose order does not matter. Values of one kind are compared by field.
+fn unpaired(part: &str, said: &[Json], known: &[Json]) -> Vec<Difference> {
+    let (names, mut pairing) = (NodeNames::default(), Pairing::of(known.len()));
+    let fits = |one: usize, other: usize| names.fits(&said[one], &known[other]);
+    let extra: Vec<&Json> =
+        (0..said.len()).filter(|at| !pairing.add(*at, &fits)).map(|at| &said[at]).collect();
+    let lacking = known.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
+    let mut lacking: Vec<&Json> = lacking.map(|(value, _)| value).collect();
+    let kind_of =
+        |value: &Json| plain(kind(if part == "sends" { &value["message"] } else { value }));
+    let only = |system: Option<&Json>, model: Option<&Json>| {
+        let [system, model] = [system, model].map(|it| it.map_or("nothing".to_string(), shown));
+        Difference {
+            field: format!("one of {part}"),
+            system,
+            model: Some(model),
+            fields: Vec::new(),
+        }
+    };
+    let mut found = Vec::new();
+    for value in extra {
+        let alike = lacking.iter().enumerate().filter(|(_, it)| kind_of(it) == kind_of(value));
+        let alike = alike.map(|(at, it)| (at, names.differences(value, it, part)));
+        match alike.min_by_key(|(_, differences)| differences.len()) {
+            Some((at, differences)) => {
+                lacking.remove(at);
+                found.extend(differences);
+            }
+            None => found.push(only(Some(value), None)),
+        }
+    }
+    found.extend(lacking.into_iter().map(|value| only(None, Some(value))));
+    found
+}

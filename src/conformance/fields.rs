@@ -1,0 +1,450 @@
+//! A model's values as JSON, and whether what a system says of a value fits it.
+//!
+//! A system may say less than the model knows. It may leave out fields and the names around a value, and
+//! give the length of a list for the list. Names fit whatever their case is.
+
+use std::borrow::Cow;
+use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
+
+use rustc_hash::FxHasher;
+use serde::Serialize;
+use serde_json::{Map, Value as Json};
+
+use crate::protocol::{NodeId, Protocol, Summary};
+use crate::shape::{Shape, folded, unquoted};
+use crate::system::untyped::{AnyProtocol, Value, ValueRole};
+
+/// A value is cut to this many columns where it is shown.
+const WIDEST: usize = 160;
+
+/// A message, a timer or an input, as files have it.
+pub(super) fn saved(protocol: &AnyProtocol, role: ValueRole, value: &Value) -> Json {
+    let text = protocol.files().write(role, value).ok();
+    text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_else(|| printed(value))
+}
+
+/// A value as `Debug` prints it: `Elected { term: Term(2) }` is `{"elected": {"term": 2}}`.
+pub(super) fn printed(value: &impl Debug) -> Json {
+    read_printed(&format!("{value:?}"), "")
+}
+
+/// Reads what `Debug` printed of a field of that name.
+pub(super) fn read_printed(text: &str, field: &str) -> Json {
+    of_shape(Shape::read(text), field)
+}
+
+/// A whole state, as `Debug` prints it.
+pub(super) fn whole_state(state: &impl Debug) -> Json {
+    read_printed(&format!("{state:?}"), "state")
+}
+
+/// The fields of a state's [summary](Protocol::summarize); none if its protocol makes none.
+pub(super) fn summary<P: Protocol>(protocol: &P, state: &P::State) -> Map<String, Json> {
+    let mut summary = Summary::default();
+    protocol.summarize(state, &mut summary);
+    summary.0
+}
+
+/// A state as logs and tests have it: its summary, or else all of it.
+pub(super) fn state<P: Protocol>(protocol: &P, state: &P::State) -> Json {
+    let fields = summary(protocol, state);
+    if fields.is_empty() { whole_state(state) } else { Json::Object(fields) }
+}
+
+fn of_shape(shape: Shape, field: &str) -> Json {
+    let all = |items: Vec<Shape>| items.into_iter().map(|item| of_shape(item, "")).collect();
+    // A name that only repeats its field's says nothing.
+    let named = |name: &str, inner: Json| match plain(field).contains(&plain(name)) {
+        true => inner,
+        false => Json::Object(Map::from_iter([(snake_case(name), inner)])),
+    };
+    match shape {
+        Shape::Atom(text) => of_atom(&text),
+        Shape::Struct { name, fields } => {
+            let fields = fields.into_iter().filter(|(field, _)| field != "..");
+            let fields = fields.map(|(field, value)| {
+                let value = of_shape(value, &field);
+                (field, value)
+            });
+            named(&name, Json::Object(fields.collect()))
+        }
+        Shape::Tuple { name, mut items } => match (name.as_str(), items.len()) {
+            ("", 0) => Json::Null,
+            ("", _) => all(items),
+            ("Some", 1) => of_shape(items.remove(0), field),
+            (_, 1) => named(&name, of_shape(items.remove(0), &name)),
+            (_, _) => named(&name, all(items)),
+        },
+        Shape::List(items) | Shape::Set(items) => all(items),
+        Shape::Map(entries) => {
+            let entry = |(key, value): (Shape, Shape)| {
+                let key = key.to_string();
+                (unquoted(&key).unwrap_or(key), of_shape(value, ""))
+            };
+            Json::Object(entries.into_iter().map(entry).collect())
+        }
+    }
+}
+
+fn of_atom(text: &str) -> Json {
+    let is_name = text.starts_with(char::is_uppercase) && text.chars().all(char::is_alphanumeric);
+    match text {
+        "None" => Json::Null,
+        "true" | "false" => Json::Bool(text == "true"),
+        _ if is_name => Json::from(snake_case(text)),
+        _ => number(text).unwrap_or_else(|| Json::from(unquoted(text).unwrap_or(text.to_string()))),
+    }
+}
+
+/// The whole number that a text is.
+pub(super) fn number(text: &str) -> Option<Json> {
+    let number = text.parse::<u64>().map(Json::from).or(text.parse::<i64>().map(Json::from));
+    number.ok().filter(|number| scalar(number).is_some_and(|digits| digits == text))
+}
+
+fn snake_case(name: &str) -> String {
+    let mut snake = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !snake.is_empty() {
+            snake.push('_');
+        }
+        snake.extend(letter.to_lowercase());
+    }
+    snake
+}
+
+fn letters(name: &str) -> impl Iterator<Item = char> {
+    name.chars().filter(|it| !matches!(it, '_' | '-')).map(|it| it.to_ascii_lowercase())
+}
+
+/// A name without its case, `_` and `-`.
+pub(super) fn plain(name: &str) -> String {
+    letters(name).collect()
+}
+
+fn is_word(text: &str) -> bool {
+    text.starts_with(char::is_alphabetic)
+}
+
+fn same_word(one: &str, other: &str) -> bool {
+    one == other || is_word(one) && is_word(other) && letters(one).eq(letters(other))
+}
+
+/// The name around a value, and the value.
+pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
+    let fields = value.as_object().filter(|fields| fields.len() == 1)?;
+    fields.iter().next().map(|(name, inner)| (name.as_str(), inner))
+}
+
+/// A value without the names around it.
+pub(super) fn bare(value: &Json) -> &Json {
+    wrapped(value).map_or(value, |(_, inner)| bare(inner))
+}
+
+/// The same, but for the name of an only field.
+pub(super) fn innermost(value: &Json) -> &Json {
+    match wrapped(value) {
+        Some((_, inner)) if inner.is_object() || inner.is_array() => innermost(inner),
+        Some(_) | None => value,
+    }
+}
+
+/// The name of a value's variant; empty if it has none.
+pub(super) fn kind(value: &Json) -> &str {
+    let name = value.as_str().or(wrapped(value).map(|(name, _)| name));
+    name.filter(|name| is_word(name)).unwrap_or("")
+}
+
+/// A value without parts, as text.
+pub(super) fn scalar(value: &Json) -> Option<Cow<'_, str>> {
+    match value {
+        Json::String(text) => Some(Cow::Borrowed(text)),
+        Json::Number(number) => Some(Cow::Owned(number.to_string())),
+        Json::Bool(is) => Some(Cow::Borrowed(if *is { "true" } else { "false" })),
+        Json::Null => Some(Cow::Borrowed("none")),
+        Json::Array(_) | Json::Object(_) => None,
+    }
+}
+
+/// A value, short enough for a sentence.
+pub(super) fn shown(value: &Json) -> String {
+    folded(&value.to_string(), WIDEST)
+}
+
+/// A field in which a system and its model differ.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Difference {
+    /// The field, with those around it: `append.entries[0].term`.
+    pub field: String,
+    /// What the system says, as JSON.
+    pub system: String,
+    /// What the model has, as JSON; nothing if it has no such field.
+    pub model: Option<String>,
+    /// The fields that the model has there, if it lacks this one.
+    pub fields: Vec<String>,
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Difference { field, system, fields, .. } = self;
+        match &self.model {
+            Some(model) => write!(f, "{field} is {system} in the system, {model} in the model"),
+            None => write!(f, "the model has no field {field}; it has {}", fields.join(", ")),
+        }
+    }
+}
+
+/// What a system calls its nodes. It compares values, since those name nodes, too.
+#[derive(Default)]
+pub(super) struct NodeNames(pub(super) Vec<(String, NodeId)>);
+
+impl NodeNames {
+    /// The node of that name.
+    pub(super) fn node(&self, name: &str) -> Option<NodeId> {
+        self.0.iter().find(|(known, _)| same_word(known, name)).map(|(_, node)| *node)
+    }
+
+    fn same(&self, said: &str, known: &str) -> bool {
+        match NodeId::printed(known).and_then(|node| Some((node, self.node(said)?))) {
+            Some((node, named)) => node == named,
+            None => same_word(said, known),
+        }
+    }
+
+    /// A value's field of that name, within any names around it.
+    pub(super) fn field<'v>(&self, value: &'v Json, name: &str) -> Option<&'v Json> {
+        let Json::Object(fields) = value else {
+            return value.as_str().filter(|it| same_word(name, it)).map(|_| &Json::Null);
+        };
+        let own = fields.iter().find(|(known, _)| self.same(name, known)).map(|(_, it)| it);
+        own.or_else(|| self.field(wrapped(value)?.1, name))
+    }
+
+    /// Whether all that is said of a value is true of it.
+    pub(super) fn fits(&self, said: &Json, value: &Json) -> bool {
+        match (said, value, wrapped(value)) {
+            (Json::Object(fields), ..) => fields.iter().all(|(name, said)| {
+                self.field(value, name).is_some_and(|value| self.fits(said, value))
+            }),
+            (Json::String(said), _, Some((name, _))) => self.same(said, name),
+            (_, _, Some((_, inner))) => self.fits(said, inner),
+            (Json::Array(said), Json::Array(items), _) => {
+                said.len() == items.len()
+                    && said.iter().zip(items).all(|(said, item)| self.fits(said, item))
+            }
+            (Json::Number(many), Json::Array(items), _) => {
+                many.as_u64() == Some(items.len() as u64)
+            }
+            _ => scalar(said).zip(scalar(value)).is_some_and(|(said, it)| self.same(&said, &it)),
+        }
+    }
+
+    /// The fields in which what is said does not fit a value that is called so.
+    pub(super) fn differences(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
+        if self.fits(said, value) {
+            return Vec::new();
+        }
+        let differs = |field: &str, said: &Json, model: Option<String>, fields| Difference {
+            field: if field.is_empty() { "the value".to_string() } else { field.to_string() },
+            system: shown(said),
+            model,
+            fields,
+        };
+        match (said, innermost(value)) {
+            (Json::Object(fields), Json::Object(known)) if self.share_a_field(fields, value) => {
+                let of_field = |(name, said): (&String, &Json)| {
+                    let path = [called, name].join(if called.is_empty() { "" } else { "." });
+                    match self.field(value, name) {
+                        Some(value) => self.differences(said, value, &path),
+                        None => vec![differs(&path, said, None, known.keys().cloned().collect())],
+                    }
+                };
+                fields.iter().flat_map(of_field).collect()
+            }
+            (Json::Array(said), Json::Array(items)) if said.len() == items.len() => {
+                let items = said.iter().zip(items).enumerate();
+                let of_item =
+                    |(at, (said, item))| self.differences(said, item, &format!("{called}[{at}]"));
+                items.flat_map(of_item).collect()
+            }
+            (Json::Number(_), Json::Array(items)) => {
+                let field = format!("the length of {called}");
+                vec![differs(&field, said, Some(items.len().to_string()), Vec::new())]
+            }
+            _ => vec![differs(called, said, Some(shown(value)), Vec::new())],
+        }
+    }
+
+    /// Whether both are of one variant, so that their fields can be compared.
+    fn share_a_field(&self, said: &Map<String, Json>, value: &Json) -> bool {
+        wrapped(value).is_none() || said.keys().any(|name| self.field(value, name).is_some())
+    }
+
+    /// A number for those fields of a value that `form` has. What is said has the same number as any value
+    /// that it fits. Nothing, if the value lacks such a field.
+    pub(super) fn key(&self, form: &Json, value: &Json, whose: Side) -> Option<u64> {
+        let mut hasher = FxHasher::default();
+        hasher.write_u64(form_of(form));
+        self.hash(form, value, whose, &mut hasher)?;
+        Some(hasher.finish())
+    }
+
+    fn hash(&self, form: &Json, value: &Json, whose: Side, into: &mut FxHasher) -> Option<()> {
+        let text = match (form, wrapped(value), bare(value)) {
+            (Json::Object(fields), ..) => {
+                return fields.iter().try_for_each(|(name, form)| {
+                    let field = match whose {
+                        Side::System => value.get(name),
+                        Side::Model => self.field(value, name),
+                    };
+                    self.hash(form, field?, whose, into)
+                });
+            }
+            (Json::String(_), Some((name, _)), _) => Cow::Borrowed(name),
+            (_, _, Json::Array(items)) => Cow::Owned(items.len().to_string()),
+            (_, _, bare) => scalar(bare)?,
+        };
+        let (named, printed) = (self.node(&text), NodeId::printed(&text));
+        match if whose == Side::Model { printed.or(named) } else { named.or(printed) } {
+            Some(node) => node.hash(into),
+            None => letters(&text).for_each(|letter| letter.hash(into)),
+        }
+        into.write_u8(0xff);
+        Some(())
+    }
+}
+
+/// Whose a value is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Side {
+    System,
+    Model,
+}
+
+/// A number for which fields a value has, and which of them are texts.
+pub(super) fn form_of(value: &Json) -> u64 {
+    let mut hasher = FxHasher::default();
+    hasher.write_u8(1 + u8::from(value.is_string()));
+    for (name, inner) in value.as_object().into_iter().flatten() {
+        (name, form_of(inner)).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+/// Gives each thing that is said one of several values, a different one each.
+pub(super) struct Pairing {
+    /// By value, what is said of it.
+    pub(super) said_of: Vec<Option<usize>>,
+}
+
+impl Pairing {
+    pub(super) fn of(values: usize) -> Pairing {
+        Pairing { said_of: vec![None; values] }
+    }
+
+    /// Finds a value for one more. Those before it move on to other values where they must.
+    pub(super) fn add(&mut self, said: usize, fits: &dyn Fn(usize, usize) -> bool) -> bool {
+        self.place(said, fits, &mut Vec::new())
+    }
+
+    fn place(
+        &mut self,
+        said: usize,
+        fits: &dyn Fn(usize, usize) -> bool,
+        tried: &mut Vec<usize>,
+    ) -> bool {
+        let mut values = 0..self.said_of.len();
+        let free = values.clone().find(|&it| self.said_of[it].is_none() && fits(said, it));
+        let found = free.or_else(|| {
+            values.find(|&value| match self.said_of[value] {
+                Some(other) if !tried.contains(&value) && fits(said, value) => {
+                    tried.push(value);
+                    self.place(other, fits, tried)
+                }
+                Some(_) | None => false,
+            })
+        });
+        found.inspect(|&value| self.said_of[value] = Some(said)).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn names() -> NodeNames {
+        NodeNames(vec![("1".to_string(), NodeId(0)), ("n1".to_string(), NodeId(2))])
+    }
+
+    #[test]
+    fn what_debug_prints_becomes_json() {
+        for (text, json) in [
+            ("Elected { term: Term(2) }", json!({"elected": {"term": 2}})),
+            ("V { by: Some(n1), to: None }", json!({"v": {"by": "n1", "to": null}})),
+            ("Leader(Leader { next: Index(-1) })", json!({"leader": {"next": {"index": -1}}})),
+            ("Put(\"a b\", [true], ())", json!({"put": ["a b", [true], null]})),
+            ("{n0: {1, 2}}", json!({"n0": [1, 2]})),
+            ("RolledBack", json!("rolled_back")),
+        ] {
+            assert_eq!(read_printed(text, ""), json, "{text}");
+        }
+    }
+
+    #[test]
+    fn what_fits_a_value_has_its_key_and_nothing_false_fits() {
+        let value = json!({"append": {"term": 1, "by": "n0", "entries": [{"term": 1}],
+            "next": {"index": 5}, "role": {"pre_candidate": {"votes": []}}, "vote": null}});
+        for (said, fits) in [
+            (json!({}), true),
+            (json!("Append"), true),
+            (json!("vote"), false),
+            (json!({"term": 1}), true),
+            (json!({"vote": {"term": 1}}), false),
+            (json!({"append": {"term": 1, "by": 1}}), true),
+            (json!({"append": {"by": "n0"}}), true),
+            (json!({"append": {"by": "n1"}}), false),
+            (json!({"append": {"term": -1}}), false),
+            (json!({"append": {"trem": 1}}), false),
+            (json!({"entries": 1, "next": 5}), true),
+            (json!({"entries": 2}), false),
+            (json!({"entries": [{"term": 1}]}), true),
+            (json!({"entries": [{"term": 2}]}), false),
+            (json!({"role": "PreCandidate", "vote": null}), true),
+            (json!({"role": "candidate"}), false),
+            (json!({"role": {"votes": 0}}), true),
+            (json!({"vote": "None"}), true),
+            (json!({"term": null}), false),
+        ] {
+            let names = names();
+            assert_eq!(names.fits(&said, &value), fits, "{said}");
+            assert_eq!(names.differences(&said, &value, "").is_empty(), fits, "{said}");
+            let keys = [(&said, Side::System), (&value, Side::Model)];
+            let [own, models] = keys.map(|(of, whose)| names.key(&said, of, whose));
+            assert!(!fits || own.is_some() && own == models, "{said}");
+        }
+    }
+
+    #[test]
+    fn a_difference_names_its_field() {
+        let value = json!({"append": {"term": 1, "entries": [{"term": 1, "at": 1}]}});
+        let said = json!({"append": {"trem": 1, "entries": [{"term": 2}]}});
+        let found = names().differences(&said, &value, "");
+        let found: Vec<String> = found.iter().map(ToString::to_string).collect();
+        assert!(
+            found.contains(&"append.entries[0].term is 2 in the system, 1 in the model".into())
+        );
+        assert!(found.iter().any(|it| it.starts_with("the model has no field append.trem; it")));
+    }
+
+    #[test]
+    fn what_is_said_vaguely_makes_room_for_what_is_said_exactly() {
+        let fits = |said: usize, value: usize| said == 0 || value == 0;
+        let mut pairing = Pairing::of(2);
+        assert!(pairing.add(0, &fits) && pairing.add(1, &fits) && !pairing.add(2, &fits));
+        assert_eq!(pairing.said_of, [Some(1), Some(0)]);
+    }
+}

@@ -1,0 +1,396 @@
+//! How one node gets over its next line.
+//!
+//! Steps without a line are taken as late as they can be: at the node itself, or at another one that must
+//! send it a message. Nodes meet only through messages, so every run can be put into that order.
+
+use std::rc::Rc;
+
+use super::explanation::{DistinctRuns, Evidence, Explanation, NodePhase, NodeSoFar};
+use super::follower::{Follower, Reaction, StepCause, cost};
+use super::line::{LogLine, Verb};
+use super::views::StateView;
+use crate::conformance::fields::Pairing;
+use crate::protocol::NodeId;
+use crate::protocol::step::Act;
+use crate::system::untyped::AnyAct;
+
+/// Something that may reach a node, in a run that took so many unlogged steps for it.
+type Offer = (Rc<Explanation>, u32, StepCause);
+
+/// Runs in which a node has taken unlogged steps, the fewest first.
+struct Detours<'a> {
+    by_steps: Vec<Vec<Explanation>>,
+    seen: DistinctRuns<'a>,
+    /// The runs with so many steps come next.
+    steps: usize,
+}
+
+impl Detours<'_> {
+    fn push(&mut self, run: Explanation, steps: u32) {
+        self.by_steps.resize_with(self.by_steps.len().max(steps as usize + 1), Vec::new);
+        self.by_steps[steps as usize].push(run);
+    }
+
+    fn next_ones(&mut self) -> Option<(Vec<Rc<Explanation>>, u32)> {
+        let mut runs = std::mem::take(self.by_steps.get_mut(self.steps)?);
+        runs.sort_by_key(|run| run.cost);
+        runs.retain(|run| self.seen.insert(run, false).is_some());
+        self.steps += 1;
+        Some((runs.into_iter().map(Rc::new).collect(), self.steps as u32 - 1))
+    }
+}
+
+impl<'a> Follower<'a> {
+    fn detours(&self, run: &Explanation) -> Detours<'a> {
+        let seen = DistinctRuns::new(&self.scenario.protocol, self.faults);
+        Detours { by_steps: vec![vec![run.clone()]], seen, steps: 0 }
+    }
+
+    /// Whether the rest of this round is left out.
+    fn gives_up(&mut self) -> bool {
+        self.pruned |= self.is_spent();
+        self.is_spent()
+    }
+
+    /// All runs in which the node has explained its next line, behind so many unlogged steps at most.
+    pub(super) fn advance(&mut self, run: &Explanation, me: NodeId, most: u32) -> Vec<Explanation> {
+        let (line, mut found) = (self.next_line(run, me), Vec::new());
+        if run.of(me).phase == NodePhase::Unstarted {
+            let first = line.filter(|it| it.verb == Some(Verb::Life) && it.kind == "start");
+            for reaction in self.react(run, me, &StepCause::of(Act::Wiped), None) {
+                self.explain(run, &reaction, first.as_deref(), &mut found);
+            }
+            return found;
+        }
+        let Some(line) = line else { return found };
+        let mut detours = self.detours(run);
+        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.gives_up()) {
+            for run in runs {
+                if line.verb.is_none() && self.look(&run, me, &line, &mut found) {
+                    continue;
+                }
+                for (run, _, cause) in self.logged_offers(&run, me, &line, most - spent) {
+                    self.take_logged(&run, me, (&cause, &line), &mut found);
+                }
+                let explains = line.verb.is_none_or(|verb| !verb.is_cause());
+                for (run, more, cause) in self.unlogged_offers(&run, me, &[me], most - spent) {
+                    if !explains && self.cut && spent + more == most {
+                        continue;
+                    }
+                    for reaction in self.react(&run, me, &cause, line.clock) {
+                        if explains {
+                            self.explain(&run, &reaction, None, &mut found);
+                        }
+                        let next = self.take_unlogged(&run, &reaction, spent + more < most);
+                        for next in self.repeated(next, me, &cause) {
+                            detours.push(next, spent + more + 1);
+                        }
+                    }
+                }
+            }
+        }
+        found
+    }
+
+    /// A run behind an unlogged step; and where that is a timeout, those in which it comes again and again. A
+    /// node that is cut off has many in a row.
+    fn repeated(
+        &mut self,
+        run: Option<Explanation>,
+        me: NodeId,
+        cause: &StepCause,
+    ) -> Vec<Explanation> {
+        let mut runs = Vec::from_iter(run);
+        while let (Some(last), Act::Timeout(timer)) = (runs.last(), &cause.act) {
+            let NodeSoFar { node, phase, .. } = last.of(me);
+            if runs.len() > self.repeats || *phase == NodePhase::Dying || !node.has_set(timer) {
+                break;
+            }
+            let reaction = self.react(last, me, cause, None).into_iter().next();
+            match reaction.and_then(|it| self.take_unlogged(last, &it, true)) {
+                Some(next) if next.of(me).node != *node => runs.push(next),
+                Some(_) | None => break,
+            }
+        }
+        runs
+    }
+
+    /// Passes a line that tells only the state, if that is so.
+    fn look(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        line: &LogLine,
+        found: &mut Vec<Explanation>,
+    ) -> bool {
+        let NodeSoFar { node, at, phase, .. } = run.of(me);
+        let state = StateView::of(&self.scenario.protocol, &node.state);
+        let fits = state.fits(&self.lines.reader.names, line);
+        match fits {
+            true => found.push(passing(run, me, (at + 1, *phase))),
+            false => self.miss_state(run, (me, *at), None, &state),
+        }
+        fits
+    }
+
+    /// What a line names, with what other nodes must do unlogged to send it.
+    fn logged_offers(
+        &mut self,
+        run: &Rc<Explanation>,
+        me: NodeId,
+        line: &Rc<LogLine>,
+        most: u32,
+    ) -> Vec<Offer> {
+        let own = run.of(me);
+        let is_behind = line.clock.zip(own.node.clock).is_some_and(|(said, now)| said < now);
+        if is_behind || !own.node.up && !line.ends_a_life() {
+            let why = if is_behind { "'s clock goes back" } else { " is down" };
+            self.refuse(run, me, || format!("{me}{why}"));
+            return Vec::new();
+        }
+        let here = |cause| (Rc::clone(run), 0, cause);
+        let mut offers: Vec<Offer> =
+            self.logged_causes(run, me, line).into_iter().map(here).collect();
+        let sends = |from: &NodeId| line.peer.is_none_or(|peer| peer == *from);
+        for from in self.scenario.node_ids().filter(sends) {
+            if line.verb != Some(Verb::Receive) {
+                break;
+            }
+            offers.extend(self.logged_arrivals(run, (from, me), (line, 0)).into_iter().map(here));
+            if offers.is_empty() {
+                self.miss_message(run, (from, me), line);
+            }
+            for (run, spent, behind) in self.senders(run, (from, me), &[me], most) {
+                let causes = self.logged_arrivals(&run, (from, me), (line, behind));
+                if causes.is_empty() {
+                    self.miss_message(&run, (from, me), line);
+                }
+                offers.extend(causes.into_iter().map(|cause| (Rc::clone(&run), spent, cause)));
+            }
+        }
+        offers
+    }
+
+    /// What may reach a node without a line, with what other nodes must do unlogged to send it. Those that
+    /// `wait` do nothing: what they do later cannot come before it.
+    fn unlogged_offers(
+        &mut self,
+        run: &Rc<Explanation>,
+        me: NodeId,
+        wait: &[NodeId],
+        most: u32,
+    ) -> Vec<Offer> {
+        if run.of(me).phase == NodePhase::Dying {
+            return Vec::new();
+        }
+        let here = self.unlogged_causes(run, me).into_iter();
+        let mut offers: Vec<Offer> = here.map(|cause| (Rc::clone(run), 0, cause)).collect();
+        if run.of(me).node.up && !(self.speaks(me) && self.lines.kinds.include_all(Verb::Receive)) {
+            for from in self.scenario.node_ids() {
+                for (run, spent, behind) in self.senders(run, (from, me), wait, most) {
+                    let causes = self.unlogged_arrivals(&run, (from, me), behind);
+                    offers.extend(causes.into_iter().map(|cause| (Rc::clone(&run), spent, cause)));
+                }
+            }
+        }
+        offers
+    }
+
+    /// The runs whose last unlogged step sends something from one node to the other: each with its number of
+    /// steps, and the last stamp on that link before.
+    fn senders(
+        &mut self,
+        run: &Explanation,
+        (from, to): (NodeId, NodeId),
+        wait: &[NodeId],
+        most: u32,
+    ) -> Vec<(Rc<Explanation>, u32, u32)> {
+        let mut found = Vec::new();
+        if wait.contains(&from) {
+            return found;
+        }
+        if most == 0 {
+            self.probe(run, wait);
+            return found;
+        }
+        let (mut detours, wait) = (self.detours(run), [wait, &[from]].concat());
+        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.gives_up()) {
+            for run in runs {
+                if spent == most {
+                    self.probe(&run, &wait[..wait.len() - 1]);
+                    continue;
+                }
+                for (run, more, cause) in self.unlogged_offers(&run, from, &wait, most - spent - 1)
+                {
+                    let behind = run.link(from, to).sent;
+                    for reaction in self.react(&run, from, &cause, None) {
+                        let Some(next) = self.take_unlogged(&run, &reaction, true) else {
+                            continue;
+                        };
+                        if next.link(from, to).sent > behind {
+                            found.push((Rc::new(next.clone()), spent + more + 1, behind));
+                        }
+                        detours.push(next, spent + more + 1);
+                    }
+                }
+            }
+        }
+        found
+    }
+
+    /// Finds out whether any node but those that wait could take an unlogged step.
+    pub(super) fn probe(&mut self, run: &Explanation, wait: &[NodeId]) {
+        for me in self.scenario.node_ids().filter(|node| !wait.contains(node)) {
+            if self.cut {
+                return;
+            }
+            if run.of(me).phase == NodePhase::Started {
+                for cause in self.unlogged_causes(run, me) {
+                    for reaction in self.react(run, me, &cause, None) {
+                        self.take_unlogged(run, &reaction, false);
+                    }
+                }
+            }
+        }
+    }
+
+    /// The run behind a step without any line, if it may have none, changes something and is `affordable`.
+    fn take_unlogged(
+        &mut self,
+        run: &Explanation,
+        reaction: &Reaction,
+        affordable: bool,
+    ) -> Option<Explanation> {
+        let (me, act) = (reaction.step.node, &reaction.step.act);
+        let (own, line) = (run.of(me), self.next_line(run, me));
+        let shows = self.speaks(me) && reaction.effects.iter().any(|(_, effect)| effect.logged);
+        if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
+            return None;
+        }
+        let makes_way = !self.faults.loses && matches!(act, Act::Deliver { .. });
+        let sends = reaction.effects.iter().any(|(to, _)| to.is_some());
+        if !makes_way && !sends && reaction.node == own.node {
+            return None;
+        }
+        self.order_matters = true;
+        // It may have happened at any moment before that line's.
+        self.pruned |= own.node.clock.is_some() && line.is_some_and(|line| line.clock.is_some());
+        if !affordable {
+            self.cut = true;
+            return None;
+        }
+        let what = self.named(act);
+        self.guess(!matches!(act, Act::Deliver { .. }), format!("a line for each `{what}`"));
+        let phase = if shows { NodePhase::Dying } else { NodePhase::Started };
+        let mut next = self.after(run, reaction, (own.at, phase), Evidence::Nothing);
+        next.cost += cost::UNLOGGED;
+        Some(next)
+    }
+
+    /// An act as its line would begin: `timeout election`.
+    pub(super) fn named(&mut self, act: &AnyAct) -> String {
+        let (verb, value) = match act {
+            Act::Deliver { message, .. } => (Verb::Receive, message),
+            Act::Timeout(timer) => (Verb::Timeout, timer),
+            Act::Input { input, .. } => (Verb::Input, input),
+            Act::Tick => return "clock".to_string(),
+            Act::Wiped => return "life wipe".to_string(),
+            other => return format!("life {other}"),
+        };
+        format!("{} {}", verb.name(), self.view(verb, value).kind()).trim_end().to_string()
+    }
+
+    fn take_logged(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        (cause, line): (&StepCause, &LogLine),
+        found: &mut Vec<Explanation>,
+    ) {
+        let own = run.of(me);
+        let is_passed_over = match &cause.act {
+            Act::Input { input, .. } => !own.node.accepts(&self.scenario.protocol, me, input),
+            Act::Crash => !own.node.up,
+            _ => false,
+        };
+        if is_passed_over {
+            self.look(run, me, line, found);
+            return;
+        }
+        for reaction in self.react(run, me, cause, line.clock) {
+            self.explain(run, &reaction, Some(line), found);
+        }
+    }
+
+    /// Holds a step to its node's next lines: to the one that names its cause, if there is one, and to those
+    /// that tell what it sent and told, in any order.
+    fn explain(
+        &mut self,
+        run: &Explanation,
+        reaction: &Reaction,
+        cause: Option<&LogLine>,
+        found: &mut Vec<Explanation>,
+    ) {
+        let (me, effects) = (reaction.step.node, &reaction.effects);
+        let (first, starts) = (run.of(me).at, run.of(me).phase == NodePhase::Unstarted);
+        let state = StateView::of(&self.scenario.protocol, &reaction.node.state);
+        if cause.is_some_and(|line| !state.fits(&self.lines.reader.names, line)) {
+            return self.miss_state(run, (me, first), Some(reaction), &state);
+        }
+        let evidence = match (starts, cause) {
+            (true, _) => Evidence::Start,
+            (false, Some(_)) => Evidence::Cause,
+            (false, None) => Evidence::Effects,
+        };
+        let mut at = first + usize::from(cause.is_some());
+        let (mut pairing, mut said) = (Pairing::of(effects.len()), Vec::<Rc<LogLine>>::new());
+        let mut owed = effects.iter().filter(|(_, it)| it.logged && self.speaks(me)).count();
+        loop {
+            let (next, names) = (self.lines.line(me, at), &self.lines.reader.names);
+            if next.as_ref().is_some_and(|it| it.verb.is_none() && state.fits(names, it)) {
+                at += 1;
+                continue;
+            }
+            let dies = next.as_ref().is_none_or(|line| line.ends_a_life());
+            if (at > first || starts) && (owed == 0 || dies) {
+                let phase = if owed == 0 { NodePhase::Started } else { NodePhase::Dying };
+                found.push(self.after(run, reaction, (at, phase), evidence));
+                let may_be_lost = !starts && cause.is_none_or(|line| !line.ends_a_life());
+                if dies && next.is_some() && may_be_lost && reaction.node != run.of(me).node {
+                    found.push(self.after(run, reaction, (at, NodePhase::Dying), Evidence::Undone));
+                }
+            }
+            let (Some(next), names) = (next.filter(|_| !dies), &self.lines.reader.names) else {
+                return;
+            };
+            said.push(Rc::clone(&next));
+            let fits = |line: usize, effect: usize| {
+                let (line, (to, effect)) = (&said[line], &effects[effect]);
+                line.verb == Some(if to.is_some() { Verb::Send } else { Verb::Event })
+                    && line.peer.is_none_or(|peer| Some(peer) == *to)
+                    && effect.fits(names, line)
+            };
+            let is_effect = next.verb.is_some_and(|verb| !verb.is_cause());
+            let is_paired = is_effect && pairing.add(said.len() - 1, &fits);
+            if is_paired && !state.fits(names, &next) || next.verb.is_none() && at == first {
+                return self.miss_state(run, (me, at), Some(reaction), &state);
+            }
+            if !is_paired {
+                if owed > 0 || at == first && !starts {
+                    self.miss_effect(run, at, (reaction, &state), &pairing);
+                }
+                return;
+            }
+            let unpaired = effects.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
+            owed = unpaired.filter(|((_, effect), _)| effect.logged).count();
+            at += 1;
+        }
+    }
+}
+
+/// The run in which a node has passed lines without a step.
+fn passing(run: &Explanation, me: NodeId, (at, phase): (usize, NodePhase)) -> Explanation {
+    let mut next = run.clone();
+    next.nodes[me.index()] = NodeSoFar::new(run.of(me).node.clone(), at, phase);
+    next
+}

@@ -1,0 +1,243 @@
+//! The search over the whole log. In each round, every run that is kept explains one more step.
+//!
+//! As long as nothing is left out, the runs are all there are, and a line that none explains does not fit.
+//! Where the log says too little for that, only the likeliest runs are kept. When those end, the search goes
+//! back some rounds, and tries again with more runs and more unlogged steps.
+
+use super::explanation::{DistinctRuns, Explanation, NodePhase};
+use super::follower::{Follower, cost};
+use crate::protocol::NodeId;
+
+/// So many runs are kept while they are all there are.
+const ALL: usize = 256;
+
+/// The line that was written first gets so many unlogged steps before a later one is tried.
+const PATIENCE: u32 = 3;
+
+/// How hard the search tries: at first, and each time that it has gone back in vain.
+#[derive(Clone, Copy)]
+struct Breadth(u32);
+
+impl Breadth {
+    fn scale(self) -> usize {
+        1 << (2 * self.0.min(14))
+    }
+
+    /// How many runs are kept.
+    fn runs(self) -> usize {
+        2 * self.scale()
+    }
+
+    /// How many more unlogged steps are tried than a line needs.
+    fn slack(self) -> u32 {
+        (1 << self.0.min(14)) / 2
+    }
+
+    /// How many handlers one round may call.
+    fn tries(self) -> u64 {
+        5_000 * self.scale() as u64
+    }
+
+    /// How many rounds it goes back; and for four times as many, a line may be put off.
+    fn rounds(self) -> usize {
+        4 * self.scale()
+    }
+
+    /// Whether the nodes' lines are tried in every order.
+    fn all_orders(self) -> bool {
+        self.0 >= 2
+    }
+}
+
+/// How a search ended.
+pub(super) enum SearchEnd {
+    /// The first run explains the whole log.
+    Fits,
+    /// No run gets further.
+    Refuted,
+    /// Runs were left out, and the effort is spent.
+    Uncertain,
+    /// It was told to end.
+    Stopped(String),
+}
+
+/// The runs of earlier rounds: all of the last ones, and fewer the older they are.
+struct EarlierRounds(Vec<(usize, Vec<Explanation>)>);
+
+impl EarlierRounds {
+    fn keep(&mut self, round: usize, runs: &[Explanation]) {
+        self.0.retain(|(kept, _)| *kept == 0 || (round - kept) >> kept.trailing_zeros() < 4);
+        self.0.push((round, runs.to_vec()));
+    }
+
+    /// The last round that is kept, of those up to that one. All behind it are forgotten.
+    fn back_to(&mut self, round: usize) -> (usize, Vec<Explanation>) {
+        self.0.retain(|(kept, _)| *kept <= round);
+        self.0.pop().expect("the first round is kept")
+    }
+}
+
+pub(super) struct Beam<'a> {
+    pub(super) follower: Follower<'a>,
+    /// The most unlogged steps before a line, if that is known.
+    bound: Option<u32>,
+    breadth: Breadth,
+    /// The runs that got furthest, and in which round.
+    pub(super) furthest: (usize, Vec<Explanation>),
+    /// Whether the nodes' lines were tried in one order only, since the first round.
+    one_order: bool,
+}
+
+impl<'a> Beam<'a> {
+    pub(super) fn new(follower: Follower<'a>, bound: Option<u32>) -> Beam<'a> {
+        Beam { follower, bound, breadth: Breadth(0), furthest: (0, Vec::new()), one_order: false }
+    }
+
+    /// Whether nothing was left out since the first round.
+    fn is_complete(&self) -> bool {
+        !(self.follower.pruned || self.one_order && self.follower.order_matters)
+    }
+
+    /// Searches until so many handlers were called without getting further.
+    pub(super) fn search(&mut self, effort: u64) -> Result<SearchEnd, String> {
+        let (mut round, mut runs) = (0, vec![self.follower.beginning()?]);
+        let (mut earlier, total) = (EarlierRounds(Vec::new()), self.follower.lines.total());
+        let (mut explained, mut tries_then, mut stuck_at) = (0, 0, 0);
+        self.furthest = (0, runs.clone());
+        loop {
+            let best = runs.iter().map(Explanation::explained).max();
+            if let Some(best) = best.filter(|it| (*it, round) > (explained, self.furthest.0)) {
+                let furthest = runs.iter().filter(|run| run.explained() == best);
+                self.furthest = (round, furthest.cloned().collect());
+                let mut started = self.furthest.1[0].nodes.iter();
+                if best == total && started.all(|node| node.phase != NodePhase::Unstarted) {
+                    return Ok(SearchEnd::Fits);
+                }
+                if best > explained {
+                    (explained, tries_then) = (best, self.follower.tries);
+                    self.follower.guesses.clear();
+                }
+            }
+            self.follower.explained = explained;
+            if let Some(why) = self.follower.stopped.clone() {
+                return Ok(SearchEnd::Stopped(why));
+            }
+            if runs.is_empty() && self.is_complete() {
+                return Ok(SearchEnd::Refuted);
+            }
+            // To go through the log once more is no effort.
+            let end = tries_then.saturating_add(effort).saturating_add(4 * explained as u64);
+            if self.follower.tries >= end || runs.is_empty() && self.breadth.0 == 14 {
+                return Ok(SearchEnd::Uncertain);
+            }
+            if runs.is_empty() {
+                (stuck_at, self.breadth) = (explained, Breadth(self.breadth.0 + 1));
+                (round, runs) =
+                    earlier.back_to(self.waits_since().saturating_sub(self.breadth.rounds()));
+                if round == 0 {
+                    (self.follower.pruned, self.one_order) = (false, false);
+                }
+            } else if explained > stuck_at + 8 && !self.is_complete() && self.is_in_step() {
+                self.breadth = Breadth(0);
+            }
+            earlier.keep(round, &runs);
+            self.follower.last_try = end.min(self.follower.tries + self.breadth.tries());
+            runs = self.round(&runs);
+            round += 1;
+        }
+    }
+
+    /// The round since which the furthest run has put off a line.
+    fn waits_since(&self) -> usize {
+        self.furthest.0.saturating_sub(self.furthest.1[0].lag as usize)
+    }
+
+    fn is_in_step(&self) -> bool {
+        self.furthest.1[0].lag == 0
+    }
+
+    fn round(&mut self, runs: &[Explanation]) -> Vec<Explanation> {
+        self.follower.window = 4 << self.breadth.0;
+        self.follower.repeats = if self.bound.is_some() { 0 } else { 4 * self.breadth.0 as usize };
+        self.one_order |= !self.breadth.all_orders();
+        let (mut found, mut enough) = (Vec::new(), u32::MAX);
+        for most in 0.. {
+            let mut cut = false;
+            for run in runs {
+                cut |= self.successors(run, most, &mut found);
+            }
+            if !found.is_empty() {
+                enough = enough.min(most + self.breadth.slack());
+            }
+            if !cut || self.follower.is_spent() || most >= enough {
+                self.follower.pruned |= cut;
+                break;
+            }
+        }
+        self.likeliest(found)
+    }
+
+    /// The nodes that have something to explain, by when that was written.
+    pub(super) fn in_order(follower: &Follower<'_>, run: &Explanation) -> Vec<NodeId> {
+        let mut nodes: Vec<NodeId> = follower.scenario.node_ids().collect();
+        if let Some(first) = nodes.iter().find(|me| run.of(**me).phase == NodePhase::Unstarted) {
+            return vec![*first];
+        }
+        let rank = |me: &NodeId| follower.lines.rank(*me, run.of(*me).at);
+        nodes.retain(|me| rank(me).is_some());
+        nodes.sort_by_key(rank);
+        nodes
+    }
+
+    /// Adds the runs that explain one step more, and says whether more unlogged steps might give others.
+    fn successors(&mut self, run: &Explanation, most: u32, found: &mut Vec<Explanation>) -> bool {
+        let (all_orders, before) = (self.breadth.all_orders(), found.len());
+        let (mut most, mut put_off, mut cut) = (most, false, false);
+        for me in Beam::in_order(&self.follower, run) {
+            self.follower.cut = false;
+            let bounded = most.min(self.bound.unwrap_or(u32::MAX));
+            let next = self.follower.advance(run, me, bounded);
+            let (is_open, advances) =
+                (self.follower.cut && Some(bounded) != self.bound, !next.is_empty());
+            let (lag, more) = if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, 0) };
+            found.extend(next.into_iter().map(|it| Explanation {
+                lag,
+                cost: it.cost + more,
+                ..it
+            }));
+            cut |= is_open;
+            if advances && !all_orders {
+                break;
+            }
+            if (advances || is_open) && !put_off {
+                let patience = if all_orders { 1 } else { PATIENCE };
+                if is_open && run.lag as usize >= 4 * self.breadth.rounds() || most < patience {
+                    return true;
+                }
+                (most, put_off) = (most - patience, true);
+            }
+        }
+        // A node that has no more lines was never asked what it may do without.
+        if found.len() == before {
+            self.follower.cut = false;
+            self.follower.probe(run, &[]);
+        }
+        cut
+    }
+
+    /// Those that are kept: the cheapest, and before a second one with the same nodes rather another.
+    fn likeliest(&mut self, mut found: Vec<Explanation>) -> Vec<Explanation> {
+        if found.len() < 2 {
+            return found;
+        }
+        found.sort_by_key(|run| run.cost);
+        let mut distinct =
+            DistinctRuns::new(&self.follower.scenario.protocol, self.follower.faults);
+        let ranks: Vec<usize> = found.iter().filter_map(|run| distinct.insert(run, true)).collect();
+        let mut runs: Vec<_> = distinct.into_runs().into_iter().zip(ranks).collect();
+        runs.sort_by_key(|(run, rank)| run.cost + cost::UNLOGGED * *rank as u64);
+        let most = self.breadth.runs().max(if self.is_complete() { ALL } else { 0 });
+        self.follower.pruned |= runs.len() > most;
+        runs.into_iter().take(most).map(|(run, _)| run).collect()
+    }
+}

@@ -1,0 +1,271 @@
+//! What may reach a node next: what its next line names, or what may happen without a line.
+
+use std::rc::Rc;
+
+use serde_json::Value as Json;
+
+use super::explanation::Explanation;
+use super::follower::{Follower, StepCause, cost, on_link};
+use super::line::{LogLine, Verb};
+use super::link::Posted;
+use crate::conformance::fields::{Side, form_of, kind, shown};
+use crate::protocol::step::Act;
+use crate::protocol::{ClientId, NodeId};
+use crate::shape::clear;
+use crate::system::untyped::{Value, ValueRole};
+
+/// An input of one of the scenario's clients.
+struct ClientInput {
+    client: usize,
+    input: Value,
+    /// Whether the client has asked it before.
+    again: bool,
+}
+
+impl Follower<'_> {
+    /// What may reach the node without a line, of what is there already.
+    pub(super) fn unlogged_causes(&mut self, run: &Explanation, me: NodeId) -> Vec<StepCause> {
+        let (node, speaks, mut causes) = (&run.of(me).node, self.speaks(me), Vec::new());
+        let may = |kind| !self.lines.kinds.include(Verb::Life, kind) && self.scenario.can_crash(me);
+        let lives = [("restart", Act::Restart), ("wipe", Act::Wiped)].into_iter();
+        let wipes = self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes;
+        let lives = lives.filter(|(kind, act)| may(kind) && (wipes || *act == Act::Restart));
+        causes.extend(lives.map(|(_, act)| StepCause { cost: cost::DYING, ..StepCause::of(act) }));
+        if node.clock.is_some() && self.next_line(run, me).is_none_or(|it| it.clock.is_none()) {
+            causes.push(StepCause::of(Act::Tick));
+        }
+        if !node.up {
+            return causes;
+        }
+        for from in self.scenario.node_ids() {
+            causes.extend(self.unlogged_arrivals(run, (from, me), 0));
+        }
+        for (timer, _) in &node.timers {
+            if !(speaks && self.view(Verb::Timeout, timer).logged) {
+                causes.push(StepCause::of(Act::Timeout(timer.clone())));
+            }
+        }
+        if !(speaks && self.lines.kinds.include_all(Verb::Input)) {
+            for asked in self.client_inputs(run, me) {
+                if !(speaks && self.view(Verb::Input, &asked.input).logged) {
+                    causes.extend(self.guessed_input(run, me, asked));
+                }
+            }
+        }
+        causes
+    }
+
+    /// The messages behind that stamp that may arrive without a line.
+    pub(super) fn unlogged_arrivals(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        behind: u32,
+    ) -> Vec<StepCause> {
+        let (link, speaks) = (run.link(from, me), self.speaks(me));
+        let waiting = link.lanes[0].iter().take_while(|posted| posted.stamp > behind);
+        let mut waiting = waiting.filter(|posted| {
+            !(speaks && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp)
+        });
+        let newest: Vec<_> = waiting.by_ref().take(self.window).map(|it| (0, it)).collect();
+        self.pruned |= waiting.next().is_some();
+        self.arrivals(run, (from, me), newest)
+    }
+
+    /// The deliveries of these messages, which are given the newest first: each once, the likeliest first.
+    fn arrivals(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        posted: Vec<(usize, &Posted)>,
+    ) -> Vec<StepCause> {
+        let (mut causes, heard) = (Vec::<StepCause>::new(), run.link(from, me).heard);
+        for (lane, Posted { parcel, stamp }) in posted.into_iter().rev() {
+            let (node, message) = (&run.of(me).node, parcel.message.clone());
+            if !node.takes(&self.scenario.protocol, me, from, &message) {
+                self.refuse(run, me, || format!("{me} defers {} now", clear(&message)));
+                continue;
+            }
+            let act = Act::Deliver { from, message };
+            if causes.iter().all(|earlier| earlier.act != act) {
+                let cost = if *stamp <= heard { cost::LATE } else { 0 };
+                causes.push(StepCause { act, posted: (lane, *stamp), asker: None, cost });
+            }
+        }
+        causes.sort_by_key(|cause| cause.cost);
+        causes
+    }
+
+    /// The messages behind that stamp that fit a line.
+    pub(super) fn logged_arrivals(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        (line, behind): (&LogLine, u32),
+    ) -> Vec<StepCause> {
+        let is_indexed = self.lines.forms.contains_key(&(form_of(&line.value), line.printed));
+        let form = if is_indexed { &line.value } else { &Json::Object(Default::default()) };
+        let key = self.lines.reader.names.key(form, &line.value, Side::System).unwrap_or_default();
+        let Some((place, _, alike)) = self.sent.get_full(&on_link(key, from, me)) else {
+            return Vec::new();
+        };
+        let (link, mixed, earliest) = (run.link(from, me), alike.mixed, alike.earliest);
+        let (mut found, mut vague, mut looked) = (Vec::new(), false, 0);
+        'lanes: for (lane, chain) in link.lanes.iter().enumerate() {
+            let since = chain.iter().take_while(|it| it.stamp >= earliest.max(behind + 1));
+            for posted in since.filter(|posted| posted.parcel.keys.contains(&key)) {
+                if !link.is_ready(self.faults, posted.stamp) {
+                    continue;
+                }
+                looked += 1;
+                if looked > self.window.saturating_mul(8) && !self.faults.in_order {
+                    self.pruned = true;
+                    break 'lanes;
+                }
+                let viewed = self.view(Verb::Receive, &posted.parcel.message);
+                if viewed.fits(&self.lines.reader.names, line) {
+                    found.push((lane, posted));
+                    vague = !viewed.is_told_whole(line);
+                    if !(self.faults.in_order || mixed && vague) {
+                        break 'lanes;
+                    }
+                }
+            }
+        }
+        self.sent[place].guessed |= vague;
+        self.order_matters |= vague && mixed || line.peer.is_none();
+        let causes = self.arrivals(run, (from, me), found);
+        if let [one, other, ..] = &causes[..] {
+            self.guess_between([one, other]);
+        }
+        causes
+    }
+
+    /// Notes the fields in which two messages differ that fit one line.
+    fn guess_between(&mut self, causes: [&StepCause; 2]) {
+        let [Act::Deliver { message: one, .. }, Act::Deliver { message: other, .. }] =
+            causes.map(|cause| &cause.act)
+        else {
+            return;
+        };
+        let [one, other] = [one, other].map(|message| self.view(Verb::Receive, message));
+        for differs in self.lines.reader.names.differences(&one.json, &other.json, "") {
+            self.guess(false, format!("the field {} of `receive`", differs.field));
+        }
+    }
+
+    /// What a line names that is no message.
+    pub(super) fn logged_causes(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        line: &Rc<LogLine>,
+    ) -> Vec<StepCause> {
+        match (line.verb, line.kind.as_str()) {
+            (Some(Verb::Life), "crash") => vec![StepCause::of(Act::Crash)],
+            (Some(Verb::Life), "wipe") => vec![StepCause::of(Act::Wiped)],
+            (Some(Verb::Life), _) => vec![StepCause::of(Act::Restart)],
+            (Some(Verb::Timeout), _) => {
+                let set: Vec<&Value> = run.of(me).node.timers.iter().map(|(it, _)| it).collect();
+                let mut fitting = set.clone();
+                fitting
+                    .retain(|it| self.view(Verb::Timeout, it).fits(&self.lines.reader.names, line));
+                if fitting.is_empty() {
+                    self.refuse(run, me, || {
+                        let set: Vec<String> = set.iter().map(clear).collect();
+                        let set = if set.is_empty() { "none".to_string() } else { set.join(", ") };
+                        format!("no such timer is set at {me}; set: {set}")
+                    });
+                }
+                fitting.into_iter().map(|it| StepCause::of(Act::Timeout(it.clone()))).collect()
+            }
+            (Some(Verb::Input), _) => self.logged_inputs(run, me, line),
+            (Some(Verb::Receive | Verb::Send | Verb::Event) | None, _) => Vec::new(),
+        }
+    }
+
+    /// The input that a line tells whole; or else those of the scenario's clients that fit it.
+    fn logged_inputs(&mut self, run: &Explanation, me: NodeId, line: &LogLine) -> Vec<StepCause> {
+        let mut known = self.client_inputs(run, me);
+        let read = self.scenario.protocol.files().read(ValueRole::Input, &line.value.to_string());
+        let fits = |this: &mut Self, it: &Value| {
+            this.view(Verb::Input, it).fits(&this.lines.reader.names, line)
+        };
+        let why = match read {
+            Ok(input) if fits(self, &input) => {
+                let own =
+                    known.iter().find(|it| it.input == input && !it.again).map(|it| it.client);
+                let client = own.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
+                let act = Act::Input { client: client.unwrap_or_default(), input };
+                return vec![StepCause { asker: own, ..StepCause::of(act) }];
+            }
+            Ok(input) => format!("the model reads it as {}", clear(&input)),
+            Err(error) => crate::counterexample::what_is_wrong(&error),
+        };
+        let example = known.first().map(|it| self.view(Verb::Input, &it.input));
+        known.retain(|it| fits(self, &it.input));
+        if known.is_empty() {
+            self.refuse(run, me, || {
+                let like = example.map(|it| format!("; they ask such as {}", shown(&it.json)));
+                let like = like.unwrap_or_default();
+                format!("it is no whole input ({why}), and none of the scenario's clients'{like}")
+            });
+        } else {
+            self.guess(true, format!("all fields of `input {}`", kind(&line.value)));
+        }
+        // Whether the node takes it is asked later: a real node is also asked what it refuses.
+        known.into_iter().map(|asked| self.input_cause(asked)).collect()
+    }
+
+    fn guessed_input(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        asked: ClientInput,
+    ) -> Option<StepCause> {
+        let taken = run.of(me).node.accepts(&self.scenario.protocol, me, &asked.input);
+        taken.then(|| self.input_cause(asked))
+    }
+
+    fn input_cause(&mut self, ClientInput { client, input, again }: ClientInput) -> StepCause {
+        // Such a storm has more clients than it says.
+        self.pruned |= self.scenario.storm.operations.is_some();
+        let act = Act::Input { client: ClientId(client as u8), input };
+        let cost = if again { cost::UNUSUAL } else { 0 };
+        StepCause { asker: (!again).then_some(client), cost, ..StepCause::of(act) }
+    }
+
+    /// What the scenario's clients may ask of the node next.
+    fn client_inputs(&self, run: &Explanation, me: NodeId) -> Vec<ClientInput> {
+        let (scenario, mut inputs) = (self.scenario, Vec::new());
+        for (client, &asked) in run.asked.iter().enumerate() {
+            let lane = scenario.lanes.get(client).map_or(&[][..], |lane| &lane.inputs);
+            let last = asked.checked_sub(1).filter(|_| scenario.storm.answered.is_some());
+            for number in [Some(asked), last].into_iter().flatten() {
+                let place = match scenario.repeats() && !lane.is_empty() {
+                    true => number as usize % lane.len(),
+                    false => number as usize,
+                };
+                let mut requests = scenario.protocol.requests(ClientId(client as u8), number);
+                requests.extend(lane.get(place).cloned());
+                let here = requests.into_iter().filter(|(to, _)| to.admits(me));
+                inputs.extend(here.map(|(_, input)| ClientInput {
+                    client,
+                    input,
+                    again: number < asked,
+                }));
+            }
+        }
+        inputs
+    }
+}
+
+/// The first client that a value names.
+fn client_in(value: &Json) -> Option<ClientId> {
+    match value {
+        Json::String(text) => text.parse().ok(),
+        Json::Object(fields) => fields.values().find_map(client_in),
+        Json::Array(items) => items.iter().find_map(client_in),
+        Json::Null | Json::Bool(_) | Json::Number(_) => None,
+    }
+}

@@ -1,0 +1,76 @@
+//! A list that grows at its head, and whose copies share all that they had in common.
+
+use std::rc::Rc;
+
+pub(super) struct Chain<T>(Option<Rc<ChainCell<T>>>);
+
+struct ChainCell<T> {
+    item: T,
+    length: usize,
+    rest: Chain<T>,
+}
+
+impl<T> Chain<T> {
+    pub(super) fn len(&self) -> usize {
+        self.0.as_ref().map_or(0, |cell| cell.length)
+    }
+
+    pub(super) fn push(&mut self, item: T) {
+        let (length, rest) = (self.len() + 1, std::mem::take(self));
+        self.0 = Some(Rc::new(ChainCell { item, length, rest }));
+    }
+
+    /// Its items, the newest first.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.tails().filter_map(|tail| Some(&tail.0.as_ref()?.item))
+    }
+
+    fn tails(&self) -> impl Iterator<Item = &Chain<T>> {
+        std::iter::successors(Some(self), |tail| Some(&tail.0.as_ref()?.rest))
+    }
+
+    /// The items that each has before all that they share; nothing if those are more than `most`.
+    pub(super) fn apart<'a>(&'a self, other: &'a Self, most: usize) -> Option<[Vec<&'a T>; 2]> {
+        let (mut tails, mut own) = ([self, other], [Vec::new(), Vec::new()]);
+        let address = |chain: &Self| chain.0.as_ref().map(Rc::as_ptr);
+        while address(tails[0]) != address(tails[1]) {
+            let longer = usize::from(tails[1].len() > tails[0].len());
+            let cell = tails[longer].0.as_ref().filter(|_| own[longer].len() < most)?;
+            own[longer].push(&cell.item);
+            tails[longer] = &cell.rest;
+        }
+        Some(own)
+    }
+}
+
+impl<T: Clone> Chain<T> {
+    /// Keeps so many of the newest items, and of the others all but the first `lost`.
+    pub(super) fn splice(&mut self, kept: usize, lost: usize) {
+        let newest: Vec<T> = self.iter().take(kept).cloned().collect();
+        let rest = self.tails().nth(kept.saturating_add(lost)).cloned();
+        *self = rest.unwrap_or_default();
+        newest.into_iter().rev().for_each(|item| self.push(item));
+    }
+}
+
+impl<T> Default for Chain<T> {
+    fn default() -> Self {
+        Chain(None)
+    }
+}
+
+impl<T> Clone for Chain<T> {
+    fn clone(&self) -> Self {
+        Chain(self.0.clone())
+    }
+}
+
+/// Cell by cell: a million cells that drop each other would overflow the stack.
+impl<T> Drop for Chain<T> {
+    fn drop(&mut self) {
+        let mut next = self.0.take();
+        while let Some(mut cell) = next.and_then(Rc::into_inner) {
+            next = cell.rest.0.take();
+        }
+    }
+}

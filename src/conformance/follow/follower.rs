@@ -1,0 +1,277 @@
+//! All that a search for a run shares: the model, the log, and what it has left untried.
+
+use std::collections::BTreeMap;
+use std::hash::BuildHasher;
+use std::rc::Rc;
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+
+use super::explanation::{Evidence, Explanation, Move, NodePhase, NodeSoFar};
+use super::line::{LogLine, Verb};
+use super::link::{Link, LinkFaults, Parcel};
+use super::log::NodeLines;
+use super::mismatch::Miss;
+use super::views::{Viewed, Views};
+use crate::conformance::Oversight;
+use crate::protocol::NodeId;
+use crate::protocol::choices::Chooser;
+use crate::protocol::node::{Node, Occurrence};
+use crate::protocol::step::{Act, Step};
+use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
+
+/// What a step adds to the cost of its run.
+pub(super) mod cost {
+    /// A message arrives behind a later one, or again.
+    pub(in super::super) const LATE: u64 = 1;
+    /// A client asks again; a line is explained before an earlier one.
+    pub(in super::super) const UNUSUAL: u64 = 2;
+    /// A step leaves no line.
+    pub(in super::super) const UNLOGGED: u64 = 4;
+    /// A crash undoes a step, or swallows its lines.
+    pub(in super::super) const DYING: u64 = 8;
+}
+
+pub(super) struct Follower<'a> {
+    pub(super) scenario: &'a AnyScenario,
+    pub(super) lines: NodeLines<'a>,
+    pub(super) faults: LinkFaults,
+    pub(super) views: Views,
+    out: AnyOutbox,
+    /// What has been sent in any run, by link and key.
+    pub(super) sent: IndexMap<u64, SentAlike, FxBuildHasher>,
+    /// How many handlers were called, and at which count the calls of this round end.
+    pub(super) tries: u64,
+    pub(super) last_try: u64,
+    /// Who is told how many lines are explained; and why the search ends, once it has said so.
+    watch: Oversight<'a>,
+    pub(super) explained: usize,
+    pub(super) stopped: Option<String>,
+    /// How often a timer may fire again at once, as a part of the same unlogged step.
+    pub(super) repeats: usize,
+    /// How many messages of a link are tried, the newest ones.
+    pub(super) window: usize,
+    /// Whether a step was left out that more unlogged steps would have allowed.
+    pub(super) cut: bool,
+    /// Whether anything else was left out that may explain the log.
+    pub(super) pruned: bool,
+    /// Whether the order in which the nodes' lines are explained may matter.
+    pub(super) order_matters: bool,
+    /// How often something had to be guessed, by what the log would have to say of it.
+    pub(super) guesses: BTreeMap<(bool, String), u64>,
+    /// Why steps do not explain lines, while somebody wants to know.
+    pub(super) misses: Option<Vec<Miss>>,
+}
+
+/// The messages on one link that have one key.
+pub(super) struct SentAlike {
+    /// None has an earlier stamp.
+    pub(super) earliest: u32,
+    first: Rc<Parcel>,
+    /// Whether they are not all equal.
+    pub(super) mixed: bool,
+    /// Whether a line that does not tell all of its message was held to them.
+    pub(super) guessed: bool,
+}
+
+/// What may reach a node.
+#[derive(Clone)]
+pub(super) struct StepCause {
+    pub(super) act: AnyAct,
+    /// Of a delivery, the message's lane and stamp.
+    pub(super) posted: (usize, u32),
+    /// The scenario's client whose next request it is.
+    pub(super) asker: Option<usize>,
+    pub(super) cost: u64,
+}
+
+impl StepCause {
+    pub(super) fn of(act: AnyAct) -> StepCause {
+        StepCause { act, posted: (0, 0), asker: None, cost: 0 }
+    }
+}
+
+/// What a handler made of it.
+pub(super) struct Reaction {
+    pub(super) cause: StepCause,
+    pub(super) step: AnyStep,
+    pub(super) node: AnyNode,
+    /// What it sent, and to whom; then what it told.
+    pub(super) effects: Vec<(Option<NodeId>, Rc<Viewed>)>,
+}
+
+/// The key of a message on the link between these nodes.
+pub(super) fn on_link(key: u64, from: NodeId, to: NodeId) -> u64 {
+    FxBuildHasher.hash_one((key, from, to))
+}
+
+impl<'a> Follower<'a> {
+    pub(super) fn new(
+        scenario: &'a AnyScenario,
+        lines: NodeLines<'a>,
+        watch: Oversight<'a>,
+    ) -> Follower<'a> {
+        let mut out = scenario.outbox();
+        out.keeps_lengths = false;
+        Follower {
+            scenario,
+            lines,
+            faults: LinkFaults::of(scenario),
+            views: Views::default(),
+            out,
+            sent: IndexMap::default(),
+            tries: 0,
+            last_try: u64::MAX,
+            watch,
+            explained: 0,
+            stopped: None,
+            repeats: 0,
+            window: 0,
+            cut: false,
+            pruned: false,
+            order_matters: false,
+            guesses: BTreeMap::new(),
+            misses: None,
+        }
+    }
+
+    /// The run in which no node has started.
+    pub(super) fn beginning(&mut self) -> Result<Explanation, String> {
+        let scenario = self.scenario;
+        let unstarted = |me: NodeId| {
+            let node = Node::start(&scenario.protocol, me, scenario.first_clock(me), &mut self.out);
+            Ok(NodeSoFar::new(node.map_err(|it| it.reason(me))?, 0, NodePhase::Unstarted))
+        };
+        let clients = scenario.lanes.len().max(usize::from(scenario.storm.clients));
+        let inbox = Rc::new(vec![Link::default(); scenario.nodes]);
+        Ok(Explanation {
+            nodes: scenario.node_ids().map(unstarted).collect::<Result<_, String>>()?,
+            links: vec![inbox; scenario.nodes],
+            asked: Rc::new(vec![0; clients]),
+            moves: Default::default(),
+            cost: 0,
+            lag: 0,
+        })
+    }
+
+    pub(super) fn next_line(&mut self, run: &Explanation, me: NodeId) -> Option<Rc<LogLine>> {
+        self.lines.line(me, run.of(me).at)
+    }
+
+    pub(super) fn view(&mut self, verb: Verb, value: &Value) -> Rc<Viewed> {
+        self.views.of((&self.scenario.protocol, &self.lines), verb, value)
+    }
+
+    /// Whether the node has lines. One that has none may do anything unlogged.
+    pub(super) fn speaks(&self, node: NodeId) -> bool {
+        self.lines.count(node.index()) > 0
+    }
+
+    /// Whether no more handlers may be called in this round.
+    pub(super) fn is_spent(&self) -> bool {
+        self.tries >= self.last_try || self.stopped.is_some()
+    }
+
+    /// Notes a guess, and whether it is of something that comes by itself, as timeouts and inputs do.
+    pub(super) fn guess(&mut self, by_itself: bool, what: String) {
+        *self.guesses.entry((by_itself, what)).or_default() += 1;
+    }
+
+    /// Lets it reach the node, once for each way in which the handler may choose.
+    pub(super) fn react(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        cause: &StepCause,
+        clock: Option<u64>,
+    ) -> Vec<Reaction> {
+        let (protocol, mut reactions) = (&self.scenario.protocol, Vec::new());
+        let mut script = Some(Vec::new());
+        while let Some(taken) = script {
+            if self.tries.is_multiple_of(64) && self.stopped.is_none() {
+                self.stopped = (self.watch)(self.explained, self.lines.total());
+            }
+            if self.is_spent() {
+                self.pruned = true;
+                break;
+            }
+            self.tries += 1;
+            let mut node = run.of(me).node.clone();
+            node.clock = node.clock.map(|now| now.max(clock.unwrap_or(0)));
+            let stops = node.up && matches!(cause.act, Act::Restart | Act::Wiped);
+            let happens =
+                stops.then_some(Occurrence::Crash).into_iter().chain(cause.act.occurrence());
+            self.out.choices.chooser = Chooser::Script(taken);
+            let happened =
+                { happens }.try_for_each(|it| node.happen(protocol, me, it, &mut self.out));
+            script = self.out.choices.next_script();
+            if self.out.choices.made.iter().any(|choice| choice.of == 0) {
+                self.pruned = true;
+            }
+            let step = Step { node: me, act: cause.act.clone(), choices: self.out.choices.taken() };
+            if let Err(panicked) = happened {
+                self.refuse(run, me, || format!("at `{step}`, {}", panicked.reason(me)));
+                continue;
+            }
+            let sends = self.out.sends.iter().map(|(to, it)| (Some(*to), Verb::Send, it));
+            let events = self.out.events.iter().map(|it| (None, Verb::Event, it));
+            let view = |(to, verb, it)| (to, self.views.of((protocol, &self.lines), verb, it));
+            let effects = sends.chain(events).map(view).collect();
+            reactions.push(Reaction { cause: cause.clone(), step, node, effects });
+        }
+        reactions
+    }
+
+    /// The run behind a step, which has explained its node's lines before `at`.
+    pub(super) fn after(
+        &mut self,
+        run: &Explanation,
+        reaction: &Reaction,
+        (at, phase): (usize, NodePhase),
+        evidence: Evidence,
+    ) -> Explanation {
+        let Reaction { cause, step, node, effects } = reaction;
+        let (me, (lane, stamp), mut next) = (step.node, cause.posted, run.clone());
+        let (clock, before) = (node.clock, run.of(me).at as u32);
+        next.moves.push(Move { step: step.clone(), stamp, clock, evidence, at: before });
+        next.cost += cause.cost + if phase == NodePhase::Dying { cost::DYING } else { 0 };
+        if evidence == Evidence::Undone {
+            next.nodes[me.index()] = NodeSoFar::new(run.of(me).node.clone(), at, phase);
+            return next;
+        }
+        next.nodes[me.index()] = NodeSoFar::new(node.clone(), at, phase);
+        if let Act::Deliver { from, .. } = step.act {
+            next.link_mut(from, me).take(self.faults, lane, stamp);
+        }
+        if let Some(client) = cause.asker {
+            Rc::make_mut(&mut next.asked)[client] += 1;
+        }
+        for (to, viewed) in effects {
+            to.iter().for_each(|to| self.post(&mut next, (me, *to), &viewed.parcel));
+        }
+        next
+    }
+
+    fn post(&mut self, run: &mut Explanation, (from, to): (NodeId, NodeId), parcel: &Rc<Parcel>) {
+        let stamp = run.link(from, to).sent + 1;
+        let mut earliest = stamp;
+        for key in parcel.keys.iter().chain([&parcel.digest]) {
+            let new = || SentAlike {
+                earliest: stamp,
+                first: parcel.clone(),
+                mixed: false,
+                guessed: false,
+            };
+            let alike = self.sent.entry(on_link(*key, from, to)).or_insert_with(new);
+            alike.earliest = alike.earliest.min(stamp);
+            alike.mixed |= !alike.first.is(parcel);
+            // A line that was explained by another message may have meant this one.
+            self.order_matters |= alike.mixed && alike.guessed;
+            earliest = alike.earliest;
+        }
+        let logged = parcel.logged && self.speaks(to);
+        self.order_matters |= !logged;
+        let lane = usize::from(logged && !self.faults.in_order);
+        run.link_mut(from, to).put(self.faults, Rc::clone(parcel), lane, earliest);
+    }
+}

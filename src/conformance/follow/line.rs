@@ -1,0 +1,270 @@
+//! One line of a log: what it says of a node.
+
+use serde_json::{Map, Value as Json};
+
+use crate::conformance::fields::{self, NodeNames, scalar, shown};
+use crate::names::choose_among;
+use crate::protocol::NodeId;
+
+/// Fields that loggers add to every line.
+const ENVELOPE: [&str; 17] = [
+    "timestamp",
+    "time",
+    "ts",
+    "level",
+    "target",
+    "message",
+    "msg",
+    "logger",
+    "caller",
+    "span",
+    "spans",
+    "filename",
+    "line_number",
+    "threadName",
+    "threadId",
+    "pid",
+    "hostname",
+];
+
+/// What people write for a verb, and the verb.
+const NEAR_VERBS: [(&str, Verb); 7] = [
+    ("received", Verb::Receive),
+    ("recv", Verb::Receive),
+    ("recieve", Verb::Receive),
+    ("deliver", Verb::Receive),
+    ("sent", Verb::Send),
+    ("timer", Verb::Timeout),
+    ("events", Verb::Event),
+];
+
+/// What a line tells of: what reached a node, or what the node did.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) enum Verb {
+    Receive,
+    Timeout,
+    Input,
+    Life,
+    Send,
+    Event,
+}
+
+impl Verb {
+    pub(super) const ALL: [Verb; 6] =
+        [Verb::Receive, Verb::Timeout, Verb::Input, Verb::Life, Verb::Send, Verb::Event];
+
+    pub(super) fn name(self) -> &'static str {
+        ["receive", "timeout", "input", "life", "send", "event"][self as usize]
+    }
+
+    /// Whether a step begins with it.
+    pub(super) fn is_cause(self) -> bool {
+        !matches!(self, Verb::Send | Verb::Event)
+    }
+}
+
+/// What a line says.
+#[derive(Debug)]
+pub(super) struct LogLine {
+    pub(super) node: NodeId,
+    /// None where it tells only the state.
+    pub(super) verb: Option<Verb>,
+    /// What it says of the message, the timer, the input or the event.
+    pub(super) value: Json,
+    /// The variant of that; empty if it names none.
+    pub(super) kind: String,
+    /// Whether `Debug` printed some of it. Then it is held to what `Debug` prints of the model's value.
+    pub(super) printed: bool,
+    /// Who sent what it receives, or is sent what it sends.
+    pub(super) peer: Option<NodeId>,
+    pub(super) state: Option<Json>,
+    pub(super) clock: Option<u64>,
+    /// When it was written, by the clock of its machine.
+    pub(super) time: Option<Json>,
+}
+
+impl LogLine {
+    /// Whether it says that the node has crashed, or starts again.
+    pub(super) fn ends_a_life(&self) -> bool {
+        self.verb == Some(Verb::Life)
+    }
+}
+
+/// Reads lines for a cluster.
+pub(super) struct LineReader {
+    pub(super) names: NodeNames,
+    pub(super) nodes: usize,
+    /// Fields that say nothing of the model.
+    pub(super) ignored: Vec<String>,
+}
+
+impl LineReader {
+    /// What a line says; nothing if it is about something else.
+    pub(super) fn read(&self, text: &str) -> Result<Option<LogLine>, String> {
+        let mut fields = object(text)?;
+        let in_span = node_of_spans(&fields);
+        if let Some(Json::Object(inner)) = fields.remove("fields") {
+            fields.extend(inner);
+        }
+        let time = ENVELOPE[..3].iter().find_map(|name| fields.remove(*name));
+        fields.retain(|name, _| !ENVELOPE.contains(&name.as_str()) && !self.ignored.contains(name));
+        let mut fields = nested(fields)?;
+        let node = fields.remove("node").or(in_span);
+        let verb = verb_of(&fields, node.is_some())?;
+        let state = fields.remove("state").map(|state| opened(state, "state", &mut false));
+        if verb.is_none() && state.is_none() {
+            return Ok(None);
+        }
+        let node = match node {
+            Some(name) => self.node(&name)?,
+            None if self.nodes == 1 => NodeId(0),
+            None => return Err("it has no field `node`; say at which node it happened".to_string()),
+        };
+        let peer = match verb {
+            Some(Verb::Receive) => fields.remove("from"),
+            Some(Verb::Send) => fields.remove("to"),
+            _ => None,
+        };
+        let peer = peer.map(|name| self.node(&name)).transpose()?;
+        let clock = fields.remove("clock").map(|clock| {
+            let ticks = clock.as_u64();
+            ticks.ok_or_else(|| format!("its `clock` is {}; expected ticks", shown(&clock)))
+        });
+        let clock = clock.transpose()?;
+        let mut printed = false;
+        let (value, kind) = value_of(verb, fields, &mut printed)?;
+        Ok(Some(LogLine { node, verb, value, kind, printed, peer, state, clock, time }))
+    }
+
+    fn node(&self, name: &Json) -> Result<NodeId, String> {
+        scalar(name).and_then(|name| self.names.node(&name)).ok_or_else(|| {
+            let known = self.names.0[..self.nodes].iter().map(|(name, _)| name.as_str());
+            format!(
+                "there is no node {}; the nodes are {}. Say what the log calls them (--names), or \
+                 how many there are (--nodes)",
+                shown(name),
+                known.collect::<Vec<_>>().join(", ")
+            )
+        })
+    }
+}
+
+fn object(text: &str) -> Result<Map<String, Json>, String> {
+    match serde_json::from_str(text) {
+        Ok(Json::Object(fields)) => Ok(fields),
+        Ok(_) => Err("it is no JSON object; write one object on each line".to_string()),
+        Err(error) => Err(format!(
+            "it is no JSON ({}, at column {}); write one object on each line",
+            error.to_string().split(" at line ").next().unwrap_or_default(),
+            error.column()
+        )),
+    }
+}
+
+/// The node that the innermost of `tracing`'s spans names.
+fn node_of_spans(fields: &Map<String, Json>) -> Option<Json> {
+    let outer = fields.get("spans").and_then(Json::as_array).into_iter().flatten().rev();
+    fields.get("span").into_iter().chain(outer).find_map(|span| span.get("node").cloned())
+}
+
+/// The fields with `state.term` within `state`, and numbers as numbers.
+fn nested(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
+    let mut fields = Map::new();
+    for (path, mut value) in flat {
+        tidy(&mut value)?;
+        let (mut within, mut name) = (&mut fields, path.as_str());
+        while let Some((outer, rest)) = name.split_once('.') {
+            let inner = within.entry(outer).or_insert_with(|| Json::Object(Map::new()));
+            within = inner.as_object_mut().ok_or(format!("it has `{outer}` and `{path}`"))?;
+            name = rest;
+        }
+        let value = if name == path { value } else { opened(value, name, &mut false) };
+        if within.insert(name.to_string(), value).is_some() {
+            return Err(format!("it has `{path}` twice"));
+        }
+    }
+    Ok(fields)
+}
+
+/// Makes 3 of `3.0` and of `"3"`.
+fn tidy(value: &mut Json) -> Result<(), String> {
+    match value {
+        Json::Object(fields) => fields.values_mut().try_for_each(tidy)?,
+        Json::Array(items) => items.iter_mut().try_for_each(tidy)?,
+        Json::String(text) => *value = fields::number(text).unwrap_or_else(|| value.take()),
+        Json::Number(number) if number.is_f64() => match number.as_f64().unwrap_or_default() {
+            float if float.abs() >= crate::exact::ROUNDED_FROM as f64 => {
+                return Err(format!("the number {number} has lost digits; write it as text"));
+            }
+            float if float.fract() == 0.0 => *value = Json::from(float as i64),
+            _ => {}
+        },
+        Json::Number(_) | Json::Bool(_) | Json::Null => {}
+    }
+    Ok(())
+}
+
+/// What stands in a text, where a logger has made a text of a value: JSON, or what `Debug` prints.
+fn opened(value: Json, field: &str, printed: &mut bool) -> Json {
+    let has_parts = |text: &&str| {
+        text.starts_with(|it: char| it.is_uppercase() || "([{".contains(it))
+            && text.ends_with([')', ']', '}'])
+    };
+    let Some(text) = value.as_str().filter(has_parts) else { return value };
+    serde_json::from_str(text).unwrap_or_else(|_| {
+        *printed = true;
+        fields::read_printed(text, field)
+    })
+}
+
+fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, String> {
+    let mut verbs = Verb::ALL.into_iter().filter(|verb| fields.contains_key(verb.name()));
+    match (verbs.next(), verbs.next()) {
+        (Some(one), Some(other)) => Err(format!(
+            "it has `{}` and `{}`; give each a line of its own",
+            one.name(),
+            other.name()
+        )),
+        (None, _) if has_node => match NEAR_VERBS.iter().find(|it| fields.contains_key(it.0)) {
+            Some((near, verb)) => Err(format!(
+                "it has a field `{near}`; write `{}`, or leave the field out (--ignore {near})",
+                verb.name()
+            )),
+            None => Ok(None),
+        },
+        (verb, _) => Ok(verb),
+    }
+}
+
+/// What a line says with its verb and with the fields that are left, and the kind of that.
+fn value_of(
+    verb: Option<Verb>,
+    mut rest: Map<String, Json>,
+    printed: &mut bool,
+) -> Result<(Json, String), String> {
+    let own = verb.and_then(|verb| rest.remove(verb.name())).unwrap_or_default();
+    let own = opened(own, "", printed);
+    let kind = fields::kind(&own).to_string();
+    let lives = ["start", "crash", "restart", "wipe"];
+    if verb == Some(Verb::Life) && !own.as_str().is_some_and(|it| lives.contains(&it)) {
+        return Err(format!("its `life` is {}; {}", shown(&own), choose_among(&lives, &kind)));
+    }
+    let first = rest.keys().next().cloned();
+    let beside = rest.into_iter().map(|(name, value)| {
+        let value = opened(value, &name, printed);
+        (name, value)
+    });
+    let beside = Json::Object(beside.collect());
+    match (own, first) {
+        (Json::Bool(true), _) => Ok((beside, kind)),
+        (own, None) => Ok((own, kind)),
+        (Json::String(name), Some(_)) if verb != Some(Verb::Life) => {
+            Ok((Json::Object(Map::from_iter([(name, beside)])), kind))
+        }
+        (_, Some(field)) => Err(format!(
+            "its field `{field}` belongs to nothing; put it into `{}`, or leave it out (--ignore \
+             {field})",
+            verb.filter(|verb| *verb != Verb::Life).map_or("state", Verb::name)
+        )),
+    }
+}

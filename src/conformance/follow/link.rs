@@ -1,0 +1,138 @@
+//! The messages on their way from one node to another, in a run that may be a million steps long.
+//!
+//! It means what `Mailbox` means, with two differences. Copies share what they have in common. And a message
+//! is lost or doubled only once a delivery needs that: `witness` puts those steps in.
+
+use std::rc::Rc;
+
+use super::chain::Chain;
+use crate::protocol::mail::Links;
+use crate::system::untyped::{AnyScenario, Value};
+
+/// Two links are compared up to so many messages that they do not share. Beyond that they count as
+/// different, which costs time and no answer.
+const COMPARED: usize = 256;
+
+/// What links may do in a scenario, be it explored or simulated.
+#[derive(Clone, Copy)]
+pub(super) struct LinkFaults {
+    pub(super) in_order: bool,
+    pub(super) loses: bool,
+    pub(super) doubles: bool,
+}
+
+impl LinkFaults {
+    pub(super) fn of(scenario: &AnyScenario) -> LinkFaults {
+        let (faults, storm) = (scenario.faults, scenario.storm_kinds());
+        let in_order = scenario.links == Links::Fifo;
+        let in_storms = storm.loss || storm.partitions || storm.patterns || storm.crashes;
+        LinkFaults {
+            in_order,
+            loses: !in_order || faults.drops > 0 || in_storms,
+            doubles: scenario.links == Links::Set || faults.duplicates > 0 || storm.duplication,
+        }
+    }
+
+    pub(super) fn in_words(self) -> String {
+        format!(
+            "messages arrive {}, {}, {}",
+            if self.in_order { "in order" } else { "in any order" },
+            if self.loses { "may be lost" } else { "are never lost" },
+            if self.doubles { "and may arrive again" } else { "and arrive once at most" }
+        )
+    }
+}
+
+/// A message, with what is asked of it while it is on its way.
+pub(super) struct Parcel {
+    pub(super) message: Value,
+    pub(super) digest: u64,
+    /// Its key for each form of line that may fit it.
+    pub(super) keys: Vec<u64>,
+    /// Whether its arrival has a line each time.
+    pub(super) logged: bool,
+}
+
+impl Parcel {
+    pub(super) fn is(&self, other: &Parcel) -> bool {
+        self.digest == other.digest && self.message == other.message
+    }
+}
+
+/// A message on a link, and which one it was there, from 1.
+#[derive(Clone)]
+pub(super) struct Posted {
+    pub(super) parcel: Rc<Parcel>,
+    pub(super) stamp: u32,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Link {
+    /// What may arrive without a line, and what may not. Where order is kept, all is in the first.
+    pub(super) lanes: [Chain<Posted>; 2],
+    /// How many were sent.
+    pub(super) sent: u32,
+    /// The latest stamp that has arrived.
+    pub(super) heard: u32,
+}
+
+impl Link {
+    /// Sends a message. None that equals it has a stamp before `earliest`.
+    pub(super) fn put(
+        &mut self,
+        faults: LinkFaults,
+        parcel: Rc<Parcel>,
+        lane: usize,
+        earliest: u32,
+    ) {
+        let lane = &mut self.lanes[lane];
+        if faults.doubles && !faults.in_order {
+            let mut since = lane.iter().take_while(|posted| posted.stamp >= earliest);
+            let same = since.position(|posted| posted.parcel.is(&parcel));
+            drop(since);
+            same.into_iter().for_each(|newer| lane.splice(newer, 1));
+        }
+        self.sent += 1;
+        lane.push(Posted { parcel, stamp: self.sent });
+    }
+
+    /// Whether the message with that stamp can be the next to arrive.
+    pub(super) fn is_ready(&self, faults: LinkFaults, stamp: u32) -> bool {
+        faults.loses || stamp <= self.heard + 1
+    }
+
+    /// Lets the message with that stamp arrive.
+    pub(super) fn take(&mut self, faults: LinkFaults, lane: usize, stamp: u32) {
+        self.heard = self.heard.max(stamp);
+        let lane = &mut self.lanes[lane];
+        if faults.doubles && !faults.in_order {
+            return;
+        }
+        let newer = lane.iter().take_while(|posted| posted.stamp > stamp).count();
+        match faults.in_order {
+            true => lane.splice(newer + usize::from(faults.doubles), usize::MAX),
+            false => lane.splice(newer, 1),
+        }
+    }
+
+    /// Whether all that can arrive over the other link can over this one.
+    pub(super) fn covers(&self, other: &Link, faults: LinkFaults) -> bool {
+        if faults.in_order {
+            let [own, others] = [self, other].map(|link| &link.lanes[0]);
+            let same = |(one, two): (&Posted, &Posted)| {
+                one.parcel.is(&two.parcel) && (one.stamp > self.heard) == (two.stamp > other.heard)
+            };
+            return own.len() == others.len() && own.iter().zip(others.iter()).all(same);
+        }
+        let lanes = || self.lanes.iter().zip(&other.lanes);
+        lanes().all(|(own, others)| own.len() >= others.len())
+            && lanes().all(|(own, others)| {
+                own.apart(others, COMPARED).is_some_and(|[mut own, others]| {
+                    others.iter().all(|wanted| {
+                        let found = own.iter().position(|it| it.parcel.is(&wanted.parcel));
+                        found.map(|at| own.remove(at)).is_some()
+                    })
+                })
+            })
+    }
+}

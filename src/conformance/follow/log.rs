@@ -1,0 +1,324 @@
+//! A log: its files, what is known of how it was written, and its lines by node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::rc::Rc;
+
+use serde_json::Value as Json;
+
+use super::line::{LineReader, LogLine, Verb};
+use crate::conformance::fields::{NodeNames, form_of, plain};
+use crate::counterexample::{FileError, read};
+use crate::names::choose_among;
+use crate::protocol::NodeId;
+use crate::system::untyped::AnyScenario;
+use crate::words::many;
+
+/// So many lines of a node stay read.
+const KEPT: usize = 1_024;
+
+/// Messages are indexed by so many forms of lines at most.
+const FORMS: usize = 64;
+
+/// What a system has written, in lines of JSON, and how it is to be read. `docs/logs.md` tells the format.
+///
+/// A kind of message, timer, input or event that has a line anywhere is taken to have one each time. All
+/// others may happen unlogged.
+#[derive(Clone, Debug, Default)]
+pub struct Log {
+    /// The name and the text of each file.
+    files: Vec<(String, String)>,
+    names: Vec<String>,
+    always: Vec<String>,
+    sometimes: Vec<String>,
+    ignored: Vec<String>,
+    pub(super) unlogged: Option<u32>,
+    pub(super) effort: Option<u64>,
+}
+
+impl Log {
+    /// A log of that text; messages call it by that name.
+    pub fn new(name: &str, text: impl Into<String>) -> Log {
+        Log::default().and(name, text)
+    }
+
+    /// Adds a text. Where several have lines of one node, they come in the order in which they are added.
+    pub fn and(mut self, name: &str, text: impl Into<String>) -> Log {
+        self.files.push((name.to_string(), text.into()));
+        self
+    }
+
+    /// The log in these files.
+    ///
+    /// # Errors
+    /// One cannot be read.
+    pub fn read(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<Log, FileError> {
+        paths.into_iter().try_fold(Log::default(), |log, path| {
+            Ok(log.and(&path.as_ref().display().to_string(), read(path.as_ref())?))
+        })
+    }
+
+    /// Says what the log calls n0, n1 and so on.
+    pub fn names(mut self, names: impl IntoIterator<Item = impl ToString>) -> Log {
+        self.names = names.into_iter().map(|name| name.to_string()).collect();
+        self
+    }
+
+    /// Says what has a line each time, though the log may have none: `all`, `send` or `send:vote`.
+    pub fn always(mut self, what: &str) -> Log {
+        self.always.push(what.to_string());
+        self
+    }
+
+    /// Says what may happen without a line, though the log has some: `send` or `send:vote`. With `life`,
+    /// nodes may restart unlogged.
+    pub fn sometimes(mut self, what: &str) -> Log {
+        self.sometimes.push(what.to_string());
+        self
+    }
+
+    /// Names a field of its lines that says nothing of the model.
+    pub fn ignore(mut self, field: &str) -> Log {
+        self.ignored.push(field.to_string());
+        self
+    }
+
+    /// Says that no line needs more than so many steps before it that leave no line at all.
+    pub fn unlogged(mut self, steps: u32) -> Log {
+        self.unlogged = Some(steps);
+        self
+    }
+
+    /// Sets how many steps the search may try without getting further; a million by default.
+    pub fn effort(mut self, steps: u64) -> Log {
+        self.effort = Some(steps);
+        self
+    }
+}
+
+/// Where a line stands.
+#[derive(Clone, Copy)]
+struct LinePlace<'a> {
+    text: &'a str,
+    file: u32,
+    number: u32,
+    /// How early it was written among the lines of all nodes, as far as can be guessed.
+    rank: u32,
+}
+
+/// The lines of a log by node. They are read again where they are needed: a long log is much larger as
+/// values than as text.
+pub(super) struct NodeLines<'a> {
+    log: &'a Log,
+    pub(super) reader: LineReader,
+    places: Vec<Vec<LinePlace<'a>>>,
+    kept: Vec<Vec<Option<(usize, Rc<LogLine>)>>>,
+    pub(super) kinds: LoggedKinds,
+    /// One line of each form in which messages are received, by the number of the form.
+    pub(super) forms: BTreeMap<(u64, bool), Json>,
+    /// What is to be said of lines that were passed over.
+    pub(super) notes: Vec<String>,
+}
+
+impl<'a> NodeLines<'a> {
+    pub(super) fn of(log: &'a Log, scenario: &AnyScenario) -> Result<NodeLines<'a>, String> {
+        let names = names_of(log, scenario)?;
+        let mut lines = NodeLines {
+            log,
+            reader: LineReader { names, nodes: scenario.nodes, ignored: log.ignored.clone() },
+            places: vec![Vec::new(); scenario.nodes],
+            kept: vec![vec![None; KEPT]; scenario.nodes],
+            kinds: LoggedKinds::of(log)?,
+            forms: BTreeMap::new(),
+            notes: Vec::new(),
+        };
+        let (mut others, mut written) = (Vec::new(), Vec::new());
+        for ((name, text), file) in log.files.iter().zip(0..) {
+            for (text, number) in text.split_inclusive('\n').zip(1..) {
+                let place = LinePlace { text: text.trim(), file, number, rank: 0 };
+                if place.text.is_empty() {
+                    continue;
+                }
+                match lines.reader.read(place.text) {
+                    Ok(Some(line)) => written.push(lines.add(place, line)),
+                    Ok(None) => others.push(place),
+                    Err(_) if !text.ends_with('\n') && number > 1 && is_cut_off(text) => {
+                        lines.notes.push(format!("{name}, line {number} is cut off, and left out"));
+                    }
+                    Err(why) => return Err(format!("{name}, line {number}: {why}")),
+                }
+            }
+        }
+        let verbs = "`receive`, `timeout`, `input`, `life`, `send`, `event` or `state`";
+        if written.is_empty() {
+            let names: Vec<&str> = log.files.iter().map(|(name, _)| name.as_str()).collect();
+            return Err(format!("no line of {} has a field {verbs}", names.join(", ")));
+        }
+        if let Some(first) = others.first() {
+            let (all, first) = (many(others.len(), "line"), lines.in_words(first));
+            lines.notes.push(format!("{all} without {verbs} left out, the first: {first}"));
+        }
+        lines.put_in_order(written);
+        Ok(lines)
+    }
+
+    fn add(&mut self, place: LinePlace<'a>, line: LogLine) -> WrittenAt {
+        if let Some(verb) = line.verb {
+            self.kinds.note(verb, &line.kind);
+        }
+        if line.verb == Some(Verb::Receive) {
+            let is_full = self.forms.len() >= FORMS;
+            let form = if is_full { Json::Object(Default::default()) } else { line.value };
+            self.forms.entry((form_of(&form), line.printed && !is_full)).or_insert(form);
+        }
+        let own = &mut self.places[line.node.index()];
+        own.push(place);
+        WrittenAt { node: line.node.index(), at: own.len() - 1, time: line.time }
+    }
+
+    /// Guesses in which order the lines were written: by their times, or as they stand. Where one node
+    /// stands after the other, each is taken to have written at an even pace.
+    fn put_in_order(&mut self, mut written: Vec<WrittenAt>) {
+        let turns = written.windows(2).filter(|pair| pair[0].node != pair[1].node).count();
+        let speakers = self.places.iter().filter(|own| !own.is_empty()).count();
+        if written.iter().all(|line| line.time.is_some()) {
+            let number =
+                |line: &WrittenAt| line.time.as_ref().and_then(Json::as_f64).unwrap_or(0.0);
+            written.sort_by(|one, other| {
+                let [text, others] = [one, other].map(|it| it.time.as_ref().and_then(Json::as_str));
+                number(one).total_cmp(&number(other)).then(text.cmp(&others))
+            });
+        } else if turns < speakers {
+            written.sort_by_key(|line| ((line.at as u64) << 24) / self.count(line.node) as u64);
+        }
+        for (line, rank) in written.iter().zip(0..) {
+            self.places[line.node][line.at].rank = rank;
+        }
+    }
+
+    /// How many lines a node has.
+    pub(super) fn count(&self, node: usize) -> usize {
+        self.places[node].len()
+    }
+
+    pub(super) fn total(&self) -> usize {
+        self.places.iter().map(Vec::len).sum()
+    }
+
+    /// A node's line at that place, from 0.
+    pub(super) fn line(&mut self, node: NodeId, at: usize) -> Option<Rc<LogLine>> {
+        let place = self.places[node.index()].get(at)?;
+        let kept = &mut self.kept[node.index()][at % KEPT];
+        if kept.as_ref().is_none_or(|(which, _)| *which != at) {
+            let line = self.reader.read(place.text).ok().flatten().expect("it was read before");
+            *kept = Some((at, Rc::new(line)));
+        }
+        kept.as_ref().map(|(_, line)| Rc::clone(line))
+    }
+
+    /// How early that line was written; nothing behind the node's last.
+    pub(super) fn rank(&self, node: NodeId, at: usize) -> Option<u32> {
+        self.places[node.index()].get(at).map(|place| place.rank)
+    }
+
+    /// Its file, its number there and its text.
+    pub(super) fn place(&self, node: NodeId, at: usize) -> Option<(&'a str, u32, &'a str)> {
+        let place = self.places[node.index()].get(at)?;
+        Some((&self.log.files[place.file as usize].0, place.number, place.text))
+    }
+
+    fn in_words(&self, place: &LinePlace<'_>) -> String {
+        format!("{}, line {}", self.log.files[place.file as usize].0, place.number)
+    }
+}
+
+/// A line's node, its place among that node's lines, and its time.
+struct WrittenAt {
+    node: usize,
+    at: usize,
+    time: Option<Json>,
+}
+
+fn is_cut_off(text: &str) -> bool {
+    serde_json::from_str::<Json>(text).is_err_and(|error| error.is_eof())
+}
+
+/// What the log calls the nodes; the first name of each comes first.
+fn names_of(log: &Log, scenario: &AnyScenario) -> Result<NodeNames, String> {
+    let nodes = || scenario.node_ids();
+    if log.names.is_empty() {
+        let printed = nodes().map(|node| (node.to_string(), node));
+        let given = scenario.names.iter().map(|name| name.to_string()).zip(nodes());
+        let numbers = nodes().map(|node| (node.0.to_string(), node));
+        return Ok(NodeNames(printed.chain(given).chain(numbers).collect()));
+    }
+    let names = NodeNames(log.names.iter().cloned().zip(nodes()).collect());
+    if log.names.len() != scenario.nodes {
+        let (given, nodes) = (many(log.names.len(), "name"), many(scenario.nodes, "node"));
+        return Err(format!("the model has {nodes}, and is given {given}; name each node once"));
+    }
+    match names.0.iter().find(|(name, node)| names.node(name) != Some(*node)) {
+        Some((name, _)) => Err(format!("two nodes are called `{name}`")),
+        None => Ok(names),
+    }
+}
+
+/// Which kinds of thing have a line each time they happen.
+pub(super) struct LoggedKinds {
+    /// Those that have a line, by their plain names, with the name that they have there.
+    pub(super) found: BTreeMap<(Verb, String), String>,
+    /// An empty name stands for all of its verb.
+    pub(super) always: BTreeSet<(Verb, String)>,
+    pub(super) sometimes: BTreeSet<(Verb, String)>,
+}
+
+impl LoggedKinds {
+    fn of(log: &Log) -> Result<LoggedKinds, String> {
+        let (mut always, sometimes) = (named(&log.always)?, named(&log.sometimes)?);
+        // A crash would explain too much.
+        always.insert((Verb::Life, String::new()));
+        Ok(LoggedKinds { found: BTreeMap::new(), always, sometimes })
+    }
+
+    fn note(&mut self, verb: Verb, kind: &str) {
+        self.found.entry((verb, plain(kind))).or_insert_with(|| kind.to_string());
+    }
+
+    /// Whether that kind has a line each time.
+    pub(super) fn include(&self, verb: Verb, kind: &str) -> bool {
+        let (own, all) = ((verb, plain(kind)), (verb, String::new()));
+        let said = [&own, &all].into_iter().find_map(|named| {
+            let always = self.always.contains(named).then_some(true);
+            self.sometimes.contains(named).then_some(false).or(always)
+        });
+        let has_lines = || self.found.keys().any(|(found, _)| *found == verb);
+        said.unwrap_or_else(|| {
+            [own, all].iter().any(|it| self.found.contains_key(it))
+                || kind.is_empty() && has_lines()
+        })
+    }
+
+    /// Whether all of a verb have.
+    pub(super) fn include_all(&self, verb: Verb) -> bool {
+        let all = (verb, String::new());
+        (self.always.contains(&all) || self.found.contains_key(&all))
+            && self.sometimes.iter().all(|(other, _)| *other != verb)
+    }
+}
+
+/// Reads `all`, `send` and `send:vote`.
+fn named(given: &[String]) -> Result<BTreeSet<(Verb, String)>, String> {
+    let mut kinds = BTreeSet::new();
+    for what in given {
+        let (name, kind) = what.split_once(':').unwrap_or((what, ""));
+        let verbs = Verb::ALL.into_iter().filter(|verb| what == "all" || verb.name() == name);
+        let found: Vec<_> = verbs.map(|verb| (verb, plain(kind))).collect();
+        if found.is_empty() {
+            let verbs = [&["all"], &Verb::ALL.map(Verb::name)[..]].concat();
+            let choose = choose_among(&verbs, name);
+            return Err(format!("no line has `{name}`; {choose}; a kind is written `send:KIND`"));
+        }
+        kinds.extend(found);
+    }
+    Ok(kinds)
+}

@@ -1,0 +1,316 @@
+//! Why the runs that got furthest get no further: the line at fault, and what could have come there.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde_json::Value as Json;
+
+use super::beam::Beam;
+use super::explanation::{Evidence, Explanation};
+use super::followed::{Alternative, Mismatch};
+use super::follower::{Follower, Reaction};
+use super::line::{LogLine, Verb};
+use super::views::{StateView, Viewed};
+use crate::conformance::fields::{self, Difference, Pairing, plain};
+use crate::names::choose_among;
+use crate::protocol::NodeId;
+use crate::protocol::step::Act;
+use crate::shape::{clear, folded};
+use crate::system::untyped::AnyStep;
+
+/// So many alternatives are told.
+const TOLD: usize = 4;
+
+/// A value or a step is cut to so many columns.
+const WIDEST: usize = 200;
+
+/// Why something does not explain a line.
+pub(super) struct Miss {
+    node: NodeId,
+    /// The node's line.
+    at: usize,
+    /// Whether it is about something else altogether.
+    far: bool,
+    cost: u64,
+    alternative: Alternative,
+}
+
+/// A step, short enough for a line.
+pub(super) fn step_in_words(step: &AnyStep) -> String {
+    let what = match &step.act {
+        Act::Deliver { from, message } => format!("receives {} from {from}", short(message)),
+        Act::Timeout(timer) => format!("has the timeout {}", short(timer)),
+        Act::Input { input, .. } => format!("has the input {}", short(input)),
+        Act::Wiped => "starts".to_string(),
+        other => format!("has a {other}"),
+    };
+    format!("{} {what}", step.node)
+}
+
+fn short(value: &impl std::fmt::Debug) -> String {
+    folded(&clear(value), WIDEST)
+}
+
+fn effect_in_words((to, effect): &(Option<NodeId>, Rc<Viewed>)) -> String {
+    match to {
+        Some(to) => format!("sends {} to {to}", short(&effect.parcel.message)),
+        None => format!("tells {}", short(&effect.parcel.message)),
+    }
+}
+
+impl Follower<'_> {
+    fn miss(
+        &mut self,
+        run: &Explanation,
+        (node, at): (NodeId, usize),
+        far: bool,
+        (step, why, differences): (Option<&Reaction>, String, Vec<Difference>),
+    ) {
+        let step = step.map(|reaction| step_in_words(&reaction.step));
+        let alternative = Alternative { step, why, differences };
+        if let Some(misses) = &mut self.misses {
+            misses.push(Miss { node, at, far, cost: run.cost, alternative });
+        }
+    }
+
+    /// Notes why the node's next line cannot be.
+    pub(super) fn refuse(&mut self, run: &Explanation, me: NodeId, why: impl FnOnce() -> String) {
+        if self.misses.is_some() {
+            self.miss(run, (me, run.of(me).at), false, (None, why(), Vec::new()));
+        }
+    }
+
+    /// Notes that the state is another one than a line says.
+    pub(super) fn miss_state(
+        &mut self,
+        run: &Explanation,
+        (me, at): (NodeId, usize),
+        step: Option<&Reaction>,
+        state: &StateView<'_>,
+    ) {
+        let Some(line) = self.misses.is_some().then(|| self.lines.line(me, at)).flatten() else {
+            return;
+        };
+        let differences = state.differences(&self.lines.reader.names, &line);
+        let why = match step {
+            Some(_) => "then its state is another".to_string(),
+            None => format!("{me} is in another state"),
+        };
+        self.miss(run, (me, at), false, (step, why, differences));
+    }
+
+    /// Notes that no message on a link fits a line, and which come near.
+    pub(super) fn miss_message(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        line: &LogLine,
+    ) {
+        if self.misses.is_none() {
+            return;
+        }
+        let place = (me, run.of(me).at);
+        let why = format!("{from} has sent {me} nothing of that kind that can arrive");
+        self.miss(run, place, true, (None, why, Vec::new()));
+        for posted in run.link(from, me).lanes.iter().flat_map(|lane| lane.iter().take(32)) {
+            let viewed = self.view(Verb::Receive, &posted.parcel.message);
+            if is_of_kind(line, viewed.kind()) {
+                let differences = viewed.differences(&self.lines.reader.names, line);
+                let later = if differences.is_empty() { ", but others come before it" } else { "" };
+                let why = format!("{from} has sent {}{later}", short(&posted.parcel.message));
+                self.miss(run, place, false, (None, why, differences));
+            }
+        }
+    }
+
+    /// Notes that a line is none of a step's effects, or stands where one of them should.
+    pub(super) fn miss_effect(
+        &mut self,
+        run: &Explanation,
+        at: usize,
+        (reaction, state): (&Reaction, &StateView<'_>),
+        pairing: &Pairing,
+    ) {
+        let me = reaction.step.node;
+        let Some(line) = self.misses.is_some().then(|| self.lines.line(me, at)).flatten() else {
+            return;
+        };
+        if line.verb.is_none() {
+            return self.miss_state(run, (me, at), Some(reaction), state);
+        }
+        let left = reaction.effects.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
+        let left: Vec<_> = left.map(|(effect, _)| effect).collect();
+        let verb_of =
+            |to: &Option<NodeId>| Some(if to.is_some() { Verb::Send } else { Verb::Event });
+        let near =
+            left.iter().filter(|(to, it)| verb_of(to) == line.verb && is_of_kind(&line, it.kind()));
+        let near = near.map(|effect @ (to, viewed)| {
+            let mut differences = viewed.differences(&self.lines.reader.names, &line);
+            if let Some((said, to)) = line.peer.zip(*to).filter(|(said, to)| said != to) {
+                let (system, model) = (said.to_string(), Some(to.to_string()));
+                differences.push(Difference {
+                    field: "to".into(),
+                    system,
+                    model,
+                    fields: Vec::new(),
+                });
+            }
+            (format!("then it {}", effect_in_words(effect)), differences)
+        });
+        let nearest = near.min_by_key(|(_, differences)| differences.len());
+        let owed =
+            left.iter().find(|(_, effect)| effect.logged).map(|effect| effect_in_words(effect));
+        let lacks = owed.map_or("does nothing that has a line".to_string(), |owed| {
+            format!("{owed}, which has no line here")
+        });
+        let far = nearest.is_none();
+        let (why, differences) =
+            nearest.unwrap_or_else(|| (format!("then it {lacks}"), Vec::new()));
+        self.miss(run, (me, at), far, (Some(reaction), why, differences));
+    }
+
+    /// The line at which these runs end, and why.
+    pub(super) fn mismatch(
+        &mut self,
+        runs: &[Explanation],
+        bound: Option<u32>,
+    ) -> Option<Mismatch> {
+        let first = runs.first()?;
+        let mut stuck = Vec::new();
+        for me in Beam::in_order(self, first) {
+            let at = first.of(me).at;
+            let alike = runs.iter().filter(|run| run.of(me).at == at).take(16);
+            stuck.extend(self.misses_of(alike.collect(), me, bound).map(|misses| (me, misses)));
+        }
+        // A line may wait for another node's, unless its step has begun or needs no message.
+        let mut waits = |(me, misses): &(NodeId, Vec<Miss>)| {
+            let begun = misses.first().is_some_and(|it| it.at > first.of(*me).at);
+            let has_step = misses.first().is_some_and(|it| it.alternative.step.is_some());
+            match self.next_line(first, *me).and_then(|line| line.verb) {
+                Some(Verb::Receive) => !has_step,
+                Some(verb) if verb.is_cause() => self.order_matters && !has_step,
+                _ => !begun && self.order_matters,
+            }
+        };
+        let culprit = stuck.iter().position(|it| !waits(it)).unwrap_or(0);
+        let (node, misses) = (culprit < stuck.len()).then(|| stuck.remove(culprit))?;
+        let at = misses.first().map_or(first.of(node).at, |miss| miss.at);
+        let mut could: Vec<Alternative> = Vec::new();
+        let is_near = misses.first().is_some_and(|miss| !miss.far);
+        for miss in misses.into_iter().filter(|miss| miss.at == at && !(miss.far && is_near)) {
+            let Alternative { why, differences, .. } = &miss.alternative;
+            if could.len() < TOLD
+                && could.iter().all(|it| (&it.why, &it.differences) != (why, differences))
+            {
+                could.push(miss.alternative);
+            }
+        }
+        let line = self.lines.line(node, at)?;
+        if could.is_empty() {
+            could.push(self.without_a_step(first, &line));
+        }
+        let (file, number, text) = self.lines.place(node, at)?;
+        let others = stuck.iter().filter_map(|(me, _)| self.lines.place(*me, first.of(*me).at));
+        Some(Mismatch {
+            file: file.to_string(),
+            line: number,
+            text: folded(text, 2 * WIDEST),
+            node,
+            could,
+            hints: self.hints(first, &line),
+            others: others.map(|(file, number, _)| format!("{file}, line {number}")).collect(),
+        })
+    }
+
+    /// Why the node does not get over its next line in these runs, the nearest first; nothing if it does.
+    fn misses_of(
+        &mut self,
+        runs: Vec<&Explanation>,
+        me: NodeId,
+        bound: Option<u32>,
+    ) -> Option<Vec<Miss>> {
+        (self.misses, self.window, self.last_try) = (Some(Vec::new()), 16, self.tries + 20_000);
+        let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
+            .any(|most| runs.iter().any(|run| !self.advance(run, me, most).is_empty()));
+        let mut misses = self.misses.take().filter(|_| !advances)?;
+        misses.retain(|miss| miss.node == me);
+        misses
+            .sort_by_key(|it| (Reverse(it.at), it.far, it.alternative.differences.len(), it.cost));
+        Some(misses)
+    }
+
+    /// What is said of a line for which no step is left.
+    fn without_a_step(&mut self, run: &Explanation, line: &LogLine) -> Alternative {
+        let last = run.moves.iter().find(|last| last.step.node == line.node);
+        let step =
+            last.filter(|it| it.evidence != Evidence::Undone).map(|it| step_in_words(&it.step));
+        let why = "that step sends and tells no more, and nothing reaches the node without a line";
+        Alternative { step, why: why.to_string(), differences: Vec::new() }
+    }
+
+    /// What else than the system may be at fault.
+    fn hints(&self, run: &Explanation, line: &LogLine) -> Vec<String> {
+        let mut hints = Vec::new();
+        if let Some(verb) = line.verb.filter(|verb| *verb != Verb::Life && !line.kind.is_empty())
+            && !self.views.kinds.contains_key(&(verb, plain(&line.kind)))
+        {
+            let shown =
+                self.views.kinds.iter().filter(|((of, _), it)| *of == verb && !it.is_empty());
+            let shown: Vec<&str> = shown.map(|(_, kind)| kind.as_str()).collect();
+            let (verb, kind) = (verb.name(), &line.kind);
+            let choose = choose_among(&shown, kind).replace("choose one of", "it has shown");
+            let choose = if shown.is_empty() { String::new() } else { format!("; {choose}") };
+            hints.push(format!("up to there, the model has shown no `{verb} {kind}`{choose}"));
+        }
+        let sender = line.peer.filter(|_| line.verb == Some(Verb::Receive));
+        if let Some(from) =
+            sender.filter(|it| self.speaks(*it) && self.lines.rank(*it, run.of(*it).at).is_none())
+        {
+            hints.push(format!("{from} has no more lines; does its log end too early?"));
+        }
+        hints
+    }
+
+    /// What the log should say more of: what was guessed most often, and the field of a state that tells
+    /// these runs apart best.
+    pub(super) fn advice(&self, runs: &[Explanation]) -> Vec<String> {
+        let mut guesses: Vec<_> = self.guesses.iter().collect();
+        guesses.sort_by_key(|(_, times)| Reverse(**times));
+        let most = |by_itself: bool, many: usize| {
+            let own = guesses.iter().filter(move |((it, _), _)| *it == by_itself);
+            own.take(many).map(|((_, what), _)| what.clone())
+        };
+        // All else follows from what comes by itself.
+        let mut advice: Vec<String> = most(true, 2).chain(most(false, 1)).collect();
+        let mut values: BTreeMap<(String, NodeId), Vec<Json>> = BTreeMap::new();
+        for (run, me) in
+            runs.iter().take(256).flat_map(|run| self.scenario.node_ids().map(move |me| (run, me)))
+        {
+            let state = fields::state(&self.scenario.protocol, &run.of(me).node.state);
+            for (field, value) in fields::innermost(&state).as_object().into_iter().flatten() {
+                let known = values.entry((field.clone(), me)).or_default();
+                if !known.contains(value) {
+                    known.push(value.clone());
+                }
+            }
+        }
+        let best = values.iter().filter(|(_, it)| it.len() > 1).max_by_key(|(_, it)| it.len());
+        advice.extend(best.map(|((field, _), _)| format!("the field state.{field}")));
+        let kinds = &self.lines.kinds;
+        let is_partly =
+            |verb: &Verb| kinds.found.keys().any(|it| it.0 == *verb) && !kinds.include_all(*verb);
+        let partly =
+            [Verb::Receive, Verb::Timeout, Verb::Input, Verb::Send].into_iter().filter(is_partly);
+        let partly: Vec<&str> = partly.map(Verb::name).collect();
+        if !partly.is_empty() && kinds.sometimes.is_empty() {
+            let (each, flag) = (partly.join("`, `"), partly.join(","));
+            advice.push(format!("if every `{each}` has a line, say so: --always {flag}"));
+        }
+        advice
+    }
+}
+
+fn is_of_kind(line: &LogLine, kind: &str) -> bool {
+    line.kind.is_empty() || kind.is_empty() || plain(&line.kind) == plain(kind)
+}

@@ -1,0 +1,207 @@
+//! The search for a run of the model that explains a log.
+//!
+//! - `line` reads a line, `log` all of them; `views` are the model's values as lines see them;
+//! - `explanation` is a run that explains the lines so far, `link` its mail, `chain` what lets runs share;
+//! - `follower` calls handlers; `causes` says what may reach a node, `advance` takes a node over its next
+//!   line, and `beam` all nodes over the whole log;
+//! - `mismatch` says why no run gets further, `witness` makes a trace of the run, `followed` is the report.
+
+mod advance;
+mod beam;
+mod causes;
+mod chain;
+mod explanation;
+pub(super) mod followed;
+mod follower;
+mod line;
+mod link;
+pub(super) mod log;
+mod mismatch;
+mod views;
+mod witness;
+
+use std::collections::BTreeMap;
+
+use self::beam::{Beam, SearchEnd};
+use self::explanation::{Evidence, Move};
+use self::followed::Followed;
+use self::follower::Follower;
+use self::line::Verb;
+use self::log::{Log, NodeLines};
+use self::mismatch::step_in_words;
+use self::witness::{LONGEST, Witness, WitnessEnd};
+use super::Oversight;
+use crate::counterexample::{Counterexample, FoundBy};
+use crate::protocol::Saved;
+use crate::scenario::Scenario;
+use crate::scenario::invariant::Violation;
+use crate::shrink::Minimality;
+use crate::system::untyped::AnyScenario;
+use crate::verdict::Verdict;
+use crate::words::many;
+
+/// How many steps are tried without getting further, unless the log says otherwise.
+const EFFORT: u64 = 1_000_000;
+
+/// So many of a run's last steps are told.
+const LAST_STEPS: usize = 6;
+
+/// Looks for a run of the scenario that explains a log. Budgets and boundaries do not bind it. In a test,
+/// [`Scenario::follow`] is shorter.
+///
+/// # Errors
+/// A sentence where the log cannot be read, with its line.
+pub fn follow<P: Saved>(
+    scenario: &Scenario<P>,
+    log: &Log,
+    watch: Oversight<'_>,
+) -> Result<Followed, String> {
+    followed(&scenario.saved_system(), log, watch)
+}
+
+pub(crate) fn followed(
+    scenario: &AnyScenario,
+    log: &Log,
+    watch: Oversight<'_>,
+) -> Result<Followed, String> {
+    let effort = log.effort.unwrap_or(EFFORT);
+    let mut beam =
+        Beam::new(Follower::new(scenario, NodeLines::of(log, scenario)?, watch), log.unlogged);
+    let end = beam.search(effort)?;
+    let Beam { mut follower, furthest: (_, runs), .. } = beam;
+    let advice =
+        if matches!(end, SearchEnd::Uncertain) { follower.advice(&runs) } else { Vec::new() };
+    let is_stuck = matches!(end, SearchEnd::Refuted | SearchEnd::Uncertain);
+    let mismatch = is_stuck.then(|| follower.mismatch(&runs, log.unlogged)).flatten();
+    let mut moves: Vec<&Move> = runs[0].moves.iter().collect();
+    moves.reverse();
+    let Witness { steps: trace, end: witness } = Witness::of(scenario, &moves);
+    let notes = follower.notes(&moves, (&witness, trace.len()));
+    moves.retain(|it| !matches!(it.evidence, Evidence::Start | Evidence::Undone));
+
+    let (lines, explained) = (follower.lines.total(), runs[0].explained());
+    let covered = format!("{explained} of {}", many(lines, "line"));
+    let place = mismatch
+        .as_ref()
+        .map_or("its next line".to_string(), |it| format!("{}, line {}", it.file, it.line));
+    let violation =
+        if let WitnessEnd::Breaks(violation) = witness { violation } else { Violation::none() };
+    let verdict = match end {
+        SearchEnd::Fits if !violation.invariant.is_empty() => {
+            let Violation { invariant, reason } = violation.clone();
+            Verdict::Violated { invariant, reason }
+        }
+        SearchEnd::Fits if moves.is_empty() => {
+            Verdict::Vacuous { missing: vec!["line that takes a step of the model".to_string()] }
+        }
+        SearchEnd::Fits => Verdict::Holds { covered },
+        SearchEnd::Refuted => {
+            let reason = format!("no run of the model explains {place}");
+            Verdict::Violated { invariant: Followed::NO_RUN.to_string(), reason }
+        }
+        SearchEnd::Uncertain => {
+            let why = format!(
+                "no run was found that explains {place}, and the log says too little to rule one out \
+                 (--effort {effort})"
+            );
+            Verdict::Inconclusive { why, covered }
+        }
+        SearchEnd::Stopped(why) => Verdict::Inconclusive { why, covered },
+    };
+    let mut guessed = BTreeMap::new();
+    for it in moves.iter().filter(|it| it.evidence != Evidence::Cause) {
+        *guessed.entry(follower.named(&it.step.act)).or_insert(0) += 1;
+    }
+    let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();
+    let (logged, unlogged) = follower.kinds_in_words();
+    let file =
+        Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
+    Ok(Followed {
+        verdict: verdict.in_names(scenario),
+        lines,
+        explained,
+        steps: moves.len(),
+        guessed: guessed.into_iter().collect(),
+        logged,
+        unlogged,
+        assumed: follower.assumed(log),
+        mismatch,
+        advice,
+        notes,
+        last_steps: last_steps.map(|it| step_in_words(&it.step)).collect(),
+        run: file.text(),
+    })
+}
+
+impl Follower<'_> {
+    /// What has a line each time, and what has not, by verb: `send vote, append`.
+    fn kinds_in_words(&self) -> (Vec<String>, Vec<String>) {
+        let (kinds, mut words) = (&self.lines.kinds, (Vec::new(), Vec::new()));
+        for verb in Verb::ALL.into_iter().filter(|verb| *verb != Verb::Life) {
+            let known: BTreeMap<_, _> = kinds.found.iter().chain(&self.views.kinds).collect();
+            let own =
+                known.iter().filter(|((of, _), _)| *of == verb).map(|(_, kind)| kind.as_str());
+            let (logged, unlogged): (Vec<&str>, Vec<&str>) =
+                own.partition(|it| kinds.include(verb, it));
+            let said = |kinds: &[&str]| {
+                format!("{} {}", verb.name(), kinds.join(", ")).trim_end().to_string()
+            };
+            words.0.extend((!logged.is_empty()).then(|| said(&logged)));
+            words.1.extend((!unlogged.is_empty()).then(|| said(&unlogged)));
+        }
+        words
+    }
+
+    fn assumed(&self, log: &Log) -> Vec<String> {
+        let mut assumed = vec![many(self.scenario.nodes, "node"), self.faults.in_words()];
+        if self.lines.kinds.include(Verb::Life, "restart") {
+            assumed.push("nodes restart only where a line says so".to_string());
+        }
+        if !self.lines.kinds.include_all(Verb::Input) {
+            assumed
+                .push("inputs that no line tells are those of the scenario's clients".to_string());
+        }
+        assumed.extend(log.unlogged.map(|most| {
+            format!("no line needs more than {} before it", many(most, "unlogged step"))
+        }));
+        assumed
+    }
+
+    fn notes(&self, moves: &[&Move], (witness, taken): (&WitnessEnd, usize)) -> Vec<String> {
+        let mut notes = self.lines.notes.clone();
+        let silent = self.scenario.node_ids().filter(|node| !self.speaks(*node));
+        notes.extend(
+            silent.map(|node| format!("{node} has no lines, so it may have done anything")),
+        );
+        let kinds = &self.lines.kinds;
+        for named @ (verb, kind) in kinds.always.iter().chain(&kinds.sometimes) {
+            let is_known = kinds.found.contains_key(named) || self.views.kinds.contains_key(named);
+            if !kind.is_empty() && !is_known && *verb != Verb::Life {
+                notes.push(format!(
+                    "neither the log nor the model has shown `{}:{kind}`",
+                    verb.name()
+                ));
+            }
+        }
+        let undone: Vec<&&Move> =
+            moves.iter().filter(|it| it.evidence == Evidence::Undone).collect();
+        if let Some((file, line, _)) =
+            undone.first().and_then(|it| self.lines.place(it.step.node, it.at as usize))
+        {
+            notes.push(format!(
+                "a crash has undone the step before it {}, first at {file}, line {line}; that is right only \
+                 where nodes log a step before they keep it",
+                many(undone.len(), "time")
+            ));
+        }
+        notes.extend(match witness {
+            WitnessEnd::Whole | WitnessEnd::Breaks(_) => None,
+            WitnessEnd::Long => Some(format!("only the run's first {LONGEST} steps are saved, and held to the invariants")),
+            WitnessEnd::Refused(why) => Some(format!(
+                "behind step {taken}, this order of the nodes' steps goes against an assumption of the \
+                 scenario ({why}); the run is saved and held to the invariants only up to there"
+            )),
+        });
+        notes
+    }
+}

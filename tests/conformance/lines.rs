@@ -1,0 +1,166 @@
+//! How lines are read, and what is said of those that do not fit.
+
+use splitbrain::Verdict;
+use splitbrain::conformance::{Followed, Log, follow};
+
+use super::raft;
+
+/// n0 is elected by n1, and n2 logs only that it runs.
+const ELECTED: &str = r#"{"node":"n2","life":"start"}
+{"node":"n0","timeout":"election"}
+{"node":"n0","send":"request_vote","to":"n1","term":1}
+{"node":"n0","send":"request_vote","to":"n2","term":1}
+{"node":"n1","receive":"request_vote","from":"n0","term":1}
+{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}
+{"node":"n0","receive":"vote","from":"n1","term":1,"granted":true}
+{"node":"n0","event":"elected","term":1,"state":{"role":"leader"}}
+{"node":"n1","state":{"term":1,"voted_for":"n0"}}
+"#;
+
+fn followed(log: Log) -> Result<Followed, String> {
+    follow(&raft("storm", None), &log, &mut |_, _| None)
+}
+
+/// The log with one text in place of another.
+fn with(old: &str, new: &str) -> Log {
+    assert!(ELECTED.contains(old), "{old}");
+    Log::new("log", ELECTED.replace(old, new))
+}
+
+#[test]
+fn loggers_may_write_a_line_in_many_ways() {
+    let vote = r#"{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}"#;
+    for line in [
+        r#"{"node":1,"send":"Vote","to":0,"term":"1"}"#,
+        r#"{"node":"n1","send":{"vote":{"term":1.0}}}"#,
+        r#"{"node":"n1","send":true,"granted":true,"state.voted_for":"Some(n0)"}"#,
+        r#"{"node":"n1","send":"Vote { term: Term(1), granted: true }","state":"{\"term\":1}"}"#,
+        r#"{"timestamp":"x","level":"INFO","fields":{"send":"vote","message":"hi"},"spans":[{"node":"n1"}]}"#,
+        "\r\n {\"node\":\"n1\",\"send\":\"vote\"} \r",
+    ] {
+        followed(with(vote, line)).expect(line).assert_fits();
+    }
+    followed(with("\"granted\"", "\"host\":\"a\",\"granted\"").ignore("host"))
+        .expect("a log")
+        .assert_fits();
+    let renamed = ELECTED.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
+    followed(Log::new("log", renamed).names(["n1", "n2", "n3"])).expect("a log").assert_fits();
+}
+
+#[test]
+fn what_cannot_be_read_is_refused_with_its_line() {
+    let start = r#"{"node":"n2","life":"start"}"#;
+    for (log, why) in [
+        (with(start, "started"), "log, line 1: it is no JSON (expected value, at column 1)"),
+        (with(start, "[]"), "log, line 1: it is no JSON object"),
+        (with(start, r#"{"life":"start"}"#), "line 1: it has no field `node`"),
+        (
+            with("\"n2\",\"life", "\"n3\",\"life"),
+            "there is no node \"n3\"; the nodes are n0, n1, n2",
+        ),
+        (with("\"start\"", "\"begin\""), "its `life` is \"begin\"; choose one of: start, crash"),
+        (with("\"life\"", "\"host\":1,\"life\""), "its field `host` belongs to nothing"),
+        (with("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
+        (with("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
+        (with("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
+        (with("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
+        (with("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"), "it has `state.role` twice"),
+        (Log::new("log", "{\"msg\":\"hello\"}\n"), "no line of log has a field `receive`"),
+        (Log::new("log", ELECTED).names(["a", "b"]), "the model has 3 nodes, and is given 2 names"),
+        (Log::new("log", ELECTED).names(["a", "b", "A"]), "two nodes are called `A`"),
+        (Log::new("log", ELECTED).always("sends"), "no line has `sends`; perhaps you mean `send`"),
+    ] {
+        let error = followed(log).expect_err(why);
+        assert!(error.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn what_is_left_out_is_said() {
+    let text = format!("{{\"msg\":\"hello\"}}\n{ELECTED}{{\"node\":\"n0\",\"se");
+    let found = followed(
+        Log::new("log", text.replace("\"life\":\"start\"", "\"up\":1")).sometimes("send:vot"),
+    );
+    let found = found.expect("a log");
+    found.assert_fits();
+    let said = ["line 11 is cut off", "2 lines without `receive`", "n2 has no lines", "`send:vot`"];
+    assert_eq!(found.notes.len(), said.len(), "{found}");
+    assert!(found.notes.iter().zip(said).all(|(note, part)| note.contains(part)), "{found}");
+    assert!(found.unlogged.contains(&"send append".to_string()), "{found}");
+
+    let idle = followed(Log::new("log", "{\"node\":0,\"life\":\"start\"}")).expect("a log");
+    assert!(matches!(idle.verdict, Verdict::Vacuous { .. }), "{idle}");
+}
+
+#[test]
+fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
+    let second = "{\"node\":\"n0\",\"send\":\"request_vote\",\"to\":\"n2\",\"term\":1}\n";
+    for (log, line, said) in [
+        (
+            with("n0\",\"term\":1,\"granted\":true", "n0\",\"granted\":false"),
+            6,
+            "vote.granted is false in the system, true in the model",
+        ),
+        (
+            with("n0\",\"term\":1,\"granted", "n0\",\"trem\":1,\"granted"),
+            6,
+            "the model has no field vote.trem; it has",
+        ),
+        (
+            with("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""),
+            6,
+            "to is n2 in the system, n0 in the model",
+        ),
+        (
+            with("\"from\":\"n1\",\"term\":1", "\"from\":\"n1\",\"term\":2"),
+            7,
+            "n1 has sent Vote { term: 1, granted: true }",
+        ),
+        (
+            with("\"leader\"", "\"candidate\""),
+            8,
+            "state.role is \"candidate\" in the system, \"leader\" in the model",
+        ),
+        (with("\"elected\"", "\"electd\""), 8, "perhaps you mean `elected`"),
+        (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
+        (with(second, ""), 6, "to n2, which has no line here"),
+        (with(second, &second.repeat(2)), 5, "that step sends and tells no more"),
+        (with("\"timeout\":\"election\"", "\"input\":\"order\""), 2, "it is no whole input"),
+    ] {
+        let found =
+            followed(log.always("receive").always("timeout").always("input")).expect("a log");
+        assert_eq!(found.assert_does_not_fit().line, line, "{found}");
+        assert!(found.to_string().contains(said), "{found}");
+    }
+    followed(with(second, "").sometimes("send:request_vote")).expect("a log").assert_fits();
+}
+
+#[test]
+fn a_kind_without_lines_is_compared_only_where_that_is_asked() {
+    let goes_on = format!("{ELECTED}{{\"node\":\"n0\",\"timeout\":\"heartbeat\"}}\n");
+    followed(Log::new("log", &goes_on)).expect("a log").assert_fits();
+    let found = followed(Log::new("log", goes_on).always("all")).expect("a log");
+    assert!(found.assert_does_not_fit().could[0].why.contains("sends Append"), "{found}");
+}
+
+#[test]
+fn a_crash_may_undo_the_step_before_it_unless_another_node_has_heard_of_that() {
+    let restart = "{\"node\":\"n1\",\"life\":\"restart\",\"state\":{\"voted_for\":null}}\n";
+    let unheard: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
+    let found = followed(Log::new("log", unheard + restart)).expect("a log");
+    found.assert_fits();
+    assert!(found.notes[0].contains("a crash has undone the step before it"), "{found}");
+
+    let heard = followed(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
+    heard.expect("a log").assert_does_not_fit();
+}
+
+#[test]
+fn nodes_restart_unlogged_only_where_that_is_allowed() {
+    let forgets =
+        format!("{ELECTED}{{\"node\":\"n0\",\"state\":{{\"role\":\"follower\",\"term\":1}}}}\n");
+    let log = Log::new("log", forgets).always("receive").always("timeout").always("input");
+    followed(log.clone()).expect("a log").assert_does_not_fit();
+    let found = followed(log.sometimes("life")).expect("a log");
+    assert_eq!(found.guessed, [("life restart".to_string(), 1)], "{found}");
+}

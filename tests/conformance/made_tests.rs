@@ -1,0 +1,131 @@
+//! Tests that are made from Raft: what they cover, their files, and what they say of a system.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use splitbrain::Undisturbed;
+use splitbrain::conformance::{
+    Covering, Handlers, Response, Stimulus, Suite, System, TestStep, cover,
+};
+use splitbrain::explore::coverage::Sort;
+use splitbrain::explore::{Limits, explore};
+use splitbrain::testing::assert_reproduces;
+
+use super::raft;
+
+const SCENARIOS: [&str; 2] = ["election", "rivals"];
+
+static RAFT: LazyLock<Covering> = LazyLock::new(|| {
+    cover(&SCENARIOS.map(|name| raft(name, None)), Covering::STATES, &mut |_, _| None)
+        .expect("tests")
+});
+
+fn nodes(bug: Option<&str>) -> impl System + use<> {
+    Handlers::new(raft("election", bug).protocol, 3)
+}
+
+#[test]
+fn they_have_every_arm_that_a_whole_search_counts_and_every_goal() {
+    let plain = |name: &str| name.to_lowercase().replace('_', "");
+    let arms = RAFT
+        .arms
+        .iter()
+        .filter_map(|arm| Some((plain(arm.what.strip_prefix("receive ")?), arm.role.clone())));
+    let arms: BTreeSet<(String, String)> = arms.collect();
+    for name in SCENARIOS {
+        let limits = Limits { coverage: true, full: true, ..Limits::default() };
+        let explored = explore(&raft(name, None), &limits, &mut Undisturbed).expect("a search");
+        let coverage = explored.coverage.expect("it was asked for");
+        for kind in coverage.kinds.iter().filter(|kind| kind.sort == Sort::Message) {
+            for (role, _) in
+                coverage.variants.iter().zip(&kind.by_variant).filter(|(_, arm)| arm.calls > 0)
+            {
+                assert!(
+                    arms.contains(&(plain(&kind.name), role.clone())),
+                    "{} at a {role}",
+                    kind.name
+                );
+            }
+        }
+    }
+    for what in ["crash", "restart", "timeout election", "timeout heartbeat"] {
+        assert!(RAFT.arms.iter().any(|arm| arm.what == what), "{what}");
+    }
+    assert!(
+        RAFT.goals.len() == 4 && RAFT.goals.iter().all(|(_, reached)| *reached),
+        "{:?}",
+        RAFT.goals
+    );
+    assert!(RAFT.suite.tests.len() * 10 < RAFT.cases, "{} tests", RAFT.suite.tests.len());
+}
+
+#[test]
+fn the_model_passes_them_and_a_bug_is_named_by_its_step_and_field() {
+    RAFT.suite.assert_passes(|_| nodes(None));
+    let found = RAFT.suite.replay(|_| nodes(Some("forgot-vote")));
+    assert!(!found.is_empty());
+    for divergence in found {
+        assert_eq!(divergence.feed, Stimulus::Restart);
+        assert!(
+            divergence.to_string().contains("state.voted_for is null in the system, \"n"),
+            "{divergence}"
+        );
+    }
+    let found = RAFT.suite.replay(|_| nodes(Some("double-vote")));
+    assert!(found[0].to_string().contains("in the system, nothing in the model"), "{}", found[0]);
+}
+
+#[test]
+fn a_system_that_says_less_is_compared_in_what_it_says() {
+    let terms = |bug| {
+        let mut nodes = nodes(bug);
+        move |step: &TestStep| {
+            assert_eq!(step.expect, Response::default(), "the system is not shown the answer");
+            let state =
+                nodes.step(step)?.state.map(|state| serde_json::json!({"term": state["term"]}));
+            Ok(Response { state, ..Response::default() })
+        }
+    };
+    RAFT.suite.assert_passes(|_| terms(None));
+    let found =
+        RAFT.suite.replay(|_| |_: &TestStep| -> Result<Response, String> { panic!("not yet") });
+    assert_eq!(
+        (found[0].step, found[0].refused.as_deref()),
+        (1, Some("the system panics: not yet"))
+    );
+}
+
+#[test]
+#[should_panic(expected = "nothing was compared")]
+fn a_system_that_says_nothing_passes_nothing() {
+    RAFT.suite.assert_passes(|_| |_: &TestStep| Ok(Response::default()));
+}
+
+#[test]
+fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alone() {
+    let folder = tempfile::tempdir().expect("a folder");
+    RAFT.suite.save(&folder).expect("it can be written");
+    let mut loaded = Suite::load(&folder).expect("they were saved");
+    let texts = |suite: &Suite| suite.tests.iter().map(|test| test.to_json()).collect::<Vec<_>>();
+    assert_eq!(texts(&loaded), texts(&RAFT.suite));
+    assert_reproduces(folder.path().join("runs"), &SCENARIOS.map(|name| raft(name, None)));
+
+    loaded.tests.truncate(1);
+    loaded.save(&folder).expect("it can be written");
+    let files = |name: &str| std::fs::read_dir(folder.path().join(name)).expect("a folder").count();
+    assert_eq!([files("tests"), files("runs")], [1, 1]);
+
+    let first = folder.path().join("tests/001.json");
+    for (text, why) in [
+        ("{}".to_string(), "it is no test: missing field"),
+        (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
+        (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
+    ] {
+        std::fs::write(&first, &text).expect("it can be written");
+        assert!(Suite::load(&folder).expect_err(why).to_string().contains(why), "{why}");
+        assert!(
+            loaded.save(&folder).is_err()
+                && std::fs::read_to_string(&first).is_ok_and(|it| it == text)
+        );
+    }
+}

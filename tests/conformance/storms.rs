@@ -1,0 +1,143 @@
+//! Logs of runs under faults: of Raft, which say much or little; and of every model.
+
+use serde_json::{Value, json};
+use splitbrain::catalog::{Engine, Request};
+use splitbrain::conformance::{Followed, Log, log_of};
+use splitbrain::explore::Limits;
+use splitbrain::simulate::{Campaign, simulate};
+use splitbrain::{Invariant, Undisturbed, Verdict, broken};
+
+use super::{by_node, lines_of, raft, text_of, thinned};
+use crate::catalog;
+use crate::each::with_each;
+
+/// The log of a storm, up to the moment at which its nodes have told or been asked so many things.
+fn stormy(seed: u64, things: u32) -> String {
+    let mut scenario = raft("storm", None);
+    scenario.invariants = vec![Invariant::history("ends", "It goes on.", things, |left, _| {
+        *left = left.saturating_sub(1);
+        if *left == 0 { broken("enough") } else { Ok(()) }
+    })];
+    let simulated = simulate(&scenario, &Campaign::new(100, seed), &mut Undisturbed);
+    let run = simulated.expect("a scenario that makes sense").failure.expect("a long run").trace;
+    log_of(&scenario, &run).expect("a run")
+}
+
+fn followed(lines: &[Value]) -> Followed {
+    raft("storm", None).follow(&Log::new("log", text_of(lines)).effort(100_000))
+}
+
+#[test]
+#[ignore]
+fn dump() {
+    for seed in 1..=8 {
+        std::fs::write(format!("/tmp/logs/s{seed}.jsonl"), stormy(seed, 400)).unwrap();
+    }
+}
+
+#[test]
+fn a_whole_log_fits_whatever_the_clocks_of_its_machines_say() {
+    for seed in 1..=3 {
+        let mut lines = lines_of(&stormy(seed, 200));
+        let found = followed(&by_node(lines.clone()));
+        found.assert_fits();
+        assert_eq!(
+            (found.explained, &found.guessed, &found.notes),
+            (lines.len(), &vec![], &vec![])
+        );
+        for (line, time) in lines.iter_mut().zip(0..) {
+            line["time"] = json!(if line["node"] == "n1" { time - 700 } else { time });
+        }
+        followed(&lines).assert_fits();
+    }
+}
+
+#[test]
+fn a_log_that_says_less_fits_too() {
+    let whole = stormy(1, 100);
+    for kept in [
+        &["receive", "timeout", "input"][..],
+        &["send", "event"],
+        &["input", "event", "state"],
+        &["state"],
+        &["timeout", "input", "event"],
+    ] {
+        let found = followed(&thinned(&whole, kept));
+        assert!(found.verdict.holds(), "{kept:?}: {found}");
+    }
+}
+
+#[test]
+fn one_wrong_field_in_a_long_log_is_named_with_its_line() {
+    let mut lines = lines_of(&stormy(2, 200));
+    // Of its messages it says no more than how many entries they have.
+    for line in &mut lines {
+        for verb in ["send", "receive"] {
+            let entries = line.pointer_mut(&format!("/{verb}/append/entries"));
+            entries.into_iter().for_each(|it| *it = json!(it.as_array().expect("a list").len()));
+        }
+    }
+    let is_late = |(at, line): &(usize, &Value)| {
+        *at > lines.len() / 2 && line["send"].get("appended").is_some()
+    };
+    let (at, _) = lines.iter().enumerate().find(is_late).expect("an answer");
+    let matched = std::mem::replace(&mut lines[at]["send"]["appended"]["matched"], json!(999));
+
+    let found = followed(&lines);
+    let mismatch = found.assert_does_not_fit();
+    assert_eq!(mismatch.line as usize, at + 1, "{found}");
+    let differs: Vec<String> =
+        mismatch.could[0].differences.iter().map(ToString::to_string).collect();
+    assert_eq!(differs, [format!("appended.matched is 999 in the system, {matched} in the model")]);
+}
+
+#[test]
+fn a_log_that_says_too_little_is_told_what_would_help() {
+    let lines = [
+        json!({"node": "n0", "event": "elected", "term": 1}),
+        json!({"node": "n1", "event": "elected", "term": 1}),
+    ];
+    let found = followed(&lines);
+    assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
+    assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (1, Some(2)));
+    assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
+
+    // Whoever knows that it takes few steps gets an answer.
+    let bounded = Log::new("log", text_of(&lines)).unlogged(3);
+    raft("storm", None).follow(&bounded).assert_does_not_fit();
+}
+
+#[test]
+fn the_log_of_each_models_runs_fits_that_model() {
+    with_each(catalog().models(), |model| {
+        let scenario = model.first_for(Engine::Explore).expect("it has one").name.to_string();
+        let request = Request { scenario, ..Request::default() };
+        for (goal, _) in model.describe(&request).expect("it is listed").goals {
+            let run =
+                model.run_to(&request, &goal, &Limits::default(), &mut Undisturbed).expect("a run");
+            let lines = by_node(lines_of(&model.to_log(&run, "run").expect("a log")));
+            let log = Log::new("log", text_of(&lines)).always("all");
+            let found = model.follow(&request, &log, &mut |_, _| None).expect("a log");
+            let is_violated = matches!(found.verdict, Verdict::Violated { .. });
+            assert!(
+                found.explained == lines.len() && !is_violated,
+                "{} {goal}: {found}",
+                model.name()
+            );
+        }
+    });
+}
+
+#[test]
+fn a_log_with_a_bug_fits_only_the_model_with_that_bug_and_breaks_its_invariant() {
+    let buggy = raft("election", Some("forgot-vote"));
+    let explored = buggy.explore();
+    let run = &explored.assert_violates("election-safety").steps;
+    let log = Log::new("log", log_of(&buggy, run).expect("a run")).always("all");
+
+    let found = raft("election", None).follow(&log);
+    let mismatch = found.assert_does_not_fit();
+    assert!(mismatch.text.contains("restart"), "{found}");
+    assert_eq!(mismatch.could[0].differences[0].field, "state.voted_for");
+    assert_eq!(buggy.follow(&log).headline(), "the log fits a run that breaks election-safety");
+}
