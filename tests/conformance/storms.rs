@@ -28,14 +28,6 @@ fn followed(lines: &[Value]) -> Followed {
 }
 
 #[test]
-#[ignore]
-fn dump() {
-    for seed in 1..=8 {
-        std::fs::write(format!("/tmp/logs/s{seed}.jsonl"), stormy(seed, 400)).unwrap();
-    }
-}
-
-#[test]
 fn a_whole_log_fits_whatever_the_clocks_of_its_machines_say() {
     for seed in 1..=3 {
         let mut lines = lines_of(&stormy(seed, 200));

@@ -2,6 +2,7 @@
 
 mod crashes;
 mod exercise;
+mod made_tests;
 mod merging;
 mod mistakes;
 mod order;

@@ -352,7 +352,11 @@ impl<'a> Follower<'a> {
                 continue;
             }
             let dies = next.as_ref().is_none_or(|line| line.ends_a_life());
-            if (at > first || starts) && (owed == 0 || dies) {
+            // Where every step begins with a line, what it sends and tells cannot begin the next one.
+            let is_effect = next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
+            let goes_on = is_effect && self.lines.kinds.include_causes() && said.len() < effects.len();
+            let ends = (at > first || starts) && (owed == 0 || dies);
+            if ends && !goes_on {
                 let phase = if owed == 0 { NodePhase::Started } else { NodePhase::Dying };
                 found.push(self.after(run, reaction, (at, phase), evidence));
                 let may_be_lost = !starts && cause.is_none_or(|line| !line.ends_a_life());
@@ -370,13 +374,12 @@ impl<'a> Follower<'a> {
                     && line.peer.is_none_or(|peer| Some(peer) == *to)
                     && effect.fits(names, line)
             };
-            let is_effect = next.verb.is_some_and(|verb| !verb.is_cause());
             let is_paired = is_effect && pairing.add(said.len() - 1, &fits);
             if is_paired && !state.fits(names, &next) || next.verb.is_none() && at == first {
                 return self.miss_state(run, (me, at), Some(reaction), &state);
             }
             if !is_paired {
-                if owed > 0 || at == first && !starts {
+                if !ends || goes_on {
                     self.miss_effect(run, at, (reaction, &state), &pairing);
                 }
                 return;

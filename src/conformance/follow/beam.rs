@@ -6,10 +6,11 @@
 
 use super::explanation::{DistinctRuns, Explanation, NodePhase};
 use super::follower::{Follower, cost};
+use super::line::Verb;
 use crate::protocol::NodeId;
 
 /// So many runs are kept while they are all there are.
-const ALL: usize = 256;
+const ALL: usize = 64;
 
 /// The line that was written first gets so many unlogged steps before a later one is tried.
 const PATIENCE: u32 = 3;
@@ -57,8 +58,8 @@ pub(super) enum SearchEnd {
     Refuted,
     /// Runs were left out, and the effort is spent.
     Uncertain,
-    /// It was told to end.
-    Stopped(String),
+    /// It was told to end, for that reason; and whether it had come to a line that it could not explain.
+    Stopped(String, bool),
 }
 
 /// The runs of earlier rounds: all of the last ones, and fewer the older they are.
@@ -114,20 +115,20 @@ impl<'a> Beam<'a> {
                     return Ok(SearchEnd::Fits);
                 }
                 if best > explained {
-                    (explained, tries_then) = (best, self.follower.tries);
+                    (explained, tries_then) = (best, self.follower.work());
                     self.follower.guesses.clear();
                 }
             }
             self.follower.explained = explained;
             if let Some(why) = self.follower.stopped.clone() {
-                return Ok(SearchEnd::Stopped(why));
+                return Ok(SearchEnd::Stopped(why, self.breadth.0 > 0 && explained <= stuck_at));
             }
             if runs.is_empty() && self.is_complete() {
                 return Ok(SearchEnd::Refuted);
             }
             // To go through the log once more is no effort.
             let end = tries_then.saturating_add(effort).saturating_add(4 * explained as u64);
-            if self.follower.tries >= end || runs.is_empty() && self.breadth.0 == 14 {
+            if self.follower.work() >= end || runs.is_empty() && self.breadth.0 == 14 {
                 return Ok(SearchEnd::Uncertain);
             }
             if runs.is_empty() {
@@ -141,7 +142,7 @@ impl<'a> Beam<'a> {
                 self.breadth = Breadth(0);
             }
             earlier.keep(round, &runs);
-            self.follower.last_try = end.min(self.follower.tries + self.breadth.tries());
+            self.follower.last_try = end;
             runs = self.round(&runs);
             round += 1;
         }
@@ -161,6 +162,7 @@ impl<'a> Beam<'a> {
         self.follower.repeats = if self.bound.is_some() { 0 } else { 4 * self.breadth.0 as usize };
         self.one_order |= !self.breadth.all_orders();
         let (mut found, mut enough) = (Vec::new(), u32::MAX);
+        let usual_end = self.follower.work() + self.breadth.tries();
         for most in 0.. {
             let mut cut = false;
             for run in runs {
@@ -169,6 +171,8 @@ impl<'a> Beam<'a> {
             if !found.is_empty() {
                 enough = enough.min(most + self.breadth.slack());
             }
+            // Only unlogged steps are rationed: what the lines name is always tried.
+            self.follower.last_try = self.follower.last_try.min(usual_end);
             if !cut || self.follower.is_spent() || most >= enough {
                 self.follower.pruned |= cut;
                 break;
@@ -192,14 +196,17 @@ impl<'a> Beam<'a> {
     /// Adds the runs that explain one step more, and says whether more unlogged steps might give others.
     fn successors(&mut self, run: &Explanation, most: u32, found: &mut Vec<Explanation>) -> bool {
         let (all_orders, before) = (self.breadth.all_orders(), found.len());
-        let (mut most, mut put_off, mut cut) = (most, false, false);
+        let (mut most, mut put_off, mut cut, mut stuck) = (most, false, false, false);
         for me in Beam::in_order(&self.follower, run) {
             self.follower.cut = false;
             let bounded = most.min(self.bound.unwrap_or(u32::MAX));
             let next = self.follower.advance(run, me, bounded);
             let (is_open, advances) =
                 (self.follower.cut && Some(bounded) != self.bound, !next.is_empty());
-            let (lag, more) = if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, 0) };
+            let (lag, more) = if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
+            // To wait for a message is usual.
+            let verb = self.follower.next_line(run, me).and_then(|line| line.verb);
+            stuck |= !advances && verb != Some(Verb::Receive);
             found.extend(next.into_iter().map(|it| Explanation {
                 lag,
                 cost: it.cost + more,

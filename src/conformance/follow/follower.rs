@@ -40,13 +40,16 @@ pub(super) struct Follower<'a> {
     out: AnyOutbox,
     /// What has been sent in any run, by link and key.
     pub(super) sent: IndexMap<u64, SentAlike, FxBuildHasher>,
-    /// How many handlers were called, and at which count the calls of this round end.
-    pub(super) tries: u64,
+    /// How many handlers were called.
+    tries: u64,
+    /// The [work](Follower::work) at which this round ends.
     pub(super) last_try: u64,
     /// Who is told how many lines are explained; and why the search ends, once it has said so.
     watch: Oversight<'a>,
     pub(super) explained: usize,
     pub(super) stopped: Option<String>,
+    /// To say why a search ended takes a moment more.
+    pub(super) heeds_watch: bool,
     /// How often a timer may fire again at once, as a part of the same unlogged step.
     pub(super) repeats: usize,
     /// How many messages of a link are tried, the newest ones.
@@ -125,6 +128,7 @@ impl<'a> Follower<'a> {
             watch,
             explained: 0,
             stopped: None,
+            heeds_watch: true,
             repeats: 0,
             window: 0,
             cut: false,
@@ -169,7 +173,12 @@ impl<'a> Follower<'a> {
 
     /// Whether no more handlers may be called in this round.
     pub(super) fn is_spent(&self) -> bool {
-        self.tries >= self.last_try || self.stopped.is_some()
+        self.work() >= self.last_try || self.heeds_watch && self.stopped.is_some()
+    }
+
+    /// How much it has done, in calls of handlers.
+    pub(super) fn work(&self) -> u64 {
+        self.tries + self.views.work
     }
 
     /// Notes a guess, and whether it is of something that comes by itself, as timeouts and inputs do.

@@ -94,6 +94,12 @@ impl Log {
         self.effort = Some(steps);
         self
     }
+
+    /// What it calls the nodes, if it has names of its own: `n0 is a, n1 is b`.
+    pub(super) fn names_in_words(&self) -> Option<String> {
+        let names = self.names.iter().enumerate().map(|(at, name)| format!("n{at} is {name}"));
+        (!self.names.is_empty()).then(|| names.collect::<Vec<_>>().join(", "))
+    }
 }
 
 /// Where a line stands.
@@ -296,6 +302,19 @@ impl LoggedKinds {
             [own, all].iter().any(|it| self.found.contains_key(it))
                 || kind.is_empty() && has_lines()
         })
+    }
+
+    /// Whether all has a line that reaches a node.
+    pub(super) fn include_causes(&self) -> bool {
+        Verb::ALL.into_iter().all(|verb| !verb.is_cause() || self.include_all(verb))
+    }
+
+    /// Takes all that reaches a node to have a line, if the log looks so and that is news.
+    pub(super) fn assume_causes(&mut self) -> bool {
+        let receives = self.found.keys().any(|(verb, _)| *verb == Verb::Receive);
+        let is_news = receives && !self.include_causes() && self.sometimes.iter().all(|it| !it.0.is_cause());
+        self.always.extend(Verb::ALL.into_iter().filter(|it| it.is_cause()).map(|it| (it, String::new())));
+        is_news
     }
 
     /// Whether all of a verb have.

@@ -16,7 +16,7 @@ use crate::conformance::fields::{self, Difference, Pairing, plain};
 use crate::names::choose_among;
 use crate::protocol::NodeId;
 use crate::protocol::step::Act;
-use crate::shape::{clear, folded};
+use crate::shape::{Shape, folded};
 use crate::system::untyped::AnyStep;
 
 /// So many alternatives are told.
@@ -32,7 +32,8 @@ pub(super) struct Miss {
     at: usize,
     /// Whether it is about something else altogether.
     far: bool,
-    cost: u64,
+    /// The cost of its run; and of two messages, the newer one comes first.
+    cost: (u64, Reverse<u32>),
     alternative: Alternative,
 }
 
@@ -49,7 +50,7 @@ pub(super) fn step_in_words(step: &AnyStep) -> String {
 }
 
 fn short(value: &impl std::fmt::Debug) -> String {
-    folded(&clear(value), WIDEST)
+    Shape::clear(&format!("{value:?}")).folded(WIDEST)
 }
 
 fn effect_in_words((to, effect): &(Option<NodeId>, Rc<Viewed>)) -> String {
@@ -67,10 +68,11 @@ impl Follower<'_> {
         far: bool,
         (step, why, differences): (Option<&Reaction>, String, Vec<Difference>),
     ) {
+        let (more, stamp) = step.map_or((0, 0), |it| (it.cause.cost, it.cause.posted.1));
         let step = step.map(|reaction| step_in_words(&reaction.step));
         let alternative = Alternative { step, why, differences };
         if let Some(misses) = &mut self.misses {
-            misses.push(Miss { node, at, far, cost: run.cost, alternative });
+            misses.push(Miss { node, at, far, cost: (run.cost + more, Reverse(stamp)), alternative });
         }
     }
 
@@ -177,6 +179,7 @@ impl Follower<'_> {
         bound: Option<u32>,
     ) -> Option<Mismatch> {
         let first = runs.first()?;
+        self.heeds_watch = false;
         let mut stuck = Vec::new();
         for me in Beam::in_order(self, first) {
             let at = first.of(me).at;
@@ -207,19 +210,23 @@ impl Follower<'_> {
             }
         }
         let line = self.lines.line(node, at)?;
-        if could.is_empty() {
-            could.push(self.without_a_step(first, &line));
+        if could.is_empty() || !is_near && at == first.of(node).at {
+            could.splice(..0, without_a_step(first, &line, could.is_empty()));
         }
+        let hints = self.hints(first, &line, could.iter().all(|it| it.step.is_none()));
         let (file, number, text) = self.lines.place(node, at)?;
-        let others = stuck.iter().filter_map(|(me, _)| self.lines.place(*me, first.of(*me).at));
+        let others = stuck.iter().filter_map(|(me, _)| {
+            let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;
+            Some(if other == file { format!("line {number}") } else { format!("{other}, line {number}") })
+        });
         Some(Mismatch {
             file: file.to_string(),
             line: number,
             text: folded(text, 2 * WIDEST),
             node,
             could,
-            hints: self.hints(first, &line),
-            others: others.map(|(file, number, _)| format!("{file}, line {number}")).collect(),
+            hints,
+            others: others.collect(),
         })
     }
 
@@ -230,7 +237,7 @@ impl Follower<'_> {
         me: NodeId,
         bound: Option<u32>,
     ) -> Option<Vec<Miss>> {
-        (self.misses, self.window, self.last_try) = (Some(Vec::new()), 16, self.tries + 20_000);
+        (self.misses, self.window, self.last_try) = (Some(Vec::new()), 16, self.work() + 20_000);
         let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
             .any(|most| runs.iter().any(|run| !self.advance(run, me, most).is_empty()));
         let mut misses = self.misses.take().filter(|_| !advances)?;
@@ -240,17 +247,8 @@ impl Follower<'_> {
         Some(misses)
     }
 
-    /// What is said of a line for which no step is left.
-    fn without_a_step(&mut self, run: &Explanation, line: &LogLine) -> Alternative {
-        let last = run.moves.iter().find(|last| last.step.node == line.node);
-        let step =
-            last.filter(|it| it.evidence != Evidence::Undone).map(|it| step_in_words(&it.step));
-        let why = "that step sends and tells no more, and nothing reaches the node without a line";
-        Alternative { step, why: why.to_string(), differences: Vec::new() }
-    }
-
     /// What else than the system may be at fault.
-    fn hints(&self, run: &Explanation, line: &LogLine) -> Vec<String> {
+    fn hints(&self, run: &Explanation, line: &LogLine, lacks_a_step: bool) -> Vec<String> {
         let mut hints = Vec::new();
         if let Some(verb) = line.verb.filter(|verb| *verb != Verb::Life && !line.kind.is_empty())
             && !self.views.kinds.contains_key(&(verb, plain(&line.kind)))
@@ -263,7 +261,7 @@ impl Follower<'_> {
             let choose = if shown.is_empty() { String::new() } else { format!("; {choose}") };
             hints.push(format!("up to there, the model has shown no `{verb} {kind}`{choose}"));
         }
-        let sender = line.peer.filter(|_| line.verb == Some(Verb::Receive));
+        let sender = line.peer.filter(|_| lacks_a_step && line.verb == Some(Verb::Receive));
         if let Some(from) =
             sender.filter(|it| self.speaks(*it) && self.lines.rank(*it, run.of(*it).at).is_none())
         {
@@ -297,18 +295,22 @@ impl Follower<'_> {
         }
         let best = values.iter().filter(|(_, it)| it.len() > 1).max_by_key(|(_, it)| it.len());
         advice.extend(best.map(|((field, _), _)| format!("the field state.{field}")));
-        let kinds = &self.lines.kinds;
-        let is_partly =
-            |verb: &Verb| kinds.found.keys().any(|it| it.0 == *verb) && !kinds.include_all(*verb);
-        let partly =
-            [Verb::Receive, Verb::Timeout, Verb::Input, Verb::Send].into_iter().filter(is_partly);
-        let partly: Vec<&str> = partly.map(Verb::name).collect();
-        if !partly.is_empty() && kinds.sometimes.is_empty() {
-            let (each, flag) = (partly.join("`, `"), partly.join(","));
-            advice.push(format!("if every `{each}` has a line, say so: --always {flag}"));
-        }
         advice
     }
+}
+
+/// What is said of a message or an event that the step before it does not have.
+fn without_a_step(run: &Explanation, line: &LogLine, is_all: bool) -> Option<Alternative> {
+    let last = run.moves.iter().find(|last| last.step.node == line.node);
+    let last = last.filter(|it| it.evidence != Evidence::Undone);
+    let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
+    let why = match (is_all, last.is_some_and(|it| it.evidence == Evidence::Cause) && is_effect) {
+        (true, _) => "that step sends and tells no more, and nothing reaches the node without a line",
+        (false, true) => "that step sends and tells no more",
+        (false, false) => return None,
+    };
+    let step = last.map(|it| step_in_words(&it.step));
+    Some(Alternative { step, why: why.to_string(), differences: Vec::new() })
 }
 
 fn is_of_kind(line: &LogLine, kind: &str) -> bool {

@@ -36,6 +36,7 @@ use crate::protocol::Saved;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
+use crate::system::starts::starts_in;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Verdict;
 use crate::words::many;
@@ -64,14 +65,24 @@ pub(crate) fn followed(
     log: &Log,
     watch: Oversight<'_>,
 ) -> Result<Followed, String> {
-    let effort = log.effort.unwrap_or(EFFORT);
-    let mut beam =
-        Beam::new(Follower::new(scenario, NodeLines::of(log, scenario)?, watch), log.unlogged);
-    let end = beam.search(effort)?;
-    let Beam { mut follower, furthest: (_, runs), .. } = beam;
-    let advice =
-        if matches!(end, SearchEnd::Uncertain) { follower.advice(&runs) } else { Vec::new() };
-    let is_stuck = matches!(end, SearchEnd::Refuted | SearchEnd::Uncertain);
+        let found = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
+    if found.advice.is_empty() {
+        return Ok(found);
+    }
+    // A short log has not every kind of message, though its system would log each.
+    let mut lines = NodeLines::of(log, scenario)?;
+    if !lines.kinds.assume_causes() {
+        return Ok(found);
+    }
+    let strict = search(scenario, (log, lines), watch)?;
+    let sure = "if nothing has reached a node without a line, the log does not fit: say so by --always \
+                receive,timeout,input";
+    Ok(match strict.verdict {
+        _ if strict.explained == strict.lines => strict,
+        Verdict::Violated { .. } if strict.explained >= found.explained => {
+            let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
+    let advice = if is_uncertain { follower.advice(&runs) } else { Vec::new() };
+    let is_stuck = is_uncertain || matches!(end, SearchEnd::Refuted);
     let mismatch = is_stuck.then(|| follower.mismatch(&runs, log.unlogged)).flatten();
     let mut moves: Vec<&Move> = runs[0].moves.iter().collect();
     moves.reverse();
@@ -79,6 +90,8 @@ pub(crate) fn followed(
     let notes = follower.notes(&moves, (&witness, trace.len()));
     moves.retain(|it| !matches!(it.evidence, Evidence::Start | Evidence::Undone));
 
+    let is_whole = matches!(witness, WitnessEnd::Whole);
+    let steps = if is_whole { trace.len() - starts_in(&trace) } else { moves.len() };
     let (lines, explained) = (follower.lines.total(), runs[0].explained());
     let covered = format!("{explained} of {}", many(lines, "line"));
     let place = mismatch
@@ -106,7 +119,7 @@ pub(crate) fn followed(
             );
             Verdict::Inconclusive { why, covered }
         }
-        SearchEnd::Stopped(why) => Verdict::Inconclusive { why, covered },
+        SearchEnd::Stopped(why, _) => Verdict::Inconclusive { why, covered },
     };
     let mut guessed = BTreeMap::new();
     for it in moves.iter().filter(|it| it.evidence != Evidence::Cause) {
@@ -120,7 +133,7 @@ pub(crate) fn followed(
         verdict: verdict.in_names(scenario),
         lines,
         explained,
-        steps: moves.len(),
+        steps,
         guessed: guessed.into_iter().collect(),
         logged,
         unlogged,
@@ -154,6 +167,7 @@ impl Follower<'_> {
 
     fn assumed(&self, log: &Log) -> Vec<String> {
         let mut assumed = vec![many(self.scenario.nodes, "node"), self.faults.in_words()];
+        assumed.extend(log.names_in_words());
         if self.lines.kinds.include(Verb::Life, "restart") {
             assumed.push("nodes restart only where a line says so".to_string());
         }

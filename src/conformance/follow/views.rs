@@ -58,6 +58,8 @@ pub(super) struct Views {
     /// By verb; messages stand under `Send`.
     known: [IndexMap<Value, Rc<Viewed>, FxBuildHasher>; 6],
     parts: usize,
+    /// What it has taken to write values as JSON, in calls of handlers that take as long.
+    pub(super) work: u64,
     /// The kinds that the model has shown, by their plain names.
     pub(super) kinds: BTreeMap<(Verb, String), String>,
 }
@@ -79,7 +81,8 @@ impl Views {
             Verb::Input => fields::saved(protocol, ValueRole::Input, value),
             Verb::Event | Verb::Life => fields::printed(value),
         };
-        self.parts += parts_of(&json);
+        let parts = parts_of(&json);
+        (self.parts, self.work) = (self.parts + parts, self.work + parts as u64 / 8);
         if self.parts > PARTS_KEPT {
             (self.known, self.parts) = Default::default();
         }

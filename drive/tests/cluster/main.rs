@@ -1,5 +1,8 @@
 //! Raft, and a protocol that is smaller, on real sockets, clocks and files.
 
+mod logs;
+mod mistaken;
+
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
@@ -12,6 +15,8 @@ use splitbrain_drive::{Driver, Running};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
 
+use crate::mistaken::Mistaken;
+
 type Counter = Raft<Total>;
 
 /// Ports that the system hands out, and stay ours while these are open.
@@ -23,16 +28,31 @@ fn ports() -> (Vec<TcpListener>, Vec<SocketAddr>) {
 
 /// A cluster that runs, and the answers it gives.
 struct Cluster {
-    servers: Vec<Running<Counter>>,
+    servers: Vec<Running<Mistaken>>,
     answers: Receiver<(u32, u32)>,
 }
 
 impl Cluster {
     fn start(ports: &[TcpListener], addresses: &[SocketAddr], folder: &Path) -> Cluster {
+        Cluster::of(
+            &Mistaken { raft: Raft::new(Total(0)), mistake: None },
+            ports,
+            addresses,
+            folder,
+        )
+    }
+
+    fn of(
+        server: &Mistaken,
+        ports: &[TcpListener],
+        addresses: &[SocketAddr],
+        folder: &Path,
+    ) -> Cluster {
         let (tell, answers) = channel();
         let server = |(at, port): (usize, &TcpListener)| {
             let (me, port, tell) = (NodeId::at(at), port.try_clone().expect("it"), tell.clone());
-            let driver = Driver::new(Raft::new(Total(0)), me, port, addresses).expect("its place");
+            let driver = Driver::new(server.clone(), me, port, addresses).expect("its place");
+            let driver = driver.log(folder.join(format!("{me}.jsonl"))).expect("its own log");
             let driver = driver.file(folder.join(me.to_string())).expect("its own file");
             let started = driver.start(move |event| {
                 if let Event::Replied { serial, output, .. } = event {
