@@ -277,7 +277,8 @@ impl NodeNames {
                 let node = value.as_str().and_then(NodeId::printed);
                 let own = self.0.iter().find(|(_, named)| Some(*named) == node);
                 let own = own.map(|(name, _)| name).filter(|name| *name != value);
-                let model = shown(value) + &own.map(|name| format!(" (the log's {name})")).unwrap_or_default();
+                let model = shown(value)
+                    + &own.map(|name| format!(" (the log's {name})")).unwrap_or_default();
                 vec![differs(called, said, Some(model), Vec::new())]
             }
         }

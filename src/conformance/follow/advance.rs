@@ -353,8 +353,10 @@ impl<'a> Follower<'a> {
             }
             let dies = next.as_ref().is_none_or(|line| line.ends_a_life());
             // Where every step begins with a line, what it sends and tells cannot begin the next one.
-            let is_effect = next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
-            let goes_on = is_effect && self.lines.kinds.include_causes() && said.len() < effects.len();
+            let is_effect =
+                next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
+            let goes_on =
+                is_effect && self.lines.kinds.include_causes() && said.len() < effects.len();
             let ends = (at > first || starts) && (owed == 0 || dies);
             if ends && !goes_on {
                 let phase = if owed == 0 { NodePhase::Started } else { NodePhase::Dying };

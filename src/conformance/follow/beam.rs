@@ -203,7 +203,8 @@ impl<'a> Beam<'a> {
             let next = self.follower.advance(run, me, bounded);
             let (is_open, advances) =
                 (self.follower.cut && Some(bounded) != self.bound, !next.is_empty());
-            let (lag, more) = if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
+            let (lag, more) =
+                if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
             // To wait for a message is usual.
             let verb = self.follower.next_line(run, me).and_then(|line| line.verb);
             stuck |= !advances && verb != Some(Verb::Receive);

@@ -128,7 +128,9 @@ impl Followed {
         if let Some(Mismatch { file, line, text, could, hints, others, .. }) = &self.mismatch {
             row("stops at", &[format!("{file}, line {line}")]);
             row("the log", std::slice::from_ref(text));
-            for (alternative, label) in could.iter().zip(["the model"].into_iter().chain(std::iter::repeat("or"))) {
+            for (alternative, label) in
+                could.iter().zip(["the model"].into_iter().chain(std::iter::repeat("or")))
+            {
                 let differences: Vec<String> =
                     alternative.differences.iter().map(ToString::to_string).collect();
                 row(label, &[alternative.to_string()]);

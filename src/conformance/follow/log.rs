@@ -312,8 +312,10 @@ impl LoggedKinds {
     /// Takes all that reaches a node to have a line, if the log looks so and that is news.
     pub(super) fn assume_causes(&mut self) -> bool {
         let receives = self.found.keys().any(|(verb, _)| *verb == Verb::Receive);
-        let is_news = receives && !self.include_causes() && self.sometimes.iter().all(|it| !it.0.is_cause());
-        self.always.extend(Verb::ALL.into_iter().filter(|it| it.is_cause()).map(|it| (it, String::new())));
+        let is_news =
+            receives && !self.include_causes() && self.sometimes.iter().all(|it| !it.0.is_cause());
+        self.always
+            .extend(Verb::ALL.into_iter().filter(|it| it.is_cause()).map(|it| (it, String::new())));
         is_news
     }
 

@@ -72,7 +72,13 @@ impl Follower<'_> {
         let step = step.map(|reaction| step_in_words(&reaction.step));
         let alternative = Alternative { step, why, differences };
         if let Some(misses) = &mut self.misses {
-            misses.push(Miss { node, at, far, cost: (run.cost + more, Reverse(stamp)), alternative });
+            misses.push(Miss {
+                node,
+                at,
+                far,
+                cost: (run.cost + more, Reverse(stamp)),
+                alternative,
+            });
         }
     }
 
@@ -163,7 +169,7 @@ impl Follower<'_> {
         let nearest = near.min_by_key(|(_, differences)| differences.len());
         let owed =
             left.iter().find(|(_, effect)| effect.logged).map(|effect| effect_in_words(effect));
-        let lacks = owed.map_or("does nothing that has a line".to_string(), |owed| {
+        let lacks = owed.map_or("sends and tells nothing of that kind".to_string(), |owed| {
             format!("{owed}, which has no line here")
         });
         let far = nearest.is_none();
@@ -217,7 +223,11 @@ impl Follower<'_> {
         let (file, number, text) = self.lines.place(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
             let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;
-            Some(if other == file { format!("line {number}") } else { format!("{other}, line {number}") })
+            Some(if other == file {
+                format!("line {number}")
+            } else {
+                format!("{other}, line {number}")
+            })
         });
         Some(Mismatch {
             file: file.to_string(),
@@ -305,7 +315,9 @@ fn without_a_step(run: &Explanation, line: &LogLine, is_all: bool) -> Option<Alt
     let last = last.filter(|it| it.evidence != Evidence::Undone);
     let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
     let why = match (is_all, last.is_some_and(|it| it.evidence == Evidence::Cause) && is_effect) {
-        (true, _) => "that step sends and tells no more, and nothing reaches the node without a line",
+        (true, _) => {
+            "that step sends and tells no more, and nothing reaches the node without a line"
+        }
         (false, true) => "that step sends and tells no more",
         (false, false) => return None,
     };

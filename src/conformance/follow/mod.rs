@@ -65,7 +65,7 @@ pub(crate) fn followed(
     log: &Log,
     watch: Oversight<'_>,
 ) -> Result<Followed, String> {
-        let found = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
+    let found = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
     if found.advice.is_empty() {
         return Ok(found);
     }
@@ -80,7 +80,23 @@ pub(crate) fn followed(
     Ok(match strict.verdict {
         _ if strict.explained == strict.lines => strict,
         Verdict::Violated { .. } if strict.explained >= found.explained => {
-            let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
+            let advice = [vec![sure.to_string()], found.advice].concat();
+            Followed { mismatch: strict.mismatch, advice, ..found }
+        }
+        _ => found,
+    })
+}
+
+fn search(
+    scenario: &AnyScenario,
+    (log, lines): (&Log, NodeLines<'_>),
+    watch: Oversight<'_>,
+) -> Result<Followed, String> {
+    let effort = log.effort.unwrap_or(EFFORT);
+    let mut beam = Beam::new(Follower::new(scenario, lines, watch), log.unlogged);
+    let end = beam.search(effort)?;
+    let Beam { mut follower, furthest: (_, runs), .. } = beam;
+    let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
     let advice = if is_uncertain { follower.advice(&runs) } else { Vec::new() };
     let is_stuck = is_uncertain || matches!(end, SearchEnd::Refuted);
     let mismatch = is_stuck.then(|| follower.mismatch(&runs, log.unlogged)).flatten();
