@@ -66,7 +66,7 @@ impl fmt::Display for Stimulus {
 
 /// A message that a node sends.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Sent {
+pub struct Outgoing {
     /// To whom.
     pub to: NodeId,
     /// What it says.
@@ -80,7 +80,7 @@ pub struct Sent {
 pub struct Response {
     /// The messages that it sends, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub sends: Option<Vec<Sent>>,
+    pub sends: Option<Vec<Outgoing>>,
     /// What it tells the outside, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<Json>>,
@@ -109,7 +109,7 @@ impl Response {
         did: &Effects<P>,
     ) -> Response {
         let sent =
-            |(to, message): &(NodeId, P::Message)| Sent { to: *to, message: to_json(message) };
+            |(to, message): &(NodeId, P::Message)| Outgoing { to: *to, message: to_json(message) };
         Response {
             sends: Some(did.sent.iter().map(sent).collect()),
             events: Some(did.events.iter().map(fields::printed).collect()),
@@ -123,7 +123,8 @@ impl Response {
     fn of_model(protocol: &AnyProtocol, node: &AnyNode, out: &AnyOutbox) -> Response {
         let saved = |role, value| fields::saved(protocol, role, value);
         let sends = out.sends.iter();
-        let sends = sends.map(|(to, it)| Sent { to: *to, message: saved(ValueRole::Message, it) });
+        let sends =
+            sends.map(|(to, it)| Outgoing { to: *to, message: saved(ValueRole::Message, it) });
         let running = node.timers.iter().map(|(timer, _)| timer);
         let set = running.clone().filter(|timer| out.timers.iter().any(|(it, _)| it == *timer));
         Response {
@@ -151,7 +152,7 @@ impl Response {
         let clock = clock.map_or(String::new(), |clock| format!(r#","clock":{clock}"#));
         let state = self.state.as_ref().map_or(String::new(), |it| format!(r#","state":{it}"#));
         let mut lines = format!("{{\"node\":\"{node}\",{cause}{clock}{state}}}\n");
-        for Sent { to, message } in self.sends.iter().flatten() {
+        for Outgoing { to, message } in self.sends.iter().flatten() {
             let _ = writeln!(lines, r#"{{"node":"{node}","send":{message},"to":"{to}"}}"#);
         }
         for event in self.events.iter().flatten() {
@@ -161,7 +162,7 @@ impl Response {
     }
 }
 
-impl Sent {
+impl Outgoing {
     /// Both as one value, to be compared.
     pub(super) fn whole(&self) -> Json {
         json!({ "to": self.to, "message": self.message })

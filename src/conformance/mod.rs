@@ -15,10 +15,10 @@ mod follow;
 // For the values of a stimulus and a response, without a dependency of one's own.
 pub use serde_json;
 
+pub use cover::feeding::{Divergence, Handlers, System};
 pub use cover::suite::{Suite, Test, TestStep};
-pub use cover::system::{Divergence, Handlers, System};
 pub use cover::{ArmCover, Covering, ScenarioCover, cover};
-pub use exchange::{Response, Sent, Stimulus, log_of};
+pub use exchange::{Outgoing, Response, Stimulus, log_of};
 pub use fields::Difference;
 pub use follow::follow;
 pub use follow::followed::{Alternative, Followed, Mismatch};

@@ -145,7 +145,7 @@ impl<P: Protocol> RawNode<P> {
         self.react(Occurrence::Input(input))
     }
 
-    fn react(&mut self, what: Occurrence<P>) -> Effects<P> {
+    pub(crate) fn react(&mut self, what: Occurrence<P>) -> Effects<P> {
         let RawNode { protocol, me, node, out } = self;
         aloud(|| node.react(protocol, *me, what, out));
         let mut effects = Effects {

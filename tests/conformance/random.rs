@@ -27,7 +27,7 @@ fn config(cases: u32) -> ProptestConfig {
 }
 
 fn followed(scenario: &Scenario<Table>, lines: &[Value]) -> Followed {
-    scenario.follow(&Log::new("log", text_of(lines)).effort(20_000))
+    scenario.follow(&Log::new("log", text_of(lines)).effort(5_000))
 }
 
 fn is_refuted(followed: &Followed) -> bool {

@@ -134,7 +134,7 @@ fn reaching(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
 }
 
 /// What a handler may look at in a value: what is true in it, which of its lists are empty, and whether its
-/// numbers are below or above the state's of the same name.
+/// numbers are below or above the state's of the same name, or else 0.
 fn relations(value: &Json, state: &StateParts) -> Vec<String> {
     let relation = |(name, field): (String, Json)| {
         let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, it)| bare(it));
@@ -142,7 +142,7 @@ fn relations(value: &Json, state: &StateParts) -> Vec<String> {
             (Json::Bool(is), _) => is.to_string(),
             (Json::Array(items), _) => items.len().min(2).to_string(),
             (number, Some(own)) => format!("{:?}", number.as_i64()?.cmp(&own)),
-            _ => return None,
+            (number, None) => (number.as_i64()? == 0).to_string(),
         };
         Some(format!("{name} {relation}"))
     };

@@ -1,12 +1,12 @@
 //! Tests for a real system, made from its model: few runs that together go through all that the model does.
 //!
 //! - `cases` says what there is to cover, and `survey` searches a scenario for it;
-//! - `suite` is the tests and their files, and `system` the loop that replays them.
+//! - `suite` is the tests and their files, and `feeding` the loop that replays them.
 
 mod cases;
+pub(super) mod feeding;
 pub(super) mod suite;
 mod survey;
-pub(super) mod system;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use super::chain::Chain;
-use super::link::{Link, LinkFaults};
+use super::channel::{Channel, LinkFaults};
 use crate::conformance::fields;
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyProtocol, AnyStep};
@@ -20,7 +20,7 @@ const RIVALS: usize = 64;
 pub(super) struct Explanation {
     pub(super) nodes: Vec<Rc<NodeSoFar>>,
     /// By receiver and sender.
-    pub(super) links: Vec<Rc<Vec<Link>>>,
+    pub(super) links: Vec<Rc<Vec<Channel>>>,
     /// How many requests each of the scenario's clients has made.
     pub(super) asked: Rc<Vec<u32>>,
     pub(super) moves: Chain<Move>,
@@ -102,11 +102,11 @@ impl Explanation {
         &self.nodes[node.index()]
     }
 
-    pub(super) fn link(&self, from: NodeId, to: NodeId) -> &Link {
+    pub(super) fn link(&self, from: NodeId, to: NodeId) -> &Channel {
         &self.links[to.index()][from.index()]
     }
 
-    pub(super) fn link_mut(&mut self, from: NodeId, to: NodeId) -> &mut Link {
+    pub(super) fn link_mut(&mut self, from: NodeId, to: NodeId) -> &mut Channel {
         &mut Rc::make_mut(&mut self.links[to.index()])[from.index()]
     }
 
@@ -117,7 +117,7 @@ impl Explanation {
 
     /// Whether it can go on in every way that the other can.
     fn covers(&self, other: &Explanation, faults: LinkFaults) -> bool {
-        let covers = |(own, others): (&Rc<Vec<Link>>, &Rc<Vec<Link>>)| {
+        let covers = |(own, others): (&Rc<Vec<Channel>>, &Rc<Vec<Channel>>)| {
             Rc::ptr_eq(own, others)
                 || own.iter().zip(&**others).all(|(own, others)| own.covers(others, faults))
         };

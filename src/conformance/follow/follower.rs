@@ -7,11 +7,11 @@ use std::rc::Rc;
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
+use super::channel::{Channel, LinkFaults, Parcel};
 use super::explanation::{Evidence, Explanation, Move, NodePhase, NodeSoFar};
 use super::line::{LogLine, Verb};
-use super::link::{Link, LinkFaults, Parcel};
 use super::log::NodeLines;
-use super::mismatch::Miss;
+use super::mismatch::NearMiss;
 use super::views::{Viewed, Views};
 use crate::conformance::Oversight;
 use crate::protocol::NodeId;
@@ -63,7 +63,7 @@ pub(super) struct Follower<'a> {
     /// How often something had to be guessed, by what the log would have to say of it.
     pub(super) guesses: BTreeMap<(bool, String), u64>,
     /// Why steps do not explain lines, while somebody wants to know.
-    pub(super) misses: Option<Vec<Miss>>,
+    pub(super) misses: Option<Vec<NearMiss>>,
 }
 
 /// The messages on one link that have one key.
@@ -147,7 +147,7 @@ impl<'a> Follower<'a> {
             Ok(NodeSoFar::new(node.map_err(|it| it.reason(me))?, 0, NodePhase::Unstarted))
         };
         let clients = scenario.lanes.len().max(usize::from(scenario.storm.clients));
-        let inbox = Rc::new(vec![Link::default(); scenario.nodes]);
+        let inbox = Rc::new(vec![Channel::default(); scenario.nodes]);
         Ok(Explanation {
             nodes: scenario.node_ids().map(unstarted).collect::<Result<_, String>>()?,
             links: vec![inbox; scenario.nodes],

@@ -26,7 +26,7 @@ const TOLD: usize = 4;
 const WIDEST: usize = 200;
 
 /// Why something does not explain a line.
-pub(super) struct Miss {
+pub(super) struct NearMiss {
     node: NodeId,
     /// The node's line.
     at: usize,
@@ -72,7 +72,7 @@ impl Follower<'_> {
         let step = step.map(|reaction| step_in_words(&reaction.step));
         let alternative = Alternative { step, why, differences };
         if let Some(misses) = &mut self.misses {
-            misses.push(Miss {
+            misses.push(NearMiss {
                 node,
                 at,
                 far,
@@ -193,7 +193,7 @@ impl Follower<'_> {
             stuck.extend(self.misses_of(alike.collect(), me, bound).map(|misses| (me, misses)));
         }
         // A line may wait for another node's, unless its step has begun or needs no message.
-        let mut waits = |(me, misses): &(NodeId, Vec<Miss>)| {
+        let mut waits = |(me, misses): &(NodeId, Vec<NearMiss>)| {
             let begun = misses.first().is_some_and(|it| it.at > first.of(*me).at);
             let has_step = misses.first().is_some_and(|it| it.alternative.step.is_some());
             match self.next_line(first, *me).and_then(|line| line.verb) {
@@ -246,7 +246,7 @@ impl Follower<'_> {
         runs: Vec<&Explanation>,
         me: NodeId,
         bound: Option<u32>,
-    ) -> Option<Vec<Miss>> {
+    ) -> Option<Vec<NearMiss>> {
         (self.misses, self.window, self.last_try) = (Some(Vec::new()), 16, self.work() + 20_000);
         let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
             .any(|most| runs.iter().any(|run| !self.advance(run, me, most).is_empty()));

@@ -1,22 +1,22 @@
 //! The search for a run of the model that explains a log.
 //!
 //! - `line` reads a line, `log` all of them; `views` are the model's values as lines see them;
-//! - `explanation` is a run that explains the lines so far, `link` its mail, `chain` what lets runs share;
-//! - `follower` calls handlers; `causes` says what may reach a node, `advance` takes a node over its next
+//! - `explanation` is a run that explains the lines so far, `channel` its mail, `chain` what lets runs share;
+//! - `follower` calls handlers; `offers` says what may reach a node, `advance` takes a node over its next
 //!   line, and `beam` all nodes over the whole log;
 //! - `mismatch` says why no run gets further, `witness` makes a trace of the run, `followed` is the report.
 
 mod advance;
 mod beam;
-mod causes;
 mod chain;
+mod channel;
 mod explanation;
 pub(super) mod followed;
 mod follower;
 mod line;
-mod link;
 pub(super) mod log;
 mod mismatch;
+mod offers;
 mod views;
 mod witness;
 

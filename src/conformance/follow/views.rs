@@ -9,8 +9,8 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 use serde_json::{Map, Value as Json};
 
+use super::channel::Parcel;
 use super::line::{LogLine, Verb};
-use super::link::Parcel;
 use super::log::NodeLines;
 use crate::conformance::fields::{self, Difference, NodeNames, Side, plain};
 use crate::system::untyped::{AnyProtocol, AnyState, Value, ValueRole};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use super::channel::LinkFaults;
 use super::explanation::{Evidence, Move};
-use super::link::LinkFaults;
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};

@@ -67,7 +67,7 @@ pub(super) struct Posted {
 }
 
 #[derive(Clone, Default)]
-pub(super) struct Link {
+pub(super) struct Channel {
     /// What may arrive without a line, and what may not. Where order is kept, all is in the first.
     pub(super) lanes: [Chain<Posted>; 2],
     /// How many were sent.
@@ -76,7 +76,7 @@ pub(super) struct Link {
     pub(super) heard: u32,
 }
 
-impl Link {
+impl Channel {
     /// Sends a message. None that equals it has a stamp before `earliest`.
     pub(super) fn put(
         &mut self,
@@ -116,7 +116,7 @@ impl Link {
     }
 
     /// Whether all that can arrive over the other link can over this one.
-    pub(super) fn covers(&self, other: &Link, faults: LinkFaults) -> bool {
+    pub(super) fn covers(&self, other: &Channel, faults: LinkFaults) -> bool {
         if faults.in_order {
             let [own, others] = [self, other].map(|link| &link.lanes[0]);
             let same = |(one, two): (&Posted, &Posted)| {

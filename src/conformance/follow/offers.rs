@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
+use super::channel::Posted;
 use super::explanation::Explanation;
 use super::follower::{Follower, StepCause, cost, on_link};
 use super::line::{LogLine, Verb};
-use super::link::Posted;
 use crate::conformance::fields::{Side, form_of, kind, shown};
 use crate::protocol::step::Act;
 use crate::protocol::{ClientId, NodeId};

@@ -7,9 +7,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::suite::{Suite, Test, TestStep};
-use crate::conformance::exchange::{Response, Sent, Stimulus};
+use crate::conformance::exchange::{Outgoing, Response, Stimulus};
 use crate::conformance::fields::{Difference, NodeNames, Pairing, kind, plain, shown};
-use crate::protocol::node::{Panicked, asked};
+use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Protocol};
 use crate::words::many;
@@ -77,14 +77,14 @@ where
                 message if node.defers(*from, &message) => {
                     return Err("the system defers it".into());
                 }
-                message => node.on_message(*from, message),
+                message => node.react(Occurrence::Message { from: *from, message }),
             },
             Stimulus::Timeout(timer) => match typed(timer)? {
-                timer if node.node.has_set(&timer) => node.on_timeout(timer),
+                timer if node.node.has_set(&timer) => node.react(Occurrence::Timeout(timer)),
                 _ => return Err("the system has not set that timer".into()),
             },
             Stimulus::Input(input) => match typed(input)? {
-                input if node.accepts(&input) => node.on_input(input),
+                input if node.accepts(&input) => node.react(Occurrence::Input(input)),
                 _ => return Err("the system does not accept it".into()),
             },
         };
@@ -196,7 +196,8 @@ impl Suite {
 
 /// The differences in each part that both have.
 fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
-    let whole = |sends: &Option<Vec<Sent>>| Some(sends.as_ref()?.iter().map(Sent::whole).collect());
+    let whole =
+        |sends: &Option<Vec<Outgoing>>| Some(sends.as_ref()?.iter().map(Outgoing::whole).collect());
     let lists = [
         ("sends", &whole(&system.sends), &whole(&model.sends)),
         ("events", &system.events, &model.events),
