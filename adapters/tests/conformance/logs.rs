@@ -1,0 +1,127 @@
+//! The model must explain what the crate does: all of it behind the bridges, and its terms, votes and logs
+//! without them.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde_json::{Value as Json, json};
+use splitbrain::conformance::{Followed, Log, Response, Stimulus};
+use splitbrain_models::raft::Timer;
+
+use crate::bridges::{BRIDGES, FAULTS, Fault, Setup};
+use crate::model;
+use crate::run::{Step, run};
+
+const SEEDS: Range<u64> = 0..20;
+
+/// Without bridges, seven of the other eight seeds stay undecided. There a follower that is behind catches
+/// up, and the search would have to guess several round trips before the leader's next line.
+const BARE_SEEDS: Range<u64> = 0..12;
+
+/// Follows a log with every cause, message, applied entry and state, so the search may guess nothing.
+fn follow_all(steps: &[Step]) -> Followed {
+    let lines = steps.iter().map(|(node, cause, did)| did.to_log(*node, cause, None));
+    let log = Log::new("log", lines.collect::<String>());
+    let logged = ["receive", "timeout", "input", "send", "event:applied"];
+    model("storm", &[]).follow(&logged.into_iter().fold(log, Log::always))
+}
+
+/// Follows a log with election timeouts, inputs, crashes, restarts and each change of state. It leaves
+/// out the commit index, and the role where it is `hidden`.
+fn follow_states(steps: &[Step], hidden: Option<&str>) -> Followed {
+    let (mut text, mut told) = (String::new(), BTreeMap::new());
+    for (node, cause, did) in steps {
+        let mut state = did.state.clone();
+        if let Some(Json::Object(fields)) = &mut state {
+            fields.retain(|name, value| name != "commit" && hidden.is_none_or(|it| value != it));
+        }
+        let changed = told.insert(node, state.clone()).as_ref() != Some(&state);
+        let is_guessed = matches!(cause, Stimulus::Receive { .. })
+            || *cause == Stimulus::Timeout(json!(Timer::Heartbeat));
+        if !is_guessed {
+            text += &Response { state, ..Response::default() }.to_log(*node, cause, None);
+        } else if changed {
+            text += &format!("{}\n", json!({"node": node, "state": state}));
+        }
+    }
+    model("storm", &[]).follow(&Log::new("log", text).always("input").effort(500))
+}
+
+/// The crate's candidate follows once a majority has refused it, and the model's stands on.
+const HIDDEN_ROLE: Option<&str> = Some("Follower");
+
+/// Whether the search gets stuck at a line, and its report of that line has this part.
+fn stops_at(followed: &Followed, part: &str) -> bool {
+    followed.mismatch.as_ref().is_some_and(|mismatch| {
+        let nearest = &mismatch.could[0];
+        let differences = nearest.differences.iter().map(ToString::to_string);
+        differences.chain([mismatch.text.clone(), nearest.to_string()]).any(|it| it.contains(part))
+    })
+}
+
+/// Whether the model rules out one of the logs, with a report that has this part.
+fn is_refuted(setup: Setup, part: &str) -> bool {
+    let mut all = SEEDS.map(|seed| follow_all(&run(setup, seed)));
+    let found = all.find(|followed| stops_at(followed, part));
+    found.inspect(|followed| _ = followed.assert_does_not_fit()).is_some()
+}
+
+#[test]
+fn behind_the_bridges_every_line_fits() {
+    let (mut lines, mut all_steps) = (0, 0);
+    for seed in SEEDS {
+        let steps = run(Setup::BRIDGED, seed);
+        let most = |field| {
+            steps.iter().filter_map(|(.., did)| did.state.as_ref()?.get(field)?.as_u64()).max()
+        };
+        assert!(most("term") >= Some(10), "seed {seed}");
+        assert!(most("commit") >= Some(5), "seed {seed}");
+        assert!(steps.iter().filter(|step| step.1 == Stimulus::Crash).count() >= 5, "seed {seed}");
+
+        let followed = follow_all(&steps);
+        followed.assert_fits();
+        assert_eq!((&followed.guessed, &followed.notes), (&vec![], &vec![]), "{followed}");
+        (lines, all_steps) = (lines + followed.explained, all_steps + followed.steps);
+    }
+    assert_eq!((lines, all_steps), (16_406, 7_112));
+}
+
+#[test]
+fn a_log_does_not_fit_without_a_bridge() {
+    for (bridge, shows, _) in BRIDGES {
+        let setup = Setup::BRIDGED.without(bridge);
+        match shows {
+            Some(part) => assert!(is_refuted(setup, part), "{bridge:?} should show {part}"),
+            None => SEEDS.for_each(|seed| follow_all(&run(setup, seed)).assert_fits()),
+        }
+    }
+}
+
+#[test]
+fn a_log_does_not_fit_with_a_fault() {
+    for fault in FAULTS {
+        assert!(is_refuted(Setup::BRIDGED.with(fault), "state.voted_for"), "{fault:?}");
+    }
+}
+
+#[test]
+fn without_bridges_the_states_fit() {
+    let mut lines = 0;
+    for seed in BARE_SEEDS {
+        let followed = follow_states(&run(Setup::BARE, seed), HIDDEN_ROLE);
+        followed.assert_fits();
+        assert!(followed.notes.is_empty(), "{followed}");
+        lines += followed.explained;
+    }
+    assert_eq!(lines, 1_459);
+}
+
+/// These logs say too little to rule out every run, so the search only gets stuck.
+#[test]
+fn without_bridges_the_search_stops_at_a_forgotten_vote_and_at_a_candidate_that_gives_up() {
+    let forgetful = follow_states(&run(Setup::BARE.with(Fault::ForgetsVote), 0), HIDDEN_ROLE);
+    assert!(stops_at(&forgetful, "state.voted_for is null"), "{forgetful}");
+    let with_roles = follow_states(&run(Setup::BARE, 0), None);
+    let gives_up = r#"state.role is "Follower" in the system, "candidate" in the model"#;
+    assert!(stops_at(&with_roles, gives_up), "{with_roles}");
+}
