@@ -3,7 +3,7 @@
 use std::fmt::{self, Write as _};
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::fields::{self, shown};
 use crate::protocol::choices::Chooser;
@@ -159,13 +159,6 @@ impl Response {
             let _ = writeln!(lines, r#"{{"node":"{node}","event":{event}}}"#);
         }
         lines
-    }
-}
-
-impl Outgoing {
-    /// Both as one value, to be compared.
-    pub(super) fn whole(&self) -> Json {
-        json!({ "to": self.to, "message": self.message })
     }
 }
 

@@ -123,16 +123,43 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
         ),
         (with("\"elected\"", "\"electd\""), 8, "perhaps you mean `elected`"),
         (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
-        (with(second, ""), 6, "to n2, which has no line here"),
-        (with(second, &second.repeat(2)), 5, "that step sends and tells no more"),
+        (with(second, ""), 6, "to n2, and the log lacks that before this line"),
+        (with(second, &second.repeat(2)), 5, "sends and tells no"),
         (with("\"timeout\":\"election\"", "\"input\":\"order\""), 2, "it is no whole input"),
     ] {
-        let found =
-            followed(log.always("receive").always("timeout").always("input")).expect("a log");
+        let found = followed(log.always("receive,timeout,input")).expect("a log");
         assert_eq!(found.assert_does_not_fit().line, line, "{found}");
         assert!(found.to_string().contains(said), "{found}");
     }
     followed(with(second, "").sometimes("send:request_vote")).expect("a log").assert_fits();
+}
+
+#[test]
+fn a_short_log_is_told_what_follows_if_every_cause_has_a_line() {
+    let found =
+        followed(Log::new("log", include_str!("../../docs/logs/second-vote.jsonl")).effort(3_000));
+    let found = found.expect("a log");
+    assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
+    assert!(
+        found.advice[0].contains("the log does not fit: say so by --always receive"),
+        "{found}"
+    );
+    assert_eq!(found.mismatch.map(|it| it.line), Some(16));
+}
+
+#[test]
+fn a_search_that_is_ended_says_where_it_was_stuck() {
+    let (log, mut looks) = (with("\"elected\",\"term\":1", "\"elected\",\"term\":0"), 0..500);
+    let log = log.sometimes("receive,timeout,send,event");
+    let found = follow(&raft("storm", None), &log, &mut |_, _| {
+        looks.next().is_none().then(|| "enough".into())
+    });
+    let found = found.expect("a log");
+    assert!(
+        matches!(&found.verdict, Verdict::Inconclusive { why, .. } if why == "enough"),
+        "{found}"
+    );
+    assert_eq!(found.mismatch.map(|it| it.line), Some(8));
 }
 
 #[test]

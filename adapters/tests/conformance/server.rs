@@ -4,7 +4,7 @@ use raft::eraftpb::{Entry, Message};
 use raft::storage::MemStorage;
 use raft::{Config, INVALID_ID, RawNode, StateRole};
 use serde_json::json;
-use splitbrain::conformance::{Response, Sent};
+use splitbrain::conformance::{Response, Outgoing};
 use splitbrain_models::raft::Timer;
 
 use crate::words::{entry_in_words, in_words, node_of};
@@ -77,7 +77,7 @@ pub fn write(server: &mut Server) -> Did {
 /// What a server has sent and applied, and every field of the model's summary.
 pub fn response(server: &Server, did: &Did) -> Response {
     let (raft, log) = (&server.raft, &server.raft.raft_log);
-    let sent = |message: &Message| Sent { to: node_of(message.to), message: in_words(message) };
+    let sent = |message: &Message| Outgoing { to: node_of(message.to), message: in_words(message) };
     let applied =
         |entry: &Entry| json!({"applied": {"index": entry.index, "entry": entry_in_words(entry)}});
     let state = json!({

@@ -4,6 +4,7 @@
 mod browser;
 mod charts;
 mod completions;
+mod conformance;
 mod databases;
 #[path = "../../../tests/each.rs"]
 mod each;

@@ -1,5 +1,4 @@
-//! docs/linearize.md, docs/serialize.md, docs/long-runs.md and docs/simulation.md keep their word: their commands
-//! print the lines they show.
+//! Pages of the manual keep their word: their commands print the lines they show.
 
 use super::splitbrain;
 
@@ -21,6 +20,13 @@ fn the_lines_shown_of_simulation_are_what_the_commands_print() {
 #[test]
 fn the_lines_shown_of_long_runs_are_what_the_commands_print() {
     holds(include_str!("../../../docs/long-runs.md"), 2);
+}
+
+#[test]
+fn the_lines_shown_of_logs_are_what_the_commands_print() {
+    let page = include_str!("../../../docs/logs.md");
+    holds(page, 4);
+    assert!(page.contains(include_str!("../../../docs/logs/election.jsonl")));
 }
 
 /// The commands of a page, at least so many, print the lines it shows.

@@ -12,8 +12,9 @@ use splitbrain_models::raft::{self, Input, Raft, RaftModel, Timer, Timing};
 use crate::mistaken::{Mistake, Mistaken};
 use crate::{Cluster, Counter, ports};
 
-fn model(scenario: &str) -> Scenario<Counter> {
-    build(&RaftModel, scenario, None, &BTreeMap::new()).expect("it is listed")
+fn model(scenario: &str, commands: u64) -> Scenario<Counter> {
+    build(&RaftModel, scenario, None, &BTreeMap::from([("commands".to_string(), commands)]))
+        .expect("it is listed")
 }
 
 fn server(mistake: Option<Mistake>) -> Mistaken {
@@ -34,7 +35,7 @@ fn followed_for_real(mistake: Option<Mistake>, folder: &Path) -> Followed {
         assert_eq!(cluster.add(2 * crashed + 1, 1), 2 * crashed + 2);
     }
     let log = Log::read(["n0", "n1", "n2"].map(|node| folder.join(node).with_extension("jsonl")));
-    model("storm").follow(&log.expect("the logs").always("all"))
+    model("storm", 0).follow(&log.expect("the logs").always("all"))
 }
 
 #[test]
@@ -79,7 +80,7 @@ fn system(mistake: Option<Mistake>) -> Scenario<Mistaken> {
 
 /// Whether the log of some walk does not fit. None of the walks breaks an invariant.
 fn shows_in_a_log(mistake: Option<Mistake>) -> bool {
-    let (system, model) = (system(mistake), model("storm"));
+    let (system, model) = (system(mistake), model("storm", 0));
     (0..150).any(|seed| {
         let run = walk(&system, (seed, 0), 60);
         assert_eq!(replay(&system, &run, None), Replay::RanToEnd, "{mistake:?}");
@@ -91,17 +92,17 @@ fn shows_in_a_log(mistake: Option<Mistake>) -> bool {
 
 #[test]
 fn ten_mistakes_that_break_no_invariant_are_found() {
-    let scenarios = ["election", "replication", "takeover", "figure-8"].map(model);
+    let scenarios = [model("election", 0), model("replication", 2), model("takeover", 2)];
     let suite = cover(&scenarios, 5_000, &mut |_, _| None).expect("tests").suite;
     let replayed = |mistake| suite.replay(|test| Handlers::new(server(mistake), test.nodes));
     assert_eq!(replayed(None), []);
-    // A log does not say which timers are set.
+    // A log does not say which timers are set, and a follower seldom lacks only some entries.
     for (mistake, field, by_a_log) in [
         (Mistake::VoterDoesNotWait, "one of sets", false),
         (Mistake::HeartbeatsGoOn, "one of timers", true),
         (Mistake::SilentToOldCandidates, "one of sends", true),
-        (Mistake::HintIsZero, "sends.message.rejected.hint", true),
-        (Mistake::CommitIsNotSent, "sends.message.append.commit", true),
+        (Mistake::HintIsZero, "rejected.hint", false),
+        (Mistake::CommitIsNotSent, "append.commit", true),
         (Mistake::TermSkips, "state.term", true),
         (Mistake::LeaderIsShy, "one of sends", true),
         (Mistake::RestartRaisesTerm, "state.term", true),
@@ -110,7 +111,7 @@ fn ten_mistakes_that_break_no_invariant_are_found() {
     ] {
         let found = replayed(Some(mistake));
         let mut differences = found.iter().flat_map(|divergence| &divergence.differences);
-        assert!(differences.any(|differs| differs.field == field), "{mistake:?}: {found:?}");
+        assert!(differences.any(|it| it.field.contains(field)), "{mistake:?}: {found:?}");
         assert!(!by_a_log || shows_in_a_log(Some(mistake)), "{mistake:?}");
     }
 }

@@ -76,16 +76,16 @@ impl Cases {
         }))
     }
 
-    /// The cases of a step between two nodes, and whether nobody has asked for that step at that node.
+    /// The cases of a step between two nodes, and a number for that step at that node.
     pub(super) fn of(
         &mut self,
         protocol: &AnyProtocol,
         (before, step, after): (&AnyNode, &AnyStep, &AnyNode),
         out: &AnyOutbox,
-    ) -> (Rc<Vec<usize>>, bool) {
+    ) -> (Rc<Vec<usize>>, usize) {
         let call = (before.clone(), step.clone());
-        if let Some(known) = self.calls.get(&call) {
-            return (Rc::clone(known), false);
+        if let Some((number, _, known)) = self.calls.get_full(&call) {
+            return (Rc::clone(known), number);
         }
         let [old, new] = [before, after].map(|node| self.parts(protocol, &node.state));
         let (what, carried) = reaching(protocol, step);
@@ -106,8 +106,8 @@ impl Cases {
             self.all.insert_full(Case::Step { what, variants, way: format!("{way} {fact}") }).0
         };
         let cases = Rc::new(facts.iter().map(case).collect());
-        self.calls.insert(call, Rc::clone(&cases));
-        (cases, true)
+        let (number, _) = self.calls.insert_full(call, Rc::clone(&cases));
+        (cases, number)
     }
 }
 

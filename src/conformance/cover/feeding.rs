@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::suite::{Suite, Test, TestStep};
-use crate::conformance::exchange::{Outgoing, Response, Stimulus};
+use crate::conformance::exchange::{Response, Stimulus};
 use crate::conformance::fields::{Difference, NodeNames, Pairing, kind, plain, shown};
 use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
@@ -194,55 +194,62 @@ impl Suite {
     }
 }
 
+/// A message with its receiver, or something else that a response lists.
+type ListItem<'a> = (Option<NodeId>, &'a Json);
+
 /// The differences in each part that both have.
 fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
-    let whole =
-        |sends: &Option<Vec<Outgoing>>| Some(sends.as_ref()?.iter().map(Outgoing::whole).collect());
-    let lists = [
-        ("sends", &whole(&system.sends), &whole(&model.sends)),
-        ("events", &system.events, &model.events),
-        ("sets", &system.sets, &model.sets),
-        ("timers", &system.timers, &model.timers),
-    ];
-    let lists = lists
+    let lists = ["sends", "events", "sets", "timers"]
         .into_iter()
-        .filter_map(|(part, said, known)| Some(unpaired(part, said.as_ref()?, known.as_ref()?)));
+        .zip(lists(system).into_iter().zip(lists(model)));
+    let lists = lists.filter_map(|(part, (said, known))| Some(unpaired(part, &said?, &known?)));
     let states = system.state.as_ref().zip(model.state.as_ref());
     let states = states.map(|(said, known)| NodeNames::default().differences(said, known, "state"));
     lists.chain(states).collect()
 }
 
-/// How two lists differ whose order does not matter. Values of one kind are compared by field.
-fn unpaired(part: &str, said: &[Json], known: &[Json]) -> Vec<Difference> {
+fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
+    let Response { sends, events, sets, timers, .. } = response;
+    let sends = sends.as_ref().map(|all| all.iter().map(|it| (Some(it.to), &it.message)).collect());
+    let [events, sets, timers] = [events, sets, timers]
+        .map(|all| all.as_ref().map(|all| all.iter().map(|it| (None, it)).collect()));
+    [sends, events, sets, timers]
+}
+
+/// How two lists differ whose order does not matter. Values of one kind and receiver are compared by field.
+fn unpaired(part: &str, said: &[ListItem<'_>], known: &[ListItem<'_>]) -> Vec<Difference> {
     let (names, mut pairing) = (NodeNames::default(), Pairing::of(known.len()));
-    let fits = |one: usize, other: usize| names.fits(&said[one], &known[other]);
-    let extra: Vec<&Json> =
-        (0..said.len()).filter(|at| !pairing.add(*at, &fits)).map(|at| &said[at]).collect();
+    let fits = |one: usize, other: usize| {
+        said[one].0 == known[other].0 && names.fits(said[one].1, known[other].1)
+    };
+    let extra: Vec<ListItem<'_>> =
+        (0..said.len()).filter(|at| !pairing.add(*at, &fits)).map(|at| said[at]).collect();
     let lacking = known.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
-    let mut lacking: Vec<&Json> = lacking.map(|(value, _)| value).collect();
-    let kind_of =
-        |value: &Json| plain(kind(if part == "sends" { &value["message"] } else { value }));
-    let only = |system: Option<&Json>, model: Option<&Json>| {
+    let mut lacking: Vec<ListItem<'_>> = lacking.map(|(value, _)| *value).collect();
+    let called = |to: Option<NodeId>| to.map_or(part.to_string(), |to| format!("{part}[{to}]"));
+    let only = |to, system: Option<&Json>, model: Option<&Json>| {
         let [system, model] = [system, model].map(|it| it.map_or("nothing".to_string(), shown));
         Difference {
-            field: format!("one of {part}"),
+            field: format!("one of {}", called(to)),
             system,
             model: Some(model),
             fields: Vec::new(),
         }
     };
     let mut found = Vec::new();
-    for value in extra {
-        let alike = lacking.iter().enumerate().filter(|(_, it)| kind_of(it) == kind_of(value));
-        let alike = alike.map(|(at, it)| (at, names.differences(value, it, part)));
+    for (to, value) in extra {
+        let is_alike =
+            |(other, it): &ListItem<'_>| *other == to && plain(kind(it)) == plain(kind(value));
+        let alike = lacking.iter().enumerate().filter(|(_, it)| is_alike(it));
+        let alike = alike.map(|(at, (_, it))| (at, names.differences(value, it, &called(to))));
         match alike.min_by_key(|(_, differences)| differences.len()) {
             Some((at, differences)) => {
                 lacking.remove(at);
                 found.extend(differences);
             }
-            None => found.push(only(Some(value), None)),
+            None => found.push(only(to, Some(value), None)),
         }
     }
-    found.extend(lacking.into_iter().map(|value| only(None, Some(value))));
+    found.extend(lacking.into_iter().map(|(to, value)| only(to, None, Some(value))));
     found
 }

@@ -33,13 +33,15 @@ pub(super) struct Survey<'a> {
     ways: Vec<(Vec<AnyStep>, Option<usize>)>,
     /// Behind something new, and all others.
     waiting: [VecDeque<usize>; 2],
+    /// The steps that nodes have taken, by their numbers.
+    calls: IndexSet<usize, FxBuildHasher>,
 }
 
 impl<'a> Survey<'a> {
     /// One that begins behind these steps; wherever the system may start, if there are none.
     pub(super) fn behind(scenario: &'a AnyScenario, way: &[AnyStep]) -> Survey<'a> {
-        let (states, ways, waiting) = Default::default();
-        let mut survey = Survey { scenario, states, ways, waiting };
+        let (states, ways, waiting, calls) = Default::default();
+        let mut survey = Survey { scenario, states, ways, waiting, calls };
         for start in Start::of_search(scenario, way).into_iter().filter(|start| start.within) {
             survey.add(start.here, ([way, &start.steps].concat(), None), true);
         }
@@ -89,8 +91,8 @@ impl<'a> Survey<'a> {
                 if after.panicked.is_some() {
                     return;
                 }
-                let (own, is_new) =
-                    cases_of(scenario, cases, (&here, &step, &after), (&shown, out));
+                let (own, call) = cases_of(scenario, cases, (&here, &step, &after), (&shown, out));
+                let is_new = self.calls.insert(call);
                 if wanted(&own) {
                     runs.push(self.run_to(state, &step));
                 }
@@ -103,15 +105,15 @@ impl<'a> Survey<'a> {
     }
 }
 
-/// The cases of a step, goals included, and whether its node has not taken it before.
+/// The cases of a step, goals included, and a number for that step at that node.
 fn cases_of(
     scenario: &AnyScenario,
     cases: &mut Cases,
     (before, step, after): (&Situation, &AnyStep, &Situation),
     (shown, out): (&Shown, &AnyOutbox),
-) -> (Vec<usize>, bool) {
+) -> (Vec<usize>, usize) {
     let [old, new] = [before, after].map(|it| &*it.world.nodes[step.node.index()]);
-    let (own, is_new) = cases.of(&scenario.protocol, (old, step, new), out);
+    let (own, call) = cases.of(&scenario.protocol, (old, step, new), out);
     let mut own = own.to_vec();
     let changes = old != new && !matches!(step.act, Act::Drop { .. } | Act::Duplicate { .. });
     for (index, goal) in scenario.goals.iter().enumerate() {
@@ -119,7 +121,7 @@ fn cases_of(
             own.push(cases.number(Case::Goal(goal.name)));
         }
     }
-    (own, is_new)
+    (own, call)
 }
 
 /// The cases of a whole run.

@@ -65,6 +65,7 @@ impl Log {
     }
 
     /// Says what has a line each time, though the log may have none: `all`, `send` or `send:vote`.
+    /// Commas stand between several.
     pub fn always(mut self, what: &str) -> Log {
         self.always.push(what.to_string());
         self
@@ -330,7 +331,7 @@ impl LoggedKinds {
 /// Reads `all`, `send` and `send:vote`.
 fn named(given: &[String]) -> Result<BTreeSet<(Verb, String)>, String> {
     let mut kinds = BTreeSet::new();
-    for what in given {
+    for what in given.iter().flat_map(|list| list.split(',')) {
         let (name, kind) = what.split_once(':').unwrap_or((what, ""));
         let verbs = Verb::ALL.into_iter().filter(|verb| what == "all" || verb.name() == name);
         let found: Vec<_> = verbs.map(|verb| (verb, plain(kind))).collect();

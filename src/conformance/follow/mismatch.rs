@@ -169,9 +169,11 @@ impl Follower<'_> {
         let nearest = near.min_by_key(|(_, differences)| differences.len());
         let owed =
             left.iter().find(|(_, effect)| effect.logged).map(|effect| effect_in_words(effect));
-        let lacks = owed.map_or("sends and tells nothing of that kind".to_string(), |owed| {
-            format!("{owed}, which has no line here")
-        });
+        let lacks = match (owed, line.verb.is_some_and(Verb::is_cause)) {
+            (Some(owed), true) => format!("{owed}, and the log lacks that before this line"),
+            (Some(owed), false) => format!("{owed}, and nothing of this line's kind"),
+            (None, _) => "sends and tells nothing of this line's kind".to_string(),
+        };
         let far = nearest.is_none();
         let (why, differences) =
             nearest.unwrap_or_else(|| (format!("then it {lacks}"), Vec::new()));
@@ -219,7 +221,10 @@ impl Follower<'_> {
         if could.is_empty() || !is_near && at == first.of(node).at {
             could.splice(..0, without_a_step(first, &line, could.is_empty()));
         }
-        let hints = self.hints(first, &line, could.iter().all(|it| it.step.is_none()));
+        // Where a line is missing, the one behind it is not at fault.
+        let is_behind = at > first.of(node).at && line.verb.is_some_and(Verb::is_cause);
+        let lacks_a_step = could.iter().all(|it| it.step.is_none());
+        let hints = if is_behind { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
         let (file, number, text) = self.lines.place(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
             let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;
