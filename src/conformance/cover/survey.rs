@@ -82,9 +82,10 @@ impl<'a> Survey<'a> {
         out: &mut AnyOutbox,
         wanted: &mut dyn FnMut(&[usize]) -> bool,
     ) -> Vec<Vec<AnyStep>> {
-        let Some(state) = self.waiting.iter_mut().find_map(VecDeque::pop_front) else {
-            return Vec::new();
-        };
+        // States far from the start have more mail, and so more that a node has not met.
+        let (is_deep, [new, others]) = (self.visited() % 2 == 1, &mut self.waiting);
+        let other = || if is_deep { others.pop_back() } else { others.pop_front() };
+        let Some(state) = new.pop_front().or_else(other) else { return Vec::new() };
         let (scenario, here, mut runs) = (self.scenario, self.states[state].clone(), Vec::new());
         for act in here.acts(scenario, &mut BTreeSet::new()) {
             here.outcomes(scenario, &act, out, |step, after, (shown, out)| {

@@ -267,7 +267,9 @@ impl<'a> Follower<'a> {
         if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
             return None;
         }
-        let makes_way = !self.faults.loses && matches!(act, Act::Deliver { .. });
+        // It may make way for the next message, or for its client's next request.
+        let makes_way = !self.faults.loses && matches!(act, Act::Deliver { .. })
+            || reaction.cause.asker.is_some();
         let sends = reaction.effects.iter().any(|(to, _)| to.is_some());
         if !makes_way && !sends && reaction.node == own.node {
             return None;

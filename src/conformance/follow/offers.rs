@@ -87,7 +87,8 @@ impl Follower<'_> {
                 continue;
             }
             let act = Act::Deliver { from, message };
-            if causes.iter().all(|earlier| earlier.act != act) {
+            // Where nothing is lost, the later of two equal messages makes way for those behind it.
+            if !self.faults.loses || causes.iter().all(|earlier| earlier.act != act) {
                 let cost = if *stamp <= heard { cost::LATE } else { 0 };
                 causes.push(StepCause { act, posted: (lane, *stamp), asker: None, cost });
             }
@@ -193,8 +194,11 @@ impl Follower<'_> {
         };
         let why = match read {
             Ok(input) if fits(self, &input) => {
-                let own =
-                    known.iter().find(|it| it.input == input && !it.again).map(|it| it.client);
+                let mut askers =
+                    known.iter().filter(|it| it.input == input && !it.again).map(|it| it.client);
+                let own = askers.next();
+                // Which of two clients it was decides what they ask unlogged.
+                self.pruned |= askers.next().is_some() && self.guesses_inputs();
                 let client = own.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
                 return vec![StepCause { asker: own, ..StepCause::of(act) }];
@@ -215,6 +219,14 @@ impl Follower<'_> {
         }
         // Whether the node takes it is asked later: a real node is also asked what it refuses.
         known.into_iter().map(|asked| self.input_cause(asked)).collect()
+    }
+
+    /// Whether the scenario's clients have inputs that need no line.
+    fn guesses_inputs(&mut self) -> bool {
+        let mut inputs = self.scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+        !self.lines.kinds.include_all(Verb::Input)
+            && (self.scenario.storm.says_requests()
+                || inputs.any(|(_, it)| !self.view(Verb::Input, it).logged))
     }
 
     fn guessed_input(
