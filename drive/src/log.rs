@@ -68,5 +68,5 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
         Occurrence::Wiped if is_new => Stimulus::Start,
         Occurrence::Wiped => Stimulus::Wipe,
     };
-    Ok(Response::of(node, did).to_log(me, &stimulus, Some(clock)))
+    Ok(Response::of(node, did).to_log(me, &stimulus, node.has_read_clock().then_some(clock)))
 }

@@ -134,7 +134,22 @@ fn same_word(one: &str, other: &str) -> bool {
 /// The name around a value, and the value.
 pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
     let fields = value.as_object().filter(|fields| fields.len() == 1)?;
-    fields.iter().next().map(|(name, inner)| (name.as_str(), inner))
+    fields
+        .iter()
+        .next()
+        .filter(|(name, _)| !is_key(name))
+        .map(|(name, inner)| (name.as_str(), inner))
+}
+
+/// Whether it is a key of a map, and no name of a field.
+fn is_key(name: &str) -> bool {
+    name.starts_with(|it: char| it.is_ascii_digit()) || NodeId::printed(name).is_some()
+}
+
+fn is_empty(value: &Json) -> bool {
+    value.is_null()
+        || value.as_array().is_some_and(Vec::is_empty)
+        || value.as_object().is_some_and(Map::is_empty)
 }
 
 /// A value without the names around it.
@@ -224,15 +239,26 @@ impl NodeNames {
 
     /// Whether all that is said of a value is true of it.
     pub(super) fn fits(&self, said: &Json, value: &Json) -> bool {
+        let is_silent = |said: &Json| said.as_object().is_some_and(Map::is_empty);
+        let names_it = |(name, fields)| is_silent(fields) && same_word(name, kind(value));
+        is_silent(said) || wrapped(said).is_some_and(names_it) || self.fits_part(said, value)
+    }
+
+    /// The same of a part of a value, where `{}` says that it is empty.
+    pub(super) fn fits_part(&self, said: &Json, value: &Json) -> bool {
         match (said, value, wrapped(value)) {
-            (Json::Object(fields), ..) => fields.iter().all(|(name, said)| {
-                self.field(value, name).is_some_and(|value| self.fits(said, value))
-            }),
+            (Json::Object(fields), ..) if fields.is_empty() => is_empty(bare(value)),
+            (Json::Object(fields), ..) => {
+                !self.lacks_keys(fields, value)
+                    && fields.iter().all(|(name, said)| {
+                        self.field(value, name).is_some_and(|value| self.fits_part(said, value))
+                    })
+            }
             (Json::String(said), _, Some((name, _))) => self.same(said, name),
-            (_, _, Some((_, inner))) => self.fits(said, inner),
+            (_, _, Some((_, inner))) => self.fits_part(said, inner),
             (Json::Array(said), Json::Array(items), _) => {
                 said.len() == items.len()
-                    && said.iter().zip(items).all(|(said, item)| self.fits(said, item))
+                    && said.iter().zip(items).all(|(said, item)| self.fits_part(said, item))
             }
             (Json::Number(many), Json::Array(items), _) => {
                 many.as_u64() == Some(items.len() as u64)
@@ -241,9 +267,24 @@ impl NodeNames {
         }
     }
 
+    /// Whether a value is a map with more keys than are said.
+    fn lacks_keys(&self, said: &Map<String, Json>, value: &Json) -> bool {
+        match (wrapped(value), value.as_object()) {
+            (Some((name, inner)), _) => {
+                !said.keys().any(|it| self.same(it, name)) && self.lacks_keys(said, inner)
+            }
+            (None, Some(map)) => map.len() > said.len() && map.keys().all(|key| is_key(key)),
+            (None, None) => false,
+        }
+    }
+
     /// The fields in which what is said does not fit a value that is called so.
     pub(super) fn differences(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
-        if self.fits(said, value) {
+        if self.fits(said, value) { Vec::new() } else { self.in_part(said, value, called) }
+    }
+
+    fn in_part(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
+        if self.fits_part(said, value) {
             return Vec::new();
         }
         let differs = |field: &str, said: &Json, model: Option<String>, fields| Difference {
@@ -257,7 +298,7 @@ impl NodeNames {
                 let of_field = |(name, said): (&String, &Json)| {
                     let path = [called, name].join(if called.is_empty() { "" } else { "." });
                     match self.field(value, name) {
-                        Some(value) => self.differences(said, value, &path),
+                        Some(value) => self.in_part(said, value, &path),
                         None => vec![differs(&path, said, None, known.keys().cloned().collect())],
                     }
                 };
@@ -266,7 +307,7 @@ impl NodeNames {
             (Json::Array(said), Json::Array(items)) if said.len() == items.len() => {
                 let items = said.iter().zip(items).enumerate();
                 let of_item =
-                    |(at, (said, item))| self.differences(said, item, &format!("{called}[{at}]"));
+                    |(at, (said, item))| self.in_part(said, item, &format!("{called}[{at}]"));
                 items.flat_map(of_item).collect()
             }
             (Json::Number(_), Json::Array(items)) => {
@@ -286,7 +327,9 @@ impl NodeNames {
 
     /// Whether both are of one variant, so that their fields can be compared.
     fn share_a_field(&self, said: &Map<String, Json>, value: &Json) -> bool {
-        wrapped(value).is_none() || said.keys().any(|name| self.field(value, name).is_some())
+        let shares =
+            wrapped(value).is_none() || said.keys().any(|it| self.field(value, it).is_some());
+        shares && !said.is_empty() && !self.lacks_keys(said, value)
     }
 
     /// A number for those fields of a value that `form` has. What is said has the same number as any value
@@ -330,10 +373,10 @@ pub(super) enum Side {
     Model,
 }
 
-/// A number for which fields a value has, and which of them are texts.
+/// A number for which fields a value has, and which of them are texts or have fields.
 pub(super) fn form_of(value: &Json) -> u64 {
     let mut hasher = FxHasher::default();
-    hasher.write_u8(1 + u8::from(value.is_string()));
+    hasher.write_u8(1 + u8::from(value.is_string()) + 2 * u8::from(value.is_object()));
     for (name, inner) in value.as_object().into_iter().flatten() {
         (name, form_of(inner)).hash(&mut hasher);
     }
@@ -404,10 +447,12 @@ mod tests {
     #[test]
     fn what_fits_a_value_has_its_key_and_nothing_false_fits() {
         let value = json!({"append": {"term": 1, "by": "n0", "entries": [{"term": 1}],
-            "next": {"index": 5}, "role": {"pre_candidate": {"votes": []}}, "vote": null}});
+            "next": {"index": 5}, "role": {"pre_candidate": {"votes": []}}, "vote": null,
+            "counts": {"n0": 1, "n2": 1}}});
         for (said, fits) in [
             (json!({}), true),
             (json!("Append"), true),
+            (json!({"append": {}}), true),
             (json!("vote"), false),
             (json!({"term": 1}), true),
             (json!({"vote": {"term": 1}}), false),
@@ -425,6 +470,10 @@ mod tests {
             (json!({"role": {"votes": 0}}), true),
             (json!({"vote": "None"}), true),
             (json!({"term": null}), false),
+            (json!({"term": {}}), false),
+            (json!({"counts": {"1": 1, "n1": 1}}), true),
+            (json!({"counts": {"n0": 1}}), false),
+            (json!({"counts": {}}), false),
         ] {
             let names = names();
             assert_eq!(names.fits(&said, &value), fits, "{said}");

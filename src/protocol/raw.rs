@@ -95,6 +95,11 @@ impl<P: Protocol> RawNode<P> {
         self.node.clock = Some(ticks);
     }
 
+    /// Whether the last handler has read the clock.
+    pub fn has_read_clock(&self) -> bool {
+        self.out.choices.read_clock
+    }
+
     /// Sets what every call from now on takes where it may [choose](Outbox::choose), in its order, from
     /// 0. Beyond the end, and unless this is called, that is the first alternative.
     pub fn set_choices(&mut self, taken: &[u32]) {

@@ -62,6 +62,7 @@ fn what_cannot_be_read_is_refused_with_its_line() {
         (with("\"life\"", "\"host\":1,\"life\""), "its field `host` belongs to nothing"),
         (with("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
         (with("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
+        (with("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
         (with("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
         (with("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
         (with("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"), "it has `state.role` twice"),
@@ -83,7 +84,12 @@ fn what_is_left_out_is_said() {
     );
     let found = found.expect("a log");
     found.assert_fits();
-    let said = ["line 11 is cut off", "2 lines without `receive`", "n2 has no lines", "`send:vot`"];
+    let said = [
+        "line 11 is cut off",
+        "2 lines left out as ignored, or without `receive`",
+        "n2 has no lines",
+        "`send:vot`",
+    ];
     assert_eq!(found.notes.len(), said.len(), "{found}");
     assert!(found.notes.iter().zip(said).all(|(note, part)| note.contains(part)), "{found}");
     assert!(found.unlogged.contains(&"send append".to_string()), "{found}");
@@ -141,7 +147,7 @@ fn a_short_log_is_told_what_follows_if_every_cause_has_a_line() {
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(
-        found.advice[0].contains("the log does not fit: say so by --always receive"),
+        found.advice[0].contains("if those all have lines: then the log does not fit"),
         "{found}"
     );
     assert_eq!(found.mismatch.map(|it| it.line), Some(16));
@@ -180,6 +186,27 @@ fn a_crash_may_undo_the_step_before_it_unless_another_node_has_heard_of_that() {
 
     let heard = followed(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
     heard.expect("a log").assert_does_not_fit();
+}
+
+#[test]
+fn a_message_without_its_line_has_not_left_a_node_that_dies() {
+    let vote = r#"{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}"#;
+    let dies = ELECTED.replace(vote, r#"{"node":"n1","life":"restart"}"#);
+    let heard = followed(Log::new("log", &dies).always("receive,timeout,input,send:vote"));
+    assert_eq!(heard.expect("a log").assert_does_not_fit().line, 7);
+
+    let unheard: String = dies.lines().take(6).map(|line| format!("{line}\n")).collect();
+    let found = followed(Log::new("log", unheard).always("all")).expect("a log");
+    found.assert_fits();
+    assert!(found.notes[0].contains("lacks lines: 1 time, first at log, line 5"), "{found}");
+}
+
+#[test]
+fn lines_of_what_the_model_does_not_do_can_be_left_out() {
+    let refusal = r#"{"node":"n1","send":{"vote":{"term":1,"granted":false}},"to":"n2"}"#;
+    let log = Log::new("log", format!("{ELECTED}{refusal}\n")).always("receive,timeout,input");
+    followed(log.clone()).expect("a log").assert_does_not_fit();
+    followed(log.ignore("granted=false")).expect("a log").assert_fits();
 }
 
 #[test]

@@ -123,9 +123,13 @@ fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alon
     ] {
         std::fs::write(&first, &text).expect("it can be written");
         assert!(Suite::load(&folder).expect_err(why).to_string().contains(why), "{why}");
+    }
+    for other in ["runs/002.json", "tests/001.json"].map(|name| folder.path().join(name)) {
+        std::fs::write(&other, "mine").expect("it can be written");
         assert!(
             loaded.save(&folder).is_err()
-                && std::fs::read_to_string(&first).is_ok_and(|it| it == text)
+                && std::fs::read_to_string(&other).is_ok_and(|it| it == "mine")
         );
+        std::fs::remove_file(other).expect("it is there");
     }
 }

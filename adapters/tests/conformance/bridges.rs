@@ -42,8 +42,8 @@ pub enum Bridge {
 /// A part of what is reported without a bridge; `None` where nothing is.
 type Shows = Option<&'static str>;
 
-const LACKS_APPEND: Shows = Some(r#"nothing in the system, {"message":{"append""#);
-const LACKS_REJECTION: Shows = Some(r#"nothing in the system, {"message":{"rejected""#);
+const LACKS_APPEND: Shows = Some(r#"nothing in the system, {"append""#);
+const LACKS_REJECTION: Shows = Some(r#"nothing in the system, {"rejected""#);
 
 /// Each bridge, with what a log and what a made test show without it.
 pub const BRIDGES: [(Bridge, Shows, Shows); 15] = [

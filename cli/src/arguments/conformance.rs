@@ -17,7 +17,7 @@ pub(crate) struct Follow {
     /// The scenario; the first made for simulating if none is named
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Follow the model with this bug: does the system have it?
+    /// Follow the model with this bug; a system has it if its log fits only so
     #[arg(long)]
     pub(crate) bug: Option<String>,
     /// What the log calls n0, n1 and so on: a,b,c
@@ -31,10 +31,10 @@ pub(crate) struct Follow {
     /// restart unlogged
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) sometimes: Vec<String>,
-    /// Fields of the lines that say nothing of the model
+    /// Fields of the lines that say nothing of the model; FIELD=VALUE leaves out the lines that have that
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
-    /// No line needs more than that many steps before it that have no line at all
+    /// At most that many unlogged steps come before each line
     #[arg(long, value_name = "N")]
     pub(crate) unlogged: Option<u32>,
     /// Try at most that many steps without getting further [default: a million]

@@ -38,14 +38,20 @@ pub(super) fn cover(
     let covering =
         model.cover(&requests, states, &mut |done, all| watch.counts(done, all, "state"))?;
     drop(watch);
+    if let Some(why) = &covering.stopped {
+        let mut page = Page::new(session.colour);
+        page.headline(Mood::Unsure, &format!("? {}: no tests were written", model.name()));
+        page.row("why", why);
+        let value = json!({ "stopped": why, "tests": 0 });
+        return Answer { page, value, code: exit::INCONCLUSIVE, unsaved: None }.print(session);
+    }
     covering.suite.save(&cover.out)?;
     names.retain(|name| covering.scenarios.iter().all(|searched| searched.name != *name));
 
     let (tests, steps) = (covering.suite.tests.len() as u64, covering.suite.steps() as u64);
-    let (mood, sign, code) = match (&covering.stopped, tests) {
-        (Some(_), _) => (Mood::Unsure, "?", exit::INCONCLUSIVE),
-        (None, 0) => (Mood::Unsure, "∅", exit::VACUOUS),
-        (None, _) => (Mood::Good, "✓", exit::HOLDS),
+    let (mood, sign, code) = match tests {
+        0 => (Mood::Unsure, "∅", exit::VACUOUS),
+        _ => (Mood::Good, "✓", exit::HOLDS),
     };
     let mut page = Page::new(session.colour);
     page.headline(
@@ -76,7 +82,6 @@ pub(super) fn cover(
 }
 
 fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
-    page.row("why", covering.stopped.as_deref().unwrap_or_default());
     let (arms, cases) = (of(covering.arms.len() as u64, "arm"), of(covering.cases as u64, "case"));
     let missed: Vec<&str> =
         covering.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();

@@ -13,7 +13,7 @@ use crate::print::{Mood, Page};
 use crate::progress::Watch;
 use crate::session::{Problem, Session};
 
-/// A run of up to so many steps is drawn. Of a longer one the last steps are told.
+/// A run of up to so many steps is drawn, if it explains the log. Of others the last steps are told.
 const DRAWN: usize = 30;
 
 /// Looks for a run that explains the log, and tells it.
@@ -38,8 +38,10 @@ pub(super) fn follow(
         model.follow(&request, &log, &mut |done, all| watch.counts(done, all, "line"))?;
     drop(watch);
 
+    let fits = followed.explained == followed.lines;
     let saved = (!follow.saving.no_save && followed.steps > 0).then(|| {
-        let name = super::file_name(model.name(), scenario, "followed");
+        let name =
+            super::file_name(model.name(), scenario, if fits { "followed" } else { "stopped" });
         session.save_beside(&follow.saving.save, &name, "json", &followed.run)
     });
     let (saved, unsaved) = saved.transpose().map_or_else(|why| (None, Some(why)), |it| (it, None));
@@ -86,7 +88,7 @@ fn log_of(follow: &Follow) -> Result<Log, Problem> {
 }
 
 fn tell_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
-    if followed.steps > DRAWN {
+    if followed.steps > DRAWN || followed.steps > 0 && followed.explained < followed.lines {
         page.gap();
         page.headline(Mood::Plain, "The run's last steps");
         followed.last_steps.iter().for_each(|step| page.row_of(0, "", step));

@@ -37,6 +37,8 @@
 //!   not hear them, leads on and commits nothing.
 //! - Connections: whichever leader applies a command answers its client. It is the answer that the
 //!   client would get from that leader if it asked again.
+//! - Refusals within a term: a server that does not vote for a candidate of its own term is silent, as
+//!   if its no were lost.
 //! - The end of sessions (dissertation §6.3): there are few clients, and they are remembered.
 //! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
 

@@ -203,7 +203,11 @@ fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
         .into_iter()
         .zip(lists(system).into_iter().zip(lists(model)));
     let lists = lists.filter_map(|(part, (said, known))| Some(unpaired(part, &said?, &known?)));
-    let states = system.state.as_ref().zip(model.state.as_ref());
+    let states = system
+        .state
+        .as_ref()
+        .filter(|it| it.as_object().is_none_or(|it| !it.is_empty()))
+        .zip(model.state.as_ref());
     let states = states.map(|(said, known)| NodeNames::default().differences(said, known, "state"));
     lists.chain(states).collect()
 }

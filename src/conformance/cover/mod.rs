@@ -46,7 +46,7 @@ pub struct Covering {
     pub goals: Vec<(String, bool)>,
     /// How far each scenario was searched.
     pub scenarios: Vec<ScenarioCover>,
-    /// Why the work ended early, if it did.
+    /// Why the work ended early, if it did. Then the tests are only some.
     pub stopped: Option<String>,
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn covering(
         given[number].validate().and_then(|()| can_try_all(scenario))?;
         let (mut survey, mut out) =
             (Survey::behind(scenario, &prefix(scenario)?), scenario.outbox());
-        let (before, mut last_new_at) = (found.len(), 0);
+        let (before, mut last_new_at) = (steps_among(&cases, &found), 0);
         while !survey.is_done() && survey.visited() < states && stopped.is_none() {
             let mut is_new =
                 |own: &[usize]| own.iter().filter(|case| found.insert(**case)).count() > 0;
@@ -145,11 +145,16 @@ pub(crate) fn covering(
             name,
             states,
             complete,
-            new_cases: found.len() - before,
+            new_cases: steps_among(&cases, &found) - before,
             last_new_at,
         });
     }
-    let chosen = chosen(&scenarios, &mut cases, proposals, found);
+    let all = scenarios.len().saturating_mul(states);
+    let mut goes_on = || {
+        stopped = stopped.take().or_else(|| watch(all, all));
+        stopped.is_none()
+    };
+    let chosen = chosen(&scenarios, &mut cases, (proposals, found), &mut goes_on);
     let covered: BTreeSet<usize> =
         chosen.iter().flat_map(|run| run.cases.iter().copied()).collect();
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
@@ -172,15 +177,20 @@ pub(crate) fn covering(
     })
 }
 
+/// How many of these cases are no goals.
+fn steps_among(cases: &Cases, numbers: &BTreeSet<usize>) -> usize {
+    numbers.iter().filter(|case| matches!(cases.all[**case], Case::Step { .. })).count()
+}
+
 /// Few runs that have all open cases: the one with most of them, made longer while more are near; and so on.
 fn chosen(
     scenarios: &[AnyScenario],
     cases: &mut Cases,
-    mut proposals: Vec<Proposal>,
-    mut open: BTreeSet<usize>,
+    (mut proposals, mut open): (Vec<Proposal>, BTreeSet<usize>),
+    goes_on: &mut dyn FnMut() -> bool,
 ) -> Vec<Proposal> {
     let mut chosen: Vec<Proposal> = Vec::new();
-    while !open.is_empty() {
+    while !open.is_empty() && goes_on() {
         let gain = |at: &usize| (proposals[*at].cases.intersection(&open).count(), Reverse(*at));
         let best = (0..proposals.len()).max_by_key(gain).expect("a run for each case");
         let mut run = proposals.remove(best);

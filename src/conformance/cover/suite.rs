@@ -143,21 +143,25 @@ impl Suite {
     /// suite there are removed, with their runs.
     ///
     /// # Errors
-    /// A file cannot be written.
+    /// A file cannot be written, or the folder has other files of such names.
     pub fn save(&self, folder: impl AsRef<Path>) -> Result<(), FileError> {
         let [tests, runs] = [TESTS, RUNS].map(|name| folder.as_ref().join(name));
-        for old in numbered(&tests).unwrap_or_default() {
-            let Ok(Test { name, .. }) = Test::load(&old) else {
-                let why = "it is no test, and would be replaced; name another folder".to_string();
-                return Err(FileError::Unknown { place: old.display().to_string(), why });
-            };
-            if self.tests.iter().all(|test| test.name != name) {
-                let run = old.file_name().map(|name| runs.join(name)).filter(|run| run.exists());
-                for path in [old].into_iter().chain(run) {
-                    std::fs::remove_file(&path)
-                        .map_err(|source| FileError::Unwritable { path, source })?;
-                }
-            }
+        let [old, played] = [&tests, &runs].map(|folder| numbered(folder).unwrap_or_default());
+        let run_of = |test: &PathBuf| runs.join(test.file_name().unwrap_or_default());
+        let is_test =
+            |path: &&PathBuf| read(path).is_ok_and(|text| text.contains(&format!("\"{FORMAT}\"")));
+        let own: Vec<PathBuf> =
+            old.iter().filter(is_test).flat_map(|it| [it.clone(), run_of(it)]).collect();
+        if let Some(other) = old.iter().chain(&played).find(|path| !own.contains(path)) {
+            let why =
+                "it is of no earlier suite, and might be replaced; name another folder".to_string();
+            return Err(FileError::Unknown { place: other.display().to_string(), why });
+        }
+        let stays = |path: &PathBuf| {
+            self.tests.iter().any(|test| path.file_stem().is_some_and(|it| *it == *test.name))
+        };
+        for path in own.into_iter().filter(|path| path.exists() && !stays(path)) {
+            std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;
         }
         for test in &self.tests {
             let file = format!("{}.json", test.name);

@@ -56,8 +56,9 @@ impl<'a> Follower<'a> {
     pub(super) fn advance(&mut self, run: &Explanation, me: NodeId, most: u32) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
         if run.of(me).phase == NodePhase::Unstarted {
+            let clock = line.as_ref().filter(|it| it.kind == "start").and_then(|it| it.clock);
             let first = line.filter(|it| it.verb == Some(Verb::Life) && it.kind == "start");
-            for reaction in self.react(run, me, &StepCause::of(Act::Wiped), None) {
+            for reaction in self.react(run, me, &StepCause::of(Act::Wiped), clock) {
                 self.explain(run, &reaction, first.as_deref(), &mut found);
             }
             return found;
@@ -263,6 +264,12 @@ impl<'a> Follower<'a> {
     ) -> Option<Explanation> {
         let (me, act) = (reaction.step.node, &reaction.step.act);
         let (own, line) = (run.of(me), self.next_line(run, me));
+        // It may have happened at any moment before that line's, and gone otherwise then.
+        self.pruned |= own
+            .node
+            .clock
+            .zip(line.as_ref().and_then(|it| it.clock))
+            .is_some_and(|(now, then)| now < then);
         let shows = self.speaks(me) && reaction.effects.iter().any(|(_, effect)| effect.logged);
         if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
             return None;
@@ -275,8 +282,6 @@ impl<'a> Follower<'a> {
             return None;
         }
         self.order_matters = true;
-        // It may have happened at any moment before that line's.
-        self.pruned |= own.node.clock.is_some() && line.is_some_and(|line| line.clock.is_some());
         if !affordable {
             self.cut = true;
             return None;
@@ -284,7 +289,7 @@ impl<'a> Follower<'a> {
         let what = self.named(act);
         self.guess(!matches!(act, Act::Deliver { .. }), format!("a line for each `{what}`"));
         let phase = if shows { NodePhase::Dying } else { NodePhase::Started };
-        let mut next = self.after(run, reaction, (own.at, phase), Evidence::Nothing);
+        let mut next = self.after(run, reaction, (own.at, phase), (Evidence::Nothing, &[]));
         next.cost += cost::UNLOGGED;
         Some(next)
     }
@@ -362,10 +367,15 @@ impl<'a> Follower<'a> {
             let ends = (at > first || starts) && (owed == 0 || dies);
             if ends && !goes_on {
                 let phase = if owed == 0 { NodePhase::Started } else { NodePhase::Dying };
-                found.push(self.after(run, reaction, (at, phase), evidence));
-                let may_be_lost = !starts && cause.is_none_or(|line| !line.ends_a_life());
+                found.push(self.after(run, reaction, (at, phase), (evidence, &pairing.said_of)));
+                let may_be_lost = !starts && reaction.step.act != Act::Crash;
                 if dies && next.is_some() && may_be_lost && reaction.node != run.of(me).node {
-                    found.push(self.after(run, reaction, (at, NodePhase::Dying), Evidence::Undone));
+                    found.push(self.after(
+                        run,
+                        reaction,
+                        (at, NodePhase::Dying),
+                        (Evidence::Undone, &[]),
+                    ));
                 }
             }
             let (Some(next), names) = (next.filter(|_| !dies), &self.lines.reader.names) else {

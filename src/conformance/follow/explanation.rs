@@ -80,6 +80,8 @@ pub(super) struct Move {
     pub(super) evidence: Evidence,
     /// The node's next line before it.
     pub(super) at: u32,
+    /// Whether its node dies in it.
+    pub(super) dies: bool,
 }
 
 /// What the log has of a step.

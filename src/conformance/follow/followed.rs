@@ -33,6 +33,8 @@ pub struct Followed {
     pub unlogged: Vec<String>,
     /// What the search has taken for granted.
     pub assumed: Vec<String>,
+    /// What the log calls the nodes, if it has names of its own.
+    pub names: Option<String>,
     /// Where the run gets no further.
     pub mismatch: Option<Mismatch>,
     /// What the log should say more of, where it is inconclusive; what helps most comes first.
@@ -139,7 +141,8 @@ impl Followed {
             row("hint", hints);
             row("also waiting", &[others.join(", ")]);
         }
-        row("would help", &self.advice);
+        row("names", self.names.as_slice());
+        row("would help", &self.advice.iter().map(|it| format!("· {it}")).collect::<Vec<_>>());
         row("logged", &[self.logged.join("; ")]);
         row("not logged", &[self.unlogged.join("; ")]);
         let guessed: Vec<String> =

@@ -231,19 +231,21 @@ impl<'a> Follower<'a> {
         reactions
     }
 
-    /// The run behind a step, which has explained its node's lines before `at`.
+    /// The run behind a step, which has explained its node's lines before `at`. `said_of` has the line of each
+    /// effect that has one.
     pub(super) fn after(
         &mut self,
         run: &Explanation,
         reaction: &Reaction,
         (at, phase): (usize, NodePhase),
-        evidence: Evidence,
+        (evidence, said_of): (Evidence, &[Option<usize>]),
     ) -> Explanation {
         let Reaction { cause, step, node, effects } = reaction;
         let (me, (lane, stamp), mut next) = (step.node, cause.posted, run.clone());
+        let dies = phase == NodePhase::Dying;
         let (clock, before) = (node.clock, run.of(me).at as u32);
-        next.moves.push(Move { step: step.clone(), stamp, clock, evidence, at: before });
-        next.cost += cause.cost + if phase == NodePhase::Dying { cost::DYING } else { 0 };
+        next.moves.push(Move { step: step.clone(), stamp, clock, evidence, at: before, dies });
+        next.cost += cause.cost + if dies { cost::DYING } else { 0 };
         if evidence == Evidence::Undone {
             next.nodes[me.index()] = NodeSoFar::new(run.of(me).node.clone(), at, phase);
             return next;
@@ -255,8 +257,15 @@ impl<'a> Follower<'a> {
         if let Some(client) = cause.asker {
             Rc::make_mut(&mut next.asked)[client] += 1;
         }
-        for (to, viewed) in effects {
-            to.iter().for_each(|to| self.post(&mut next, (me, *to), &viewed.parcel));
+        for (effect, (to, viewed)) in effects.iter().enumerate() {
+            // A node logs a message before it leaves.
+            let has_left =
+                !(dies && viewed.logged) || said_of.get(effect).is_some_and(Option::is_some);
+            match to {
+                Some(to) if has_left => self.post(&mut next, (me, *to), &viewed.parcel),
+                Some(to) => next.link_mut(me, *to).sent += 1,
+                None => {}
+            }
         }
         next
     }

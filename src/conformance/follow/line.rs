@@ -27,15 +27,13 @@ const ENVELOPE: [&str; 17] = [
     "hostname",
 ];
 
-/// What people write for a verb, and the verb.
-const NEAR_VERBS: [(&str, Verb); 7] = [
-    ("received", Verb::Receive),
-    ("recv", Verb::Receive),
-    ("recieve", Verb::Receive),
-    ("deliver", Verb::Receive),
-    ("sent", Verb::Send),
-    ("timer", Verb::Timeout),
-    ("events", Verb::Event),
+/// What people write for a field, and the field.
+const NEAR_NAMES: [(&str, &str); 5] = [
+    ("recv", "receive"),
+    ("deliver", "receive"),
+    ("sent", "send"),
+    ("timer", "timeout"),
+    ("status", "state"),
 ];
 
 /// What a line tells of: what reached a node, or what the node did.
@@ -71,7 +69,9 @@ pub(super) struct LogLine {
     pub(super) verb: Option<Verb>,
     /// What it says of the message, the timer, the input or the event.
     pub(super) value: Json,
-    /// The variant of that; empty if it names none.
+    /// An input once more, with the digits in its texts as texts.
+    pub(super) as_written: Option<Json>,
+    /// The variant of the value; empty if it names none.
     pub(super) kind: String,
     /// Whether `Debug` printed some of it. Then it is held to what `Debug` prints of the model's value.
     pub(super) printed: bool,
@@ -101,13 +101,27 @@ pub(super) struct LineReader {
 impl LineReader {
     /// What a line says; nothing if it is about something else.
     pub(super) fn read(&self, text: &str) -> Result<Option<LogLine>, String> {
+        let Some(mut line) = self.parse(text, true)? else { return Ok(None) };
+        if line.verb == Some(Verb::Input) {
+            line.as_written = self.parse(text, false).ok().flatten().map(|line| line.value);
+        }
+        Ok(Some(line))
+    }
+
+    fn parse(&self, text: &str, tidies: bool) -> Result<Option<LogLine>, String> {
         let mut fields = object(text)?;
+        let mut unwanted = self.ignored.iter().filter_map(|it| it.split_once('='));
+        if unwanted.any(|(name, value)| has(&fields, name, value)) {
+            return Ok(None);
+        }
         let in_span = node_of_spans(&fields);
-        if let Some(Json::Object(inner)) = fields.remove("fields") {
-            fields.extend(inner);
+        match fields.remove("fields") {
+            Some(Json::Object(inner)) => fields.extend(inner),
+            other => fields.extend(other.map(|it| ("fields".to_string(), it))),
         }
         let time = ENVELOPE[..3].iter().find_map(|name| fields.remove(*name));
         fields.retain(|name, _| !ENVELOPE.contains(&name.as_str()) && !self.ignored.contains(name));
+        fields.values_mut().filter(|_| tidies).try_for_each(tidy)?;
         let mut fields = nested(fields)?;
         let node = fields.remove("node").or(in_span);
         let verb = verb_of(&fields, node.is_some())?;
@@ -133,7 +147,18 @@ impl LineReader {
         let clock = clock.transpose()?;
         let mut printed = false;
         let (value, kind) = value_of(verb, fields, &mut printed)?;
-        Ok(Some(LogLine { node, verb, value, kind, printed, peer, state, clock, time }))
+        Ok(Some(LogLine {
+            node,
+            verb,
+            value,
+            as_written: None,
+            kind,
+            printed,
+            peer,
+            state,
+            clock,
+            time,
+        }))
     }
 
     fn node(&self, name: &Json) -> Result<NodeId, String> {
@@ -154,11 +179,19 @@ fn object(text: &str) -> Result<Map<String, Json>, String> {
         Ok(Json::Object(fields)) => Ok(fields),
         Ok(_) => Err("it is no JSON object; write one object on each line".to_string()),
         Err(error) => Err(format!(
-            "it is no JSON ({}, at column {}); write one object on each line",
+            "it is no JSON ({}, at column {}); write one object on each line, and take other lines out (grep '^{{')",
             error.to_string().split(" at line ").next().unwrap_or_default(),
             error.column()
         )),
     }
+}
+
+/// Whether a field of that name has that value, at any depth.
+fn has(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
+    fields.iter().any(|(own, it)| {
+        own == name && scalar(it).is_some_and(|it| it == value)
+            || it.as_object().is_some_and(|inner| has(inner, name, value))
+    })
 }
 
 /// The node that the innermost of `tracing`'s spans names.
@@ -167,11 +200,10 @@ fn node_of_spans(fields: &Map<String, Json>) -> Option<Json> {
     fields.get("span").into_iter().chain(outer).find_map(|span| span.get("node").cloned())
 }
 
-/// The fields with `state.term` within `state`, and numbers as numbers.
+/// The fields with `state.term` within `state`.
 fn nested(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
     let mut fields = Map::new();
-    for (path, mut value) in flat {
-        tidy(&mut value)?;
+    for (path, value) in flat {
         let (mut within, mut name) = (&mut fields, path.as_str());
         while let Some((outer, rest)) = name.split_once('.') {
             let inner = within.entry(outer).or_insert_with(|| Json::Object(Map::new()));
@@ -225,15 +257,21 @@ fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, S
             one.name(),
             other.name()
         )),
-        (None, _) if has_node => match NEAR_VERBS.iter().find(|it| fields.contains_key(it.0)) {
-            Some((near, verb)) => Err(format!(
-                "it has a field `{near}`; write `{}`, or leave the field out (--ignore {near})",
-                verb.name()
+        (None, _) if has_node => match fields.keys().find_map(|it| Some((it, meant_by(it)?))) {
+            Some((near, meant)) => Err(format!(
+                "it has a field `{near}`; write `{meant}`, or leave the field out (--ignore {near})"
             )),
             None => Ok(None),
         },
         (verb, _) => Ok(verb),
     }
+}
+
+/// The field that was probably meant by a name.
+fn meant_by(name: &str) -> Option<&'static str> {
+    let mut long = ["receive", "timeout", "input", "event", "state"].into_iter();
+    let misspelt = long.find(|known| strsim::damerau_levenshtein(known, name) == 1);
+    misspelt.or(NEAR_NAMES.iter().find(|(near, _)| *near == name).map(|(_, meant)| *meant))
 }
 
 /// What a line says with its verb and with the fields that are left, and the kind of that.

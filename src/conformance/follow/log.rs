@@ -78,7 +78,8 @@ impl Log {
         self
     }
 
-    /// Names a field of its lines that says nothing of the model.
+    /// Names a field of its lines that says nothing of the model. With `granted=false`, the lines that have
+    /// that are left out.
     pub fn ignore(mut self, field: &str) -> Log {
         self.ignored.push(field.to_string());
         self
@@ -123,6 +124,9 @@ pub(super) struct NodeLines<'a> {
     pub(super) kinds: LoggedKinds,
     /// One line of each form in which messages are received, by the number of the form.
     pub(super) forms: BTreeMap<(u64, bool), Json>,
+    /// The nodes of which a line tells the clock, and whether any line tells a state.
+    pub(super) timed: BTreeSet<NodeId>,
+    pub(super) has_states: bool,
     /// What is to be said of lines that were passed over.
     pub(super) notes: Vec<String>,
 }
@@ -137,6 +141,8 @@ impl<'a> NodeLines<'a> {
             kept: vec![vec![None; KEPT]; scenario.nodes],
             kinds: LoggedKinds::of(log)?,
             forms: BTreeMap::new(),
+            timed: BTreeSet::new(),
+            has_states: false,
             notes: Vec::new(),
         };
         let (mut others, mut written) = (Vec::new(), Vec::new());
@@ -163,13 +169,22 @@ impl<'a> NodeLines<'a> {
         }
         if let Some(first) = others.first() {
             let (all, first) = (many(others.len(), "line"), lines.in_words(first));
-            lines.notes.push(format!("{all} without {verbs} left out, the first: {first}"));
+            lines
+                .notes
+                .push(format!("{all} left out as ignored, or without {verbs}; the first: {first}"));
+        }
+        if lines.timed.iter().any(|node| scenario.first_clock(*node).is_none()) {
+            lines.notes.push(
+                "`clock` is not compared where the scenario gives a node no clock".to_string(),
+            );
         }
         lines.put_in_order(written);
         Ok(lines)
     }
 
     fn add(&mut self, place: LinePlace<'a>, line: LogLine) -> WrittenAt {
+        self.timed.extend(line.clock.map(|_| line.node));
+        self.has_states |= line.state.is_some();
         if let Some(verb) = line.verb {
             self.kinds.note(verb, &line.kind);
         }
@@ -262,7 +277,9 @@ fn names_of(log: &Log, scenario: &AnyScenario) -> Result<NodeNames, String> {
     let names = NodeNames(log.names.iter().cloned().zip(nodes()).collect());
     if log.names.len() != scenario.nodes {
         let (given, nodes) = (many(log.names.len(), "name"), many(scenario.nodes, "node"));
-        return Err(format!("the model has {nodes}, and is given {given}; name each node once"));
+        return Err(format!(
+            "the model has {nodes}, and is given {given}; name each once, or set --nodes"
+        ));
     }
     match names.0.iter().find(|(name, node)| names.node(name) != Some(*node)) {
         Some((name, _)) => Err(format!("two nodes are called `{name}`")),

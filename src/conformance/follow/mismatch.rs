@@ -224,7 +224,10 @@ impl Follower<'_> {
         // Where a line is missing, the one behind it is not at fault.
         let is_behind = at > first.of(node).at && line.verb.is_some_and(Verb::is_cause);
         let lacks_a_step = could.iter().all(|it| it.step.is_none());
-        let hints = if is_behind { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
+        let mut hints = if is_behind { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
+        if could.first().is_some_and(|it| it.differences.iter().any(|it| it.model.is_none())) {
+            hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
+        }
         let (file, number, text) = self.lines.place(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
             let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;
@@ -272,9 +275,9 @@ impl Follower<'_> {
                 self.views.kinds.iter().filter(|((of, _), it)| *of == verb && !it.is_empty());
             let shown: Vec<&str> = shown.map(|(_, kind)| kind.as_str()).collect();
             let (verb, kind) = (verb.name(), &line.kind);
-            let choose = choose_among(&shown, kind).replace("choose one of", "it has shown");
+            let choose = choose_among(&shown, kind).replace("choose one of", "it has done");
             let choose = if shown.is_empty() { String::new() } else { format!("; {choose}") };
-            hints.push(format!("up to there, the model has shown no `{verb} {kind}`{choose}"));
+            hints.push(format!("up to there, the model has done no `{verb} {kind}`{choose}"));
         }
         let sender = line.peer.filter(|_| lacks_a_step && line.verb == Some(Verb::Receive));
         if let Some(from) =

@@ -33,6 +33,7 @@ use self::witness::{LONGEST, Witness, WitnessEnd};
 use super::Oversight;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Saved;
+use crate::protocol::step::Act;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
@@ -75,8 +76,7 @@ pub(crate) fn followed(
         return Ok(found);
     }
     let strict = search(scenario, (log, lines), watch)?;
-    let sure = "if nothing has reached a node without a line, the log does not fit: say so by --always \
-                receive,timeout,input";
+    let sure = "--always receive,timeout,input, if those all have lines: then the log does not fit";
     Ok(match strict.verdict {
         _ if strict.explained == strict.lines => strict,
         Verdict::Violated { .. } if strict.explained >= found.explained => {
@@ -154,6 +154,7 @@ fn search(
         logged,
         unlogged,
         assumed: follower.assumed(log),
+        names: log.names_in_words(),
         mismatch,
         advice,
         notes,
@@ -178,12 +179,12 @@ impl Follower<'_> {
             words.0.extend((!logged.is_empty()).then(|| said(&logged)));
             words.1.extend((!unlogged.is_empty()).then(|| said(&unlogged)));
         }
+        words.0.extend(self.lines.has_states.then(|| "state".to_string()));
         words
     }
 
     fn assumed(&self, log: &Log) -> Vec<String> {
         let mut assumed = vec![many(self.scenario.nodes, "node"), self.faults.in_words()];
-        assumed.extend(log.names_in_words());
         if self.lines.kinds.include(Verb::Life, "restart") {
             assumed.push("nodes restart only where a line says so".to_string());
         }
@@ -213,22 +214,47 @@ impl Follower<'_> {
                 ));
             }
         }
-        let undone: Vec<&&Move> =
-            moves.iter().filter(|it| it.evidence == Evidence::Undone).collect();
-        if let Some((file, line, _)) =
-            undone.first().and_then(|it| self.lines.place(it.step.node, it.at as usize))
-        {
-            notes.push(format!(
-                "a crash has undone the step before it {}, first at {file}, line {line}; that is right only \
-                 where nodes log a step before they keep it",
-                many(undone.len(), "time")
-            ));
+        let mut of_last_steps = |is_undone: bool, said: &str| {
+            let own =
+                moves.iter().filter(|it| it.dies && (it.evidence == Evidence::Undone) == is_undone);
+            let place =
+                own.clone().next().and_then(|it| self.lines.place(it.step.node, it.at as usize));
+            let times = many(own.count(), "time");
+            notes.extend(
+                place.map(|(file, line, _)| {
+                    format!("{said}: {times}, first at {file}, line {line}")
+                }),
+            );
+        };
+        of_last_steps(
+            true,
+            "a crash has undone the step before it, which is right only if nodes log a step before they keep it",
+        );
+        of_last_steps(false, "a node's last step, before a crash or the log's end, lacks lines");
+        if let WitnessEnd::Breaks(_) = witness {
+            let has = |is: fn(&Move) -> bool| {
+                moves.iter().any(|it| it.evidence != Evidence::Start && is(it))
+            };
+            let survives = self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes;
+            if has(|it| it.step.act == Act::Wiped) && !survives {
+                notes.push(
+                    "the run wipes a disk, and the scenario does not claim to survive that"
+                        .to_string(),
+                );
+            }
+            if has(|it| it.evidence != Evidence::Cause) {
+                notes.push(
+                    "the run has guessed steps; another one may fit and break nothing".to_string(),
+                );
+            }
         }
         notes.extend(match witness {
             WitnessEnd::Whole | WitnessEnd::Breaks(_) => None,
-            WitnessEnd::Long => Some(format!("only the run's first {LONGEST} steps are saved, and held to the invariants")),
+            WitnessEnd::Long => Some(format!(
+                "only the run's first {LONGEST} steps are saved, and held to the invariants"
+            )),
             WitnessEnd::Refused(why) => Some(format!(
-                "behind step {taken}, this order of the nodes' steps goes against an assumption of the \
+                "behind step {taken}, the run goes against an assumption of the \
                  scenario ({why}); the run is saved and held to the invariants only up to there"
             )),
         });

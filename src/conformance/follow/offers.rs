@@ -31,7 +31,12 @@ impl Follower<'_> {
         let wipes = self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes;
         let lives = lives.filter(|(kind, act)| may(kind) && (wipes || *act == Act::Restart));
         causes.extend(lives.map(|(_, act)| StepCause { cost: cost::DYING, ..StepCause::of(act) }));
-        if node.clock.is_some() && self.next_line(run, me).is_none_or(|it| it.clock.is_none()) {
+        // Where every step has a line, one without a clock has not read it.
+        let is_told = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
+        if node.clock.is_some()
+            && !is_told
+            && self.next_line(run, me).is_none_or(|it| it.clock.is_none())
+        {
             causes.push(StepCause::of(Act::Tick));
         }
         if !node.up {
@@ -188,7 +193,11 @@ impl Follower<'_> {
     /// The input that a line tells whole; or else those of the scenario's clients that fit it.
     fn logged_inputs(&mut self, run: &Explanation, me: NodeId, line: &LogLine) -> Vec<StepCause> {
         let mut known = self.client_inputs(run, me);
-        let read = self.scenario.protocol.files().read(ValueRole::Input, &line.value.to_string());
+        let read = |value: &Json| {
+            self.scenario.protocol.files().read(ValueRole::Input, &value.to_string())
+        };
+        let read = read(&line.value)
+            .or_else(|error| line.as_written.iter().find_map(|it| read(it).ok()).ok_or(error));
         let fits = |this: &mut Self, it: &Value| {
             this.view(Verb::Input, it).fits(&this.lines.reader.names, line)
         };

@@ -137,6 +137,10 @@ impl<'a> StateView<'a> {
         self.summary.get_or_init(|| Json::Object(fields::summary(self.protocol, self.state)))
     }
 
+    fn has_summary(&self) -> bool {
+        self.summary().as_object().is_some_and(|fields| !fields.is_empty())
+    }
+
     fn whole(&self) -> &Json {
         self.whole.get_or_init(|| fields::whole_state(self.state))
     }
@@ -151,16 +155,19 @@ impl<'a> StateView<'a> {
     pub(super) fn fits(&self, names: &NodeNames, line: &LogLine) -> bool {
         match &line.state {
             None => true,
-            Some(Json::Object(fields)) => fields.iter().all(|(name, said)| {
-                self.field(names, name, said).is_some_and(|value| names.fits(said, value))
-            }),
+            Some(Json::Object(fields)) if self.has_summary() => {
+                fields.iter().all(|(name, said)| {
+                    self.field(names, name, said).is_some_and(|value| names.fits_part(said, value))
+                })
+            }
             Some(said) => names.fits(said, self.whole()),
         }
     }
 
     pub(super) fn differences(&self, names: &NodeNames, line: &LogLine) -> Vec<Difference> {
         let Some(said) = &line.state else { return Vec::new() };
-        let parts = [fields::innermost(self.whole()), self.summary()].map(Json::as_object);
+        let parts = [fields::innermost(self.whole()), self.summary()];
+        let parts = parts.map(|part| part.as_object().filter(|_| self.has_summary()));
         let (Json::Object(said_fields), [Some(whole), Some(summary)]) = (said, parts) else {
             return names.differences(said, self.whole(), "state");
         };

@@ -60,9 +60,13 @@ impl Witness {
         let steps: Vec<AnyStep> = chosen.map(|start| start.step.clone()).collect();
         let (here, out) = (Start::of_trace(&scenario, &steps).here, scenario.outbox());
         let mut again = Retaking { scenario: &scenario, here, out, steps, gone: BTreeMap::new() };
-        let taken = again
-            .check(None)
-            .and_then(|()| (0..moves.len()).try_for_each(|at| again.make(&moves[at..])));
+        let late = starts.iter().find(|start| start.clock > Some(0));
+        let late = late.map(|it| {
+            WitnessEnd::Refused(format!("{}'s clock is not 0 as it starts", it.step.node))
+        });
+        let taken = late.map_or_else(|| again.check(None), Err);
+        let taken =
+            taken.and_then(|()| (0..moves.len()).try_for_each(|at| again.make(&moves[at..])));
         Witness { steps: again.steps, end: taken.err().unwrap_or(WitnessEnd::Whole) }
     }
 }
