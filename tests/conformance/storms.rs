@@ -95,7 +95,7 @@ fn a_log_that_says_too_little_is_told_what_would_help() {
     assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
 
     // Whoever knows that it takes few steps gets an answer.
-    let bounded = Log::new("log", text_of(&lines)).unlogged(3);
+    let bounded = Log::new("log", text_of(&lines)).always("input").unlogged(3);
     raft("storm", None).follow(&bounded).assert_does_not_fit();
 }
 

@@ -282,6 +282,7 @@ impl<'a> Follower<'a> {
             return None;
         }
         self.order_matters = true;
+        self.pruned |= reaction.cause.ties_nodes;
         if !affordable {
             self.cut = true;
             return None;

@@ -85,12 +85,15 @@ pub(super) struct StepCause {
     pub(super) posted: (usize, u32),
     /// The scenario's client whose next request it is.
     pub(super) asker: Option<usize>,
+    /// Whether that decides what the client may be guessed to ask of other nodes. Then nodes meet otherwise
+    /// than by messages, and the search does not try every order of that.
+    pub(super) ties_nodes: bool,
     pub(super) cost: u64,
 }
 
 impl StepCause {
     pub(super) fn of(act: AnyAct) -> StepCause {
-        StepCause { act, posted: (0, 0), asker: None, cost: 0 }
+        StepCause { act, posted: (0, 0), asker: None, ties_nodes: false, cost: 0 }
     }
 }
 
@@ -256,6 +259,7 @@ impl<'a> Follower<'a> {
         }
         if let Some(client) = cause.asker {
             Rc::make_mut(&mut next.asked)[client] += 1;
+            self.pruned |= cause.ties_nodes;
         }
         for (effect, (to, viewed)) in effects.iter().enumerate() {
             // A node logs a message before it leaves.

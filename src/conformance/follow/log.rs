@@ -114,13 +114,16 @@ struct LinePlace<'a> {
     rank: u32,
 }
 
+/// A line that was read, and its place among its node's.
+type KeptLine = (usize, Rc<LogLine>);
+
 /// The lines of a log by node. They are read again where they are needed: a long log is much larger as
 /// values than as text.
 pub(super) struct NodeLines<'a> {
     log: &'a Log,
     pub(super) reader: LineReader,
     places: Vec<Vec<LinePlace<'a>>>,
-    kept: Vec<Vec<Option<(usize, Rc<LogLine>)>>>,
+    kept: Vec<Vec<Option<KeptLine>>>,
     pub(super) kinds: LoggedKinds,
     /// One line of each form in which messages are received, by the number of the form.
     pub(super) forms: BTreeMap<(u64, bool), Json>,

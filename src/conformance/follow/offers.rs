@@ -95,7 +95,7 @@ impl Follower<'_> {
             // Where nothing is lost, the later of two equal messages makes way for those behind it.
             if !self.faults.loses || causes.iter().all(|earlier| earlier.act != act) {
                 let cost = if *stamp <= heard { cost::LATE } else { 0 };
-                causes.push(StepCause { act, posted: (lane, *stamp), asker: None, cost });
+                causes.push(StepCause { posted: (lane, *stamp), cost, ..StepCause::of(act) });
             }
         }
         causes.sort_by_key(|cause| cause.cost);
@@ -203,14 +203,12 @@ impl Follower<'_> {
         };
         let why = match read {
             Ok(input) if fits(self, &input) => {
-                let mut askers =
-                    known.iter().filter(|it| it.input == input && !it.again).map(|it| it.client);
-                let own = askers.next();
-                // Which of two clients it was decides what they ask unlogged.
-                self.pruned |= askers.next().is_some() && self.guesses_inputs();
+                let own =
+                    known.iter().find(|it| it.input == input && !it.again).map(|it| it.client);
+                let ties_nodes = self.guesses_inputs(&known);
                 let client = own.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
-                return vec![StepCause { asker: own, ..StepCause::of(act) }];
+                return vec![StepCause { asker: own, ties_nodes, ..StepCause::of(act) }];
             }
             Ok(input) => format!("the model reads it as {}", clear(&input)),
             Err(error) => crate::counterexample::what_is_wrong(&error),
@@ -231,11 +229,11 @@ impl Follower<'_> {
     }
 
     /// Whether the scenario's clients have inputs that need no line.
-    fn guesses_inputs(&mut self) -> bool {
-        let mut inputs = self.scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+    fn guesses_inputs(&mut self, next: &[ClientInput]) -> bool {
+        let listed = self.scenario.lanes.iter().flat_map(|lane| &lane.inputs).map(|(_, it)| it);
+        let mut inputs = listed.chain(next.iter().map(|it| &it.input));
         !self.lines.kinds.include_all(Verb::Input)
-            && (self.scenario.storm.says_requests()
-                || inputs.any(|(_, it)| !self.view(Verb::Input, it).logged))
+            && inputs.any(|it| !self.view(Verb::Input, it).logged)
     }
 
     fn guessed_input(
@@ -253,7 +251,9 @@ impl Follower<'_> {
         self.pruned |= self.scenario.storm.operations.is_some();
         let act = Act::Input { client: ClientId(client as u8), input };
         let cost = if again { cost::UNUSUAL } else { 0 };
-        StepCause { asker: (!again).then_some(client), cost, ..StepCause::of(act) }
+        let lane = self.scenario.lanes.get(client).filter(|_| !self.scenario.storm.says_requests());
+        let ties_nodes = lane.is_none_or(|lane| lane.inputs.len() > 1);
+        StepCause { asker: (!again).then_some(client), ties_nodes, cost, ..StepCause::of(act) }
     }
 
     /// What the scenario's clients may ask of the node next.
