@@ -24,6 +24,28 @@ const SERVERS: usize = 3;
 /// only one in it.
 const ELECTION_TICKS: usize = 2;
 
+/// The crate's node of that id, started from what its storage holds.
+pub fn node_on(id: u64, storage: MemStorage) -> RawNode<MemStorage> {
+    let config = Config {
+        id,
+        heartbeat_tick: 1,
+        election_tick: ELECTION_TICKS,
+        max_election_tick: ELECTION_TICKS + 1,
+        max_size_per_msg: u64::MAX,
+        ..Config::default()
+    };
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    RawNode::new(&config, storage, &logger).expect("a sound configuration")
+}
+
+/// Ticks until the node's timer fires.
+pub fn time_out(node: &mut RawNode<MemStorage>) {
+    let leads = node.raft.state == StateRole::Leader;
+    for _ in 0..if leads { 1 } else { ELECTION_TICKS } {
+        node.tick();
+    }
+}
+
 /// What a server has written.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
@@ -53,26 +75,12 @@ impl Machine for Server {
         let storage = MemStorage::new_with_conf_state((members, vec![]));
         storage.wl().append(&disk.log).expect("a log from its first entry on");
         storage.wl().set_hardstate(disk.state.clone());
-        let config = Config {
-            id: *id,
-            heartbeat_tick: 1,
-            election_tick: ELECTION_TICKS,
-            max_election_tick: ELECTION_TICKS + 1,
-            max_size_per_msg: u64::MAX,
-            ..Config::default()
-        };
-        let logger = slog::Logger::root(slog::Discard, slog::o!());
-        Server(RawNode::new(&config, storage, &logger).expect("a sound configuration"))
+        Server(node_on(*id, storage))
     }
     fn step(&mut self, event: &Happens) -> Vec<Message> {
         let Server(node) = self;
         match event {
-            Happens::Timeout => {
-                let leads = node.raft.state == StateRole::Leader;
-                for _ in 0..if leads { 1 } else { ELECTION_TICKS } {
-                    node.tick();
-                }
-            }
+            Happens::Timeout => time_out(node),
             // It refuses what comes too late, and commands while it knows no leader.
             Happens::Message(message) => drop(node.step(Message::clone(message))),
             Happens::Command => drop(node.propose(vec![], vec![1])),

@@ -387,11 +387,14 @@ pub(super) fn form_of(value: &Json) -> u64 {
 pub(super) struct Pairing {
     /// By value, what is said of it.
     pub(super) said_of: Vec<Option<usize>>,
+    /// The value that was free and was taken last. Things are mostly said in order, so the next is looked
+    /// for from there.
+    pub(super) taken: usize,
 }
 
 impl Pairing {
     pub(super) fn of(values: usize) -> Pairing {
-        Pairing { said_of: vec![None; values] }
+        Pairing { said_of: vec![None; values], taken: 0 }
     }
 
     /// Finds a value for one more. Those before it move on to other values where they must.
@@ -405,8 +408,9 @@ impl Pairing {
         fits: &dyn Fn(usize, usize) -> bool,
         tried: &mut Vec<usize>,
     ) -> bool {
-        let mut values = 0..self.said_of.len();
+        let mut values = (self.taken..self.said_of.len()).chain(0..self.taken);
         let free = values.clone().find(|&it| self.said_of[it].is_none() && fits(said, it));
+        self.taken = free.unwrap_or(self.taken);
         let found = free.or_else(|| {
             values.find(|&value| match self.said_of[value] {
                 Some(other) if !tried.contains(&value) && fits(said, value) => {

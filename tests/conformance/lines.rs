@@ -142,8 +142,7 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
 
 #[test]
 fn a_short_log_is_told_what_follows_if_every_cause_has_a_line() {
-    let found =
-        followed(Log::new("log", include_str!("../../docs/logs/second-vote.jsonl")).effort(3_000));
+    let found = followed(Log::new("log", include_str!("second-vote.jsonl")).effort(3_000));
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(

@@ -1,5 +1,6 @@
 //! Logs that are held to models, and tests that are made from them.
 
+mod diary;
 mod lines;
 mod made_tests;
 mod random;

@@ -9,6 +9,7 @@ use raft::storage::MemStorage;
 use raft::{INVALID_ID, ProgressState};
 use serde_json::json;
 use splitbrain::NodeId;
+use splitbrain_adapters::raft::{node_on, time_out};
 use splitbrain_models::parts::machine::{Add, Request};
 
 use crate::SERVERS;
@@ -28,7 +29,7 @@ impl Bridged {
     pub fn cluster(setup: Setup) -> Vec<Bridged> {
         let ids = || (0..SERVERS as u8).map(|at| id_of(NodeId(at)));
         let disk = || MemStorage::new_with_conf_state((ids(), []));
-        ids().map(|id| Bridged { server: server::boot(id, disk()), setup, asked: vec![] }).collect()
+        ids().map(|id| Bridged { server: node_on(id, disk()), setup, asked: vec![] }).collect()
     }
 
     /// Starts the server from its disk, for the first time or after a crash.
@@ -40,7 +41,7 @@ impl Bridged {
         if self.setup.fault == Some(Fault::ForgetsVote) {
             disk.wl().mut_hard_state().vote = INVALID_ID;
         }
-        self.server = server::boot(self.server.raft.id, disk);
+        self.server = node_on(self.server.raft.id, disk);
         self.finish()
     }
 
@@ -51,7 +52,7 @@ impl Bridged {
                 raft.prs().iter().filter(|(_, it)| it.matched < raft.raft_log.last_index());
             self.asked = behind.map(|(id, _)| *id).collect();
         }
-        server::time_out(&mut self.server);
+        time_out(&mut self.server);
         self.finish()
     }
 

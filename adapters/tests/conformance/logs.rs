@@ -22,8 +22,7 @@ const BARE_SEEDS: Range<u64> = 0..12;
 fn follow_all(steps: &[Step]) -> Followed {
     let lines = steps.iter().map(|(node, cause, did)| did.to_log(*node, cause, None));
     let log = Log::new("log", lines.collect::<String>());
-    let logged = ["receive", "timeout", "input", "send", "event:applied"];
-    model("storm", &[]).follow(&logged.into_iter().fold(log, Log::always))
+    model("storm", &[]).follow(&log.always("receive,timeout,input,send,event:applied"))
 }
 
 /// Follows a log with election timeouts, inputs, crashes, restarts and each change of state. It leaves

@@ -2,15 +2,12 @@
 
 use raft::eraftpb::{Entry, Message};
 use raft::storage::MemStorage;
-use raft::{Config, INVALID_ID, RawNode, StateRole};
+use raft::{INVALID_ID, RawNode, StateRole};
 use serde_json::json;
-use splitbrain::conformance::{Response, Outgoing};
+use splitbrain::conformance::{Outgoing, Response};
 use splitbrain_models::raft::Timer;
 
 use crate::words::{entry_in_words, in_words, node_of};
-
-/// The crate draws its election timeout from a range, and this is the only number in it.
-const ELECTION_TICKS: usize = 2;
 
 pub type Server = RawNode<MemStorage>;
 
@@ -21,20 +18,6 @@ pub struct Did {
     pub applied: Vec<Entry>,
 }
 
-/// Starts a server from what its disk holds.
-pub fn boot(id: u64, disk: MemStorage) -> Server {
-    let config = Config {
-        id,
-        heartbeat_tick: 1,
-        election_tick: ELECTION_TICKS,
-        max_election_tick: ELECTION_TICKS + 1,
-        max_size_per_msg: u64::MAX,
-        ..Config::default()
-    };
-    let logger = slog::Logger::root(slog::Discard, slog::o!());
-    RawNode::new(&config, disk, &logger).expect("a sound configuration")
-}
-
 pub fn leads(server: &Server) -> bool {
     server.raft.state == StateRole::Leader
 }
@@ -42,13 +25,6 @@ pub fn leads(server: &Server) -> bool {
 /// The only timer that runs at a server.
 pub fn timer(server: &Server) -> Timer {
     if leads(server) { Timer::Heartbeat } else { Timer::Election }
-}
-
-/// Ticks until that timer fires.
-pub fn time_out(server: &mut Server) {
-    for _ in 0..if leads(server) { 1 } else { ELECTION_TICKS } {
-        server.tick();
-    }
 }
 
 /// Writes what the server wants written, and returns what it wants sent and applied.

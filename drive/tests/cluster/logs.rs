@@ -78,12 +78,11 @@ fn system(mistake: Option<Mistake>) -> Scenario<Mistaken> {
     invariants.into_iter().fold(scenario, |scenario, it| scenario.invariant(it.seen_through()))
 }
 
-/// Whether the log of some walk does not fit. None of the walks breaks an invariant.
+/// Whether the log of some walk does not fit.
 fn shows_in_a_log(mistake: Option<Mistake>) -> bool {
     let (system, model) = (system(mistake), model("storm", 0));
     (0..150).any(|seed| {
         let run = walk(&system, (seed, 0), 60);
-        assert_eq!(replay(&system, &run, None), Replay::RanToEnd, "{mistake:?}");
         let followed =
             model.follow(&Log::new("log", log_of(&system, &run).expect("a run")).always("all"));
         !followed.verdict.holds() && followed.assert_does_not_fit().line > 0
@@ -96,6 +95,7 @@ fn ten_mistakes_that_break_no_invariant_are_found() {
     let suite = cover(&scenarios, 5_000, &mut |_, _| None).expect("tests").suite;
     let replayed = |mistake| suite.replay(|test| Handlers::new(server(mistake), test.nodes));
     assert_eq!(replayed(None), []);
+    assert!(!shows_in_a_log(None));
     // A log does not say which timers are set, and a follower seldom lacks only some entries.
     for (mistake, field, by_a_log) in [
         (Mistake::VoterDoesNotWait, "one of sets", false),
@@ -109,6 +109,10 @@ fn ten_mistakes_that_break_no_invariant_are_found() {
         (Mistake::CandidateIsDeaf, "state.role", true),
         (Mistake::AnswersTwice, "one of sends", true),
     ] {
+        let system = system(Some(mistake));
+        for run in (0..20).map(|seed| walk(&system, (seed, 0), 60)) {
+            assert_eq!(replay(&system, &run, None), Replay::RanToEnd, "{mistake:?}");
+        }
         let found = replayed(Some(mistake));
         let mut differences = found.iter().flat_map(|divergence| &divergence.differences);
         assert!(differences.any(|it| it.field.contains(field)), "{mistake:?}: {found:?}");

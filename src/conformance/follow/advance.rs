@@ -56,8 +56,8 @@ impl<'a> Follower<'a> {
     pub(super) fn advance(&mut self, run: &Explanation, me: NodeId, most: u32) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
         if run.of(me).phase == NodePhase::Unstarted {
-            let clock = line.as_ref().filter(|it| it.kind == "start").and_then(|it| it.clock);
             let first = line.filter(|it| it.verb == Some(Verb::Life) && it.kind == "start");
+            let clock = first.as_ref().and_then(|it| it.clock);
             for reaction in self.react(run, me, &StepCause::of(Act::Wiped), clock) {
                 self.explain(run, &reaction, first.as_deref(), &mut found);
             }
@@ -139,7 +139,7 @@ impl<'a> Follower<'a> {
         &mut self,
         run: &Rc<Explanation>,
         me: NodeId,
-        line: &Rc<LogLine>,
+        line: &LogLine,
         most: u32,
     ) -> Vec<Offer> {
         let own = run.of(me);
@@ -150,13 +150,12 @@ impl<'a> Follower<'a> {
             return Vec::new();
         }
         let here = |cause| (Rc::clone(run), 0, cause);
-        let mut offers: Vec<Offer> =
-            self.logged_causes(run, me, line).into_iter().map(here).collect();
+        if line.verb != Some(Verb::Receive) {
+            return self.logged_causes(run, me, line).into_iter().map(here).collect();
+        }
+        let mut offers: Vec<Offer> = Vec::new();
         let sends = |from: &NodeId| line.peer.is_none_or(|peer| peer == *from);
         for from in self.scenario.node_ids().filter(sends) {
-            if line.verb != Some(Verb::Receive) {
-                break;
-            }
             offers.extend(self.logged_arrivals(run, (from, me), (line, 0)).into_iter().map(here));
             if offers.is_empty() {
                 self.miss_message(run, (from, me), line);
@@ -399,8 +398,7 @@ impl<'a> Follower<'a> {
                 }
                 return;
             }
-            let unpaired = effects.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
-            owed = unpaired.filter(|((_, effect), _)| effect.logged).count();
+            owed -= usize::from(effects[pairing.taken].1.logged);
             at += 1;
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! - `line` reads a line, `log` all of them; `views` are the model's values as lines see them;
 //! - `explanation` is a run that explains the lines so far, `channel` its mail, `chain` what lets runs share;
-//! - `follower` calls handlers; `offers` says what may reach a node, `advance` takes a node over its next
+//! - `follower` lets steps happen; `offers` says what may reach a node, `advance` takes a node over its next
 //!   line, and `beam` all nodes over the whole log;
 //! - `mismatch` says why no run gets further, `witness` makes a trace of the run, `followed` is the report.
 
@@ -48,7 +48,7 @@ const EFFORT: u64 = 1_000_000;
 /// So many of a run's last steps are told.
 const LAST_STEPS: usize = 6;
 
-/// Looks for a run of the scenario that explains a log. Budgets and boundaries do not bind it. In a test,
+/// Looks for a run of the scenario that explains a log. It may go beyond budgets and boundaries. In a test,
 /// [`Scenario::follow`] is shorter.
 ///
 /// # Errors
@@ -66,16 +66,16 @@ pub(crate) fn followed(
     log: &Log,
     watch: Oversight<'_>,
 ) -> Result<Followed, String> {
-    let found = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
-    if found.advice.is_empty() {
+    let (found, is_spent) = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
+    if !is_spent {
         return Ok(found);
     }
-    // A short log has not every kind of message, though its system would log each.
+    // A short log lacks kinds of message that its system would log. So try it as if it had all.
     let mut lines = NodeLines::of(log, scenario)?;
     if !lines.kinds.assume_causes() {
         return Ok(found);
     }
-    let strict = search(scenario, (log, lines), watch)?;
+    let (strict, _) = search(scenario, (log, lines), watch)?;
     let sure = "--always receive,timeout,input, if those all have lines: then the log does not fit";
     Ok(match strict.verdict {
         _ if strict.explained == strict.lines => strict,
@@ -87,16 +87,18 @@ pub(crate) fn followed(
     })
 }
 
+/// What a search finds, and whether it has spent its effort without an answer.
 fn search(
     scenario: &AnyScenario,
     (log, lines): (&Log, NodeLines<'_>),
     watch: Oversight<'_>,
-) -> Result<Followed, String> {
+) -> Result<(Followed, bool), String> {
     let effort = log.effort.unwrap_or(EFFORT);
     let mut beam = Beam::new(Follower::new(scenario, lines, watch), log.unlogged);
     let end = beam.search(effort)?;
     let Beam { mut follower, furthest: (_, runs), .. } = beam;
-    let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
+    let is_spent = matches!(end, SearchEnd::Uncertain);
+    let is_uncertain = is_spent || matches!(end, SearchEnd::Stopped(_, true));
     let advice = if is_uncertain { follower.advice(&runs) } else { Vec::new() };
     let is_stuck = is_uncertain || matches!(end, SearchEnd::Refuted);
     let mismatch = is_stuck.then(|| follower.mismatch(&runs, log.unlogged)).flatten();
@@ -145,7 +147,7 @@ fn search(
     let (logged, unlogged) = follower.kinds_in_words();
     let file =
         Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
-    Ok(Followed {
+    let found = Followed {
         verdict: verdict.in_names(scenario),
         lines,
         explained,
@@ -160,7 +162,8 @@ fn search(
         notes,
         last_steps: last_steps.map(|it| step_in_words(&it.step)).collect(),
         run: file.text(),
-    })
+    };
+    Ok((found, is_spent))
 }
 
 impl Follower<'_> {
@@ -192,9 +195,10 @@ impl Follower<'_> {
             assumed
                 .push("inputs that no line tells are those of the scenario's clients".to_string());
         }
-        assumed.extend(log.unlogged.map(|most| {
-            format!("no line needs more than {} before it", many(most, "unlogged step"))
-        }));
+        assumed.extend(
+            log.unlogged
+                .map(|most| format!("at most {} before each line", many(most, "unlogged step"))),
+        );
         assumed
     }
 
@@ -235,8 +239,7 @@ impl Follower<'_> {
             let has = |is: fn(&Move) -> bool| {
                 moves.iter().any(|it| it.evidence != Evidence::Start && is(it))
             };
-            let survives = self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes;
-            if has(|it| it.step.act == Act::Wiped) && !survives {
+            if has(|it| it.step.act == Act::Wiped) && !self.has_wipes() {
                 notes.push(
                     "the run wipes a disk, and the scenario does not claim to survive that"
                         .to_string(),

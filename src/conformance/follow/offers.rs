@@ -1,7 +1,5 @@
 //! What may reach a node next: what its next line names, or what may happen without a line.
 
-use std::rc::Rc;
-
 use serde_json::Value as Json;
 
 use super::channel::Posted;
@@ -28,8 +26,8 @@ impl Follower<'_> {
         let (node, speaks, mut causes) = (&run.of(me).node, self.speaks(me), Vec::new());
         let may = |kind| !self.lines.kinds.include(Verb::Life, kind) && self.scenario.can_crash(me);
         let lives = [("restart", Act::Restart), ("wipe", Act::Wiped)].into_iter();
-        let wipes = self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes;
-        let lives = lives.filter(|(kind, act)| may(kind) && (wipes || *act == Act::Restart));
+        let lives =
+            lives.filter(|(kind, act)| may(kind) && (*act == Act::Restart || self.has_wipes()));
         causes.extend(lives.map(|(_, act)| StepCause { cost: cost::DYING, ..StepCause::of(act) }));
         // Where every step has a line, one without a clock has not read it.
         let is_told = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
@@ -58,6 +56,11 @@ impl Follower<'_> {
             }
         }
         causes
+    }
+
+    /// Whether the scenario wipes disks, be it explored or simulated.
+    pub(super) fn has_wipes(&self) -> bool {
+        self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes
     }
 
     /// The messages behind that stamp that may arrive without a line.
@@ -165,7 +168,7 @@ impl Follower<'_> {
         &mut self,
         run: &Explanation,
         me: NodeId,
-        line: &Rc<LogLine>,
+        line: &LogLine,
     ) -> Vec<StepCause> {
         match (line.verb, line.kind.as_str()) {
             (Some(Verb::Life), "crash") => vec![StepCause::of(Act::Crash)],
@@ -217,9 +220,9 @@ impl Follower<'_> {
         known.retain(|it| fits(self, &it.input));
         if known.is_empty() {
             self.refuse(run, me, || {
-                let like = example.map(|it| format!("; they ask such as {}", shown(&it.json)));
+                let like = example.map(|it| format!("; one asks {}", shown(&it.json)));
                 let like = like.unwrap_or_default();
-                format!("it is no whole input ({why}), and none of the scenario's clients'{like}")
+                format!("it is no whole input ({why}), and no client of the scenario asks it{like}")
             });
         } else {
             self.guess(true, format!("all fields of `input {}`", kind(&line.value)));

@@ -1,0 +1,64 @@
+//! Logs of a node that has a clock, counts its lives, and is given texts.
+
+use splitbrain::conformance::{Followed, Log};
+use splitbrain::{Clocks, NodeId, Nothing, Outbox, Protocol, Scenario, data};
+
+#[data(Saved)]
+struct Diary;
+
+#[data]
+struct State {
+    begun: u64,
+    lives: u8,
+}
+
+impl Protocol for Diary {
+    type State = State;
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = String;
+    type Event = usize;
+
+    fn start(&self, out: &mut Outbox<Self>) -> State {
+        State { begun: out.now(), lives: 1 }
+    }
+    fn restart(&self, crashed: &State, _: &mut Outbox<Self>) -> State {
+        State { lives: crashed.lives + 1, ..*crashed }
+    }
+    fn on_input(&self, _: &mut State, text: String, out: &mut Outbox<Self>) {
+        out.emit(text.len());
+    }
+    fn on_message(&self, _: &mut State, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
+        match message {}
+    }
+}
+
+fn followed(lines: &[&str]) -> Followed {
+    let clocks = Clocks { of: vec![NodeId(0)], ..Clocks::none() };
+    let log = Log::new("log", lines.join("\n")).always("all");
+    Scenario::new("diary", Diary, 1).clocks(clocks).follow(&log)
+}
+
+const START: &str = r#"{"life":"start","clock":0}"#;
+
+#[test]
+fn a_text_of_digits_is_a_whole_input() {
+    followed(&[START, r#"{"input":"42"}"#, r#"{"event":2}"#]).assert_fits();
+    followed(&[START, r#"{"input":"42"}"#, r#"{"event":3}"#]).assert_does_not_fit();
+}
+
+#[test]
+fn a_node_starts_with_the_clock_of_its_first_line() {
+    let start = |begun| format!(r#"{{"life":"start","clock":5,"state":{{"begun":{begun}}}}}"#);
+    followed(&[&start(5), r#"{"life":"restart"}"#]).assert_fits();
+    followed(&[&start(0), r#"{"life":"restart"}"#]).assert_does_not_fit();
+}
+
+#[test]
+fn a_crash_may_undo_a_restart() {
+    let restart = |lives| format!(r#"{{"life":"restart","state":{{"lives":{lives}}}}}"#);
+    let found = followed(&[START, &restart(2), &restart(2)]);
+    found.assert_fits();
+    assert!(found.notes[0].contains("a crash has undone"), "{found}");
+    followed(&[START, &restart(2), &restart(4)]).assert_does_not_fit();
+}
