@@ -281,7 +281,7 @@ impl<'a> Follower<'a> {
             return None;
         }
         self.order_matters = true;
-        self.pruned |= reaction.cause.ties_nodes;
+        self.pruned |= self.clients_tie_nodes;
         if !affordable {
             self.cut = true;
             return None;

@@ -60,6 +60,9 @@ pub(super) struct Follower<'a> {
     pub(super) pruned: bool,
     /// Whether the order in which the nodes' lines are explained may matter.
     pub(super) order_matters: bool,
+    /// Whether a client may ask one node unlogged, and then another. Nodes then meet otherwise than by
+    /// messages, and the search does not try every order of that.
+    pub(super) clients_tie_nodes: bool,
     /// How often something had to be guessed, by what the log would have to say of it.
     pub(super) guesses: BTreeMap<(bool, String), u64>,
     /// Why steps do not explain lines, while somebody wants to know.
@@ -85,15 +88,12 @@ pub(super) struct StepCause {
     pub(super) posted: (usize, u32),
     /// The scenario's client whose next request it is.
     pub(super) asker: Option<usize>,
-    /// Whether that decides what the client may be guessed to ask of other nodes. Then nodes meet otherwise
-    /// than by messages, and the search does not try every order of that.
-    pub(super) ties_nodes: bool,
     pub(super) cost: u64,
 }
 
 impl StepCause {
     pub(super) fn of(act: AnyAct) -> StepCause {
-        StepCause { act, posted: (0, 0), asker: None, ties_nodes: false, cost: 0 }
+        StepCause { act, posted: (0, 0), asker: None, cost: 0 }
     }
 }
 
@@ -137,6 +137,7 @@ impl<'a> Follower<'a> {
             cut: false,
             pruned: false,
             order_matters: false,
+            clients_tie_nodes: false,
             guesses: BTreeMap::new(),
             misses: None,
         }
@@ -145,6 +146,7 @@ impl<'a> Follower<'a> {
     /// The run in which no node has started.
     pub(super) fn beginning(&mut self) -> Result<Explanation, String> {
         let scenario = self.scenario;
+        self.clients_tie_nodes = self.has_unlogged_series();
         let unstarted = |me: NodeId| {
             let node = Node::start(&scenario.protocol, me, scenario.first_clock(me), &mut self.out);
             Ok(NodeSoFar::new(node.map_err(|it| it.reason(me))?, 0, NodePhase::Unstarted))
@@ -259,7 +261,7 @@ impl<'a> Follower<'a> {
         }
         if let Some(client) = cause.asker {
             Rc::make_mut(&mut next.asked)[client] += 1;
-            self.pruned |= cause.ties_nodes;
+            self.pruned |= self.clients_tie_nodes;
         }
         for (effect, (to, viewed)) in effects.iter().enumerate() {
             // A node logs a message before it leaves.

@@ -208,10 +208,9 @@ impl Follower<'_> {
             Ok(input) if fits(self, &input) => {
                 let own =
                     known.iter().find(|it| it.input == input && !it.again).map(|it| it.client);
-                let ties_nodes = self.guesses_inputs(&known);
                 let client = own.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
-                return vec![StepCause { asker: own, ties_nodes, ..StepCause::of(act) }];
+                return vec![StepCause { asker: own, ..StepCause::of(act) }];
             }
             Ok(input) => format!("the model reads it as {}", clear(&input)),
             Err(error) => crate::counterexample::what_is_wrong(&error),
@@ -225,18 +224,24 @@ impl Follower<'_> {
                 format!("it is no whole input ({why}), and no client of the scenario asks it{like}")
             });
         } else {
+            // Which request is a client's next depends on the order of the nodes' lines.
+            self.pruned = true;
             self.guess(true, format!("all fields of `input {}`", kind(&line.value)));
         }
         // Whether the node takes it is asked later: a real node is also asked what it refuses.
         known.into_iter().map(|asked| self.input_cause(asked)).collect()
     }
 
-    /// Whether the scenario's clients have inputs that need no line.
-    fn guesses_inputs(&mut self, next: &[ClientInput]) -> bool {
-        let listed = self.scenario.lanes.iter().flat_map(|lane| &lane.inputs).map(|(_, it)| it);
-        let mut inputs = listed.chain(next.iter().map(|it| &it.input));
-        !self.lines.kinds.include_all(Verb::Input)
-            && inputs.any(|it| !self.view(Verb::Input, it).logged)
+    /// Whether a client of the scenario asks several things, of which some need no line.
+    pub(super) fn has_unlogged_series(&mut self) -> bool {
+        let scenario = self.scenario;
+        let all_speak = scenario.node_ids().all(|node| self.speaks(node));
+        let lanes = scenario.lanes.iter().filter(|lane| lane.inputs.len() > 1);
+        // A storm's clients ask for ever; their first requests stand for all.
+        let clients = (0..scenario.storm.clients).map(ClientId);
+        let first = clients.flat_map(|client| scenario.protocol.requests(client, 0));
+        let mut inputs = lanes.flat_map(|lane| lane.inputs.clone()).chain(first);
+        inputs.any(|(_, input)| !(all_speak && self.view(Verb::Input, &input).logged))
     }
 
     fn guessed_input(
@@ -254,9 +259,7 @@ impl Follower<'_> {
         self.pruned |= self.scenario.storm.operations.is_some();
         let act = Act::Input { client: ClientId(client as u8), input };
         let cost = if again { cost::UNUSUAL } else { 0 };
-        let lane = self.scenario.lanes.get(client).filter(|_| !self.scenario.storm.says_requests());
-        let ties_nodes = lane.is_none_or(|lane| lane.inputs.len() > 1);
-        StepCause { asker: (!again).then_some(client), ties_nodes, cost, ..StepCause::of(act) }
+        StepCause { asker: (!again).then_some(client), cost, ..StepCause::of(act) }
     }
 
     /// What the scenario's clients may ask of the node next.
