@@ -88,10 +88,11 @@ fn a_log_that_says_too_little_is_told_what_would_help() {
     let lines = [
         json!({"node": "n0", "event": "elected", "term": 1}),
         json!({"node": "n1", "event": "elected", "term": 1}),
+        json!({"node": "n2", "life": "start"}),
     ];
     let found = followed(&lines);
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
-    assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (1, Some(2)));
+    assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (2, Some(2)));
     assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
 
     // Whoever knows that it takes few steps gets an answer.
