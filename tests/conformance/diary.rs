@@ -1,7 +1,7 @@
-//! Logs of a node that has a clock, counts its lives, and is given texts.
+//! Logs of a node that has a clock, counts its lives, and passes on the texts that it is given.
 
 use splitbrain::conformance::{Followed, Log};
-use splitbrain::{Clocks, NodeId, Nothing, Outbox, Protocol, Scenario, data};
+use splitbrain::{Clocks, Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
 
 #[data(Saved)]
 struct Diary;
@@ -14,7 +14,7 @@ struct State {
 
 impl Protocol for Diary {
     type State = State;
-    type Message = Nothing;
+    type Message = String;
     type Timer = Nothing;
     type Input = String;
     type Event = usize;
@@ -27,10 +27,9 @@ impl Protocol for Diary {
     }
     fn on_input(&self, _: &mut State, text: String, out: &mut Outbox<Self>) {
         out.emit(text.len());
+        out.broadcast(text);
     }
-    fn on_message(&self, _: &mut State, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
-        match message {}
-    }
+    fn on_message(&self, _: &mut State, _: NodeId, _: String, _: &mut Outbox<Self>) {}
 }
 
 fn followed(lines: &[&str]) -> Followed {
@@ -61,4 +60,16 @@ fn a_crash_may_undo_a_restart() {
     found.assert_fits();
     assert!(found.notes[0].contains("a crash has undone"), "{found}");
     followed(&[START, &restart(2), &restart(4)]).assert_does_not_fit();
+}
+
+#[test]
+fn what_looks_like_a_copy_may_be_a_message_that_is_sent_later() {
+    let lines = ["a", "a", "b"].map(|text| format!(r#"{{"node":0,"input":"{text}","clock":0}}"#));
+    let heard = ["a", "a", "b"]
+        .map(|text| format!(r#"{{"node":1,"receive":"{text}","from":0,"clock":0}}"#));
+    let early = [&lines[..1], &heard, &lines[1..]].concat().join("\n");
+    let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], apart: 1, ..Clocks::none() };
+    let scenario = Scenario::new("diaries", Diary, 2).clocks(clocks).links(Links::Fifo);
+    let scenario = scenario.faults(Faults { duplicates: 1, ..Faults::NONE });
+    scenario.follow(&Log::new("log", early).always("receive,timeout,input")).assert_fits();
 }

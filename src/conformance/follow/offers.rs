@@ -95,7 +95,9 @@ impl Follower<'_> {
                 continue;
             }
             let act = Act::Deliver { from, message };
-            // Where nothing is lost, the later of two equal messages makes way for those behind it.
+            // Where nothing is lost, the later of two equal messages makes way for those behind it. It may
+            // not have been sent yet.
+            self.order_matters |= !self.faults.loses && *stamp <= heard;
             if !self.faults.loses || causes.iter().all(|earlier| earlier.act != act) {
                 let cost = if *stamp <= heard { cost::LATE } else { 0 };
                 causes.push(StepCause { posted: (lane, *stamp), cost, ..StepCause::of(act) });
