@@ -116,6 +116,21 @@ impl<'a> Follower<'a> {
         runs
     }
 
+    /// The run in which the node has heard from those whose messages pile up, if that shows in no line. No line
+    /// may need an answer; but a node that gets none may send more and more, and each step then takes longer.
+    pub(super) fn caught_up(&mut self, run: &Explanation, me: NodeId) -> Option<Explanation> {
+        let own = run.of(me);
+        if !own.node.up || own.phase != NodePhase::Started {
+            return None;
+        }
+        self.scenario.node_ids().find_map(|from| {
+            let cause = self.overdue_arrival(run, (from, me))?;
+            let reaction = self.react(run, me, &cause, None).into_iter().next()?;
+            let next = self.take_unlogged(run, &reaction, true)?;
+            (next.of(me).phase == NodePhase::Started).then_some(next)
+        })
+    }
+
     /// Passes a line that tells only the state, if that is so.
     fn look(
         &mut self,

@@ -143,8 +143,20 @@ impl<'a> Beam<'a> {
             }
             earlier.keep(round, &runs);
             self.follower.last_try = end;
+            if self.breadth.0 == 0 && self.bound.is_none() && self.follower.pruned {
+                runs.iter_mut().for_each(|run| self.catch_up(run));
+            }
             runs = self.round(&runs);
             round += 1;
+        }
+    }
+
+    /// Lets overdue messages arrive. Going back undoes that.
+    fn catch_up(&mut self, run: &mut Explanation) {
+        for me in self.follower.scenario.node_ids() {
+            if let Some(next) = self.follower.caught_up(run, me) {
+                *run = Explanation { cost: run.cost, ..next };
+            }
         }
     }
 

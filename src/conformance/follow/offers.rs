@@ -12,6 +12,9 @@ use crate::protocol::{ClientId, NodeId};
 use crate::shape::clear;
 use crate::system::untyped::{Value, ValueRole};
 
+/// A message is overdue once so many were sent behind it, and none of them has arrived.
+const OVERDUE: u32 = 8;
+
 /// An input of one of the scenario's clients.
 struct ClientInput {
     client: usize,
@@ -78,6 +81,19 @@ impl Follower<'_> {
         let newest: Vec<_> = waiting.by_ref().take(self.window).map(|it| (0, it)).collect();
         self.pruned |= waiting.next().is_some();
         self.arrivals(run, (from, me), newest)
+    }
+
+    /// The newest message that is overdue, if it may arrive without a line.
+    pub(super) fn overdue_arrival(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+    ) -> Option<StepCause> {
+        let link = run.link(from, me);
+        let unheard = link.lanes[0].iter().take_while(|posted| posted.stamp > link.heard);
+        let posted = { unheard }.nth(OVERDUE as usize)?;
+        let may = !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp);
+        may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 
     /// The deliveries of these messages, which are given the newest first: each once, the likeliest first.
