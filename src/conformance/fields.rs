@@ -237,6 +237,12 @@ impl NodeNames {
         own.or_else(|| self.field(wrapped(value)?.1, name))
     }
 
+    /// Whether a message, timer, input or event may be of the kind that is said. Ask this beside `fits`, which
+    /// would also take the name for that of a field.
+    pub(super) fn fits_kind(&self, said: &str, value: &Json) -> bool {
+        said.is_empty() || kind(value).is_empty() || self.same(said, kind(value))
+    }
+
     /// Whether all that is said of a value is true of it.
     pub(super) fn fits(&self, said: &Json, value: &Json) -> bool {
         let is_silent = |said: &Json| said.as_object().is_some_and(Map::is_empty);
@@ -383,47 +389,6 @@ pub(super) fn form_of(value: &Json) -> u64 {
     hasher.finish()
 }
 
-/// Gives each thing that is said one of several values, a different one each.
-pub(super) struct Pairing {
-    /// By value, what is said of it.
-    pub(super) said_of: Vec<Option<usize>>,
-    /// The value that was free and was taken last. Things are mostly said in order, so the next is looked
-    /// for from there.
-    pub(super) taken: usize,
-}
-
-impl Pairing {
-    pub(super) fn of(values: usize) -> Pairing {
-        Pairing { said_of: vec![None; values], taken: 0 }
-    }
-
-    /// Finds a value for one more. Those before it move on to other values where they must.
-    pub(super) fn add(&mut self, said: usize, fits: &dyn Fn(usize, usize) -> bool) -> bool {
-        self.place(said, fits, &mut Vec::new())
-    }
-
-    fn place(
-        &mut self,
-        said: usize,
-        fits: &dyn Fn(usize, usize) -> bool,
-        tried: &mut Vec<usize>,
-    ) -> bool {
-        let mut values = (self.taken..self.said_of.len()).chain(0..self.taken);
-        let free = values.clone().find(|&it| self.said_of[it].is_none() && fits(said, it));
-        self.taken = free.unwrap_or(self.taken);
-        let found = free.or_else(|| {
-            values.find(|&value| match self.said_of[value] {
-                Some(other) if !tried.contains(&value) && fits(said, value) => {
-                    tried.push(value);
-                    self.place(other, fits, tried)
-                }
-                Some(_) | None => false,
-            })
-        });
-        found.inspect(|&value| self.said_of[value] = Some(said)).is_some()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -498,13 +463,5 @@ mod tests {
             found.contains(&"append.entries[0].term is 2 in the system, 1 in the model".into())
         );
         assert!(found.iter().any(|it| it.starts_with("the model has no field append.trem; it")));
-    }
-
-    #[test]
-    fn what_is_said_vaguely_makes_room_for_what_is_said_exactly() {
-        let fits = |said: usize, value: usize| said == 0 || value == 0;
-        let mut pairing = Pairing::of(2);
-        assert!(pairing.add(0, &fits) && pairing.add(1, &fits) && !pairing.add(2, &fits));
-        assert_eq!(pairing.said_of, [Some(1), Some(0)]);
     }
 }

@@ -1,10 +1,16 @@
 //! Logs of a node that has a clock, counts its lives, and passes on the texts that it is given.
 
 use splitbrain::conformance::{Followed, Log};
-use splitbrain::{Clocks, Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
+use splitbrain::{
+    Clocks, Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data,
+};
 
 #[data(Saved)]
-struct Diary;
+struct Diary {
+    has_clock: bool,
+}
+
+const TIMED: Diary = Diary { has_clock: true };
 
 #[data]
 struct State {
@@ -20,7 +26,7 @@ impl Protocol for Diary {
     type Event = usize;
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
-        State { begun: out.now(), lives: 1 }
+        State { begun: if self.has_clock { out.now() } else { 0 }, lives: 1 }
     }
     fn restart(&self, crashed: &State, _: &mut Outbox<Self>) -> State {
         State { lives: crashed.lives + 1, ..*crashed }
@@ -35,7 +41,7 @@ impl Protocol for Diary {
 fn followed(lines: &[&str]) -> Followed {
     let clocks = Clocks { of: vec![NodeId(0)], ..Clocks::none() };
     let log = Log::new("log", lines.join("\n")).always("all");
-    Scenario::new("diary", Diary, 1).clocks(clocks).follow(&log)
+    Scenario::new("diary", TIMED, 1).clocks(clocks).follow(&log)
 }
 
 const START: &str = r#"{"life":"start","clock":0}"#;
@@ -69,7 +75,16 @@ fn what_looks_like_a_copy_may_be_a_message_that_is_sent_later() {
         .map(|text| format!(r#"{{"node":1,"receive":"{text}","from":0,"clock":0}}"#));
     let early = [&lines[..1], &heard, &lines[1..]].concat().join("\n");
     let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], apart: 1, ..Clocks::none() };
-    let scenario = Scenario::new("diaries", Diary, 2).clocks(clocks).links(Links::Fifo);
+    let scenario = Scenario::new("diaries", TIMED, 2).clocks(clocks).links(Links::Fifo);
     let scenario = scenario.faults(Faults { duplicates: 1, ..Faults::NONE });
     scenario.follow(&Log::new("log", early).always("receive,timeout,input")).assert_fits();
+}
+
+#[test]
+fn a_client_may_have_asked_another_node_first() {
+    let asks = [(0, "a"), (1, "bb")].map(|(node, text)| (To::Node(NodeId(node)), text.to_string()));
+    let scenario = Scenario::new("diaries", Diary { has_clock: false }, 2).client(asks);
+    let found =
+        scenario.follow(&Log::new("log", r#"{"node":1,"event":2}"#).always("receive").effort(500));
+    assert!(!matches!(found.verdict, Verdict::Violated { .. }), "{found}");
 }

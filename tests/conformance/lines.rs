@@ -127,6 +127,11 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
             8,
             "state.role is \"candidate\" in the system, \"leader\" in the model",
         ),
+        (
+            with("\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true", "{\"term\":1}"),
+            6,
+            "has done no `send term`",
+        ),
         (with("\"elected\"", "\"electd\""), 8, "perhaps you mean `elected`"),
         (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
         (with(second, ""), 6, "to n2, and the log lacks that before this line"),
@@ -198,6 +203,35 @@ fn a_message_without_its_line_has_not_left_a_node_that_dies() {
     let found = followed(Log::new("log", unheard).always("all")).expect("a log");
     found.assert_fits();
     assert!(found.notes[0].contains("lacks lines: 1 time, first at log, line 5"), "{found}");
+}
+
+#[test]
+fn a_line_of_a_node_that_dies_may_tell_of_any_message_that_it_fits() {
+    let heard_by = |nodes: &[u8]| {
+        let dies = r#"{"node":0,"timeout":"election"}
+{"node":0,"send":"request_vote"}
+{"node":0,"life":"crash"}"#;
+        let hears = nodes.iter().map(|node| format!("\n{{\"node\":{node},\"receive\":true}}"));
+        let log = Log::new("log", dies.to_string() + &hears.collect::<String>());
+        followed(log.always("receive,timeout,input").unlogged(0)).expect("a log")
+    };
+    heard_by(&[1]).assert_fits();
+    heard_by(&[2]).assert_fits();
+    heard_by(&[1, 2]).assert_does_not_fit();
+}
+
+#[test]
+fn a_vague_line_tells_first_of_what_must_have_a_line() {
+    let asks = r#"{"node":"n0","input":{"command":{"client":"c0","serial":0,"command":{"add":1}}}}
+{"node":"n0","event":true}
+{"node":"n0","timeout":"heartbeat"}"#;
+    // A leader that is alone stores a command, applies it and replies, in one step.
+    let log = Log::new("log", format!("{{\"node\":0,\"timeout\":\"election\"}}\n{asks}"));
+    let log =
+        log.always("receive,timeout,input").sometimes("event:elected,event:stored,event:applied");
+    let mut alone = raft("storm", None);
+    alone.nodes = 1;
+    alone.follow(&log).assert_fits();
 }
 
 #[test]

@@ -120,6 +120,10 @@ fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alon
         ("{}".to_string(), "it is no test: missing field"),
         (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
         (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
+        (
+            texts(&loaded)[0].lines().next().expect("a head").to_string() + "]}",
+            "no step of it expects",
+        ),
     ] {
         std::fs::write(&first, &text).expect("it can be written");
         assert!(Suite::load(&folder).expect_err(why).to_string().contains(why), "{why}");
@@ -132,4 +136,25 @@ fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alon
         );
         std::fs::remove_file(other).expect("it is there");
     }
+}
+
+#[test]
+fn a_field_of_a_message_is_not_taken_for_its_kind() {
+    let found = RAFT.suite.replay(|_| {
+        let mut nodes = nodes(None);
+        move |step: &TestStep| {
+            let mut answer = nodes.step(step)?;
+            for sent in answer.sends.iter_mut().flatten() {
+                if let Some(term) = sent.message.pointer("/vote/term") {
+                    sent.message = serde_json::json!({ "term": term });
+                }
+            }
+            Ok(answer)
+        }
+    });
+    assert!(
+        found[0].to_string().contains("{\"term\":1} in the system, nothing in"),
+        "{}",
+        found[0]
+    );
 }

@@ -21,6 +21,23 @@ fn walked(mut scenario: Scenario<Table>, seed: u64) -> (Scenario<Table>, String)
     (scenario, log)
 }
 
+/// The lines without those of messages that nobody receives, where their node dies right behind them.
+fn with_sudden_deaths(mut lines: Vec<Value>) -> Vec<Value> {
+    for at in (0..lines.len()).rev() {
+        let (line, later) = (&lines[at], &lines[at + 1..]);
+        let Some(message) = line.get("send") else { continue };
+        let is_heard = later.iter().any(|it| {
+            (&it["node"], &it["from"], &it["receive"]) == (&line["to"], &line["node"], message)
+        });
+        let mut own = later.iter().filter(|it| it["node"] == line["node"]);
+        let next = own.find(|it| it.get("send").or(it.get("event")).is_none());
+        if !is_heard && next.is_none_or(|it| it.get("life").is_some()) {
+            lines.remove(at);
+        }
+    }
+    lines
+}
+
 fn config(cases: u32) -> ProptestConfig {
     let (cases, usual) = (crate::cases(cases), ProptestConfig::default());
     ProptestConfig { cases, max_global_rejects: cases * 100, failure_persistence: None, ..usual }
@@ -96,11 +113,16 @@ proptest! {
     }
 
     #[test]
-    fn lines_that_name_no_value_are_never_refuted(scenario in scenarios(), seed: u64, apart: bool) {
+    fn lines_that_name_no_value_are_never_refuted(
+        scenario in scenarios(), seed: u64, apart: bool, dies: bool, peers: bool,
+    ) {
         let (scenario, log) = walked(scenario, seed);
         prop_assume!(!log.is_empty());
-        let mut lines = if apart { by_node(lines_of(&log)) } else { lines_of(&log) };
+        let lines = if dies { with_sudden_deaths(lines_of(&log)) } else { lines_of(&log) };
+        let mut lines = if apart { by_node(lines) } else { lines };
         for line in &mut lines {
+            let fields = line.as_object_mut().expect("an object");
+            fields.retain(|name, _| peers || !["from", "to"].contains(&name.as_str()));
             for verb in ["receive", "timeout", "send"] {
                 line.get_mut(verb).into_iter().for_each(|value| *value = Value::Bool(true));
             }

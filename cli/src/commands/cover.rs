@@ -97,6 +97,10 @@ fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
             "not every scenario was searched to its end, so there may be more cases (--states)",
         );
     }
+    for ScenarioCover { name, panics, .. } in covering.scenarios.iter().filter(|it| it.panics > 0) {
+        let steps = of(*panics as u64, "step");
+        page.row("note", &format!("the model panics in {steps} of `{name}`; no test has those, and `explore` shows one"));
+    }
     if !left_out.is_empty() {
         let why = "other nodes or another protocol than the first scenario (--scenario)";
         page.row("left out", &format!("{}: {why}", left_out.join(", ")));

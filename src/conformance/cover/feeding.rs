@@ -8,7 +8,8 @@ use serde_json::Value as Json;
 
 use super::suite::{Suite, Test, TestStep};
 use crate::conformance::exchange::{Response, Stimulus};
-use crate::conformance::fields::{Difference, NodeNames, Pairing, kind, plain, shown};
+use crate::conformance::fields::{Difference, NodeNames, kind, plain, shown};
+use crate::conformance::pairing::Pairing;
 use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Protocol};
@@ -224,10 +225,13 @@ fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
 fn unpaired(part: &str, said: &[ListItem<'_>], known: &[ListItem<'_>]) -> Vec<Difference> {
     let (names, mut pairing) = (NodeNames::default(), Pairing::of(known.len()));
     let fits = |one: usize, other: usize| {
-        said[one].0 == known[other].0 && names.fits(said[one].1, known[other].1)
+        let ((to, said), (other, known)) = (said[one], known[other]);
+        to == other && names.fits_kind(kind(said), known) && names.fits(said, known)
     };
-    let extra: Vec<ListItem<'_>> =
-        (0..said.len()).filter(|at| !pairing.add(*at, &fits)).map(|at| said[at]).collect();
+    let extra: Vec<ListItem<'_>> = (0..said.len())
+        .filter(|at| !pairing.add(*at, &fits, &|_| true))
+        .map(|at| said[at])
+        .collect();
     let lacking = known.iter().zip(&pairing.said_of).filter(|(_, said)| said.is_none());
     let mut lacking: Vec<ListItem<'_>> = lacking.map(|(value, _)| *value).collect();
     let called = |to: Option<NodeId>| to.map_or(part.to_string(), |to| format!("{part}[{to}]"));

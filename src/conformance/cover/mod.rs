@@ -81,6 +81,8 @@ pub struct ScenarioCover {
     pub new_cases: usize,
     /// How many states had been visited when the last of them was found.
     pub last_new_at: usize,
+    /// In how many steps the model panics. No test has those.
+    pub panics: usize,
 }
 
 /// A run that may become a test.
@@ -147,6 +149,7 @@ pub(crate) fn covering(
             complete,
             new_cases: steps_among(&cases, &found) - before,
             last_new_at,
+            panics: survey.panics,
         });
     }
     let all = scenarios.len().saturating_mul(states);

@@ -116,6 +116,9 @@ impl Test {
                 "it is version {version} of `{format}`, expected {VERSION} of `{FORMAT}`; {again}"
             )));
         }
+        if test.steps.iter().all(|step| step.expect == Response::default()) {
+            return Err(unfit(format!("no step of it expects anything; {again}")));
+        }
         match test.steps.iter().find(|step| step.node.index() >= test.nodes) {
             Some(step) => Err(unfit(format!("its cluster has no {}; {again}", step.node))),
             None => Ok(test),

@@ -35,13 +35,15 @@ pub(super) struct Survey<'a> {
     waiting: [VecDeque<usize>; 2],
     /// The steps that nodes have taken, by their numbers.
     calls: IndexSet<usize, FxBuildHasher>,
+    /// How many steps it has left out, since the model panics in them.
+    pub(super) panics: usize,
 }
 
 impl<'a> Survey<'a> {
     /// One that begins behind these steps; wherever the system may start, if there are none.
     pub(super) fn behind(scenario: &'a AnyScenario, way: &[AnyStep]) -> Survey<'a> {
         let (states, ways, waiting, calls) = Default::default();
-        let mut survey = Survey { scenario, states, ways, waiting, calls };
+        let mut survey = Survey { scenario, states, ways, waiting, calls, panics: 0 };
         for start in Start::of_search(scenario, way).into_iter().filter(|start| start.within) {
             survey.add(start.here, ([way, &start.steps].concat(), None), true);
         }
@@ -90,6 +92,7 @@ impl<'a> Survey<'a> {
         for act in here.acts(scenario, &mut BTreeSet::new()) {
             here.outcomes(scenario, &act, out, |step, after, (shown, out)| {
                 if after.panicked.is_some() {
+                    self.panics += 1;
                     return;
                 }
                 let (own, call) = cases_of(scenario, cases, (&here, &step, &after), (&shown, out));

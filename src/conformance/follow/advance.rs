@@ -8,11 +8,15 @@ use std::rc::Rc;
 use super::explanation::{DistinctRuns, Evidence, Explanation, NodePhase, NodeSoFar};
 use super::follower::{Follower, Reaction, StepCause, cost};
 use super::line::{LogLine, Verb};
-use super::views::StateView;
-use crate::conformance::fields::Pairing;
+use super::views::{StateView, Viewed};
+use crate::conformance::fields::NodeNames;
+use crate::conformance::pairing::Pairing;
 use crate::protocol::NodeId;
 use crate::protocol::step::Act;
 use crate::system::untyped::AnyAct;
+
+/// Where a node dies in a step, so many sets of its messages are tried as those that have left.
+const DEPARTURES: usize = 64;
 
 /// Something that may reach a node, in a run that took so many unlogged steps for it.
 type Offer = (Rc<Explanation>, u32, StepCause);
@@ -381,8 +385,28 @@ impl<'a> Follower<'a> {
                 is_effect && self.lines.kinds.include_causes() && said.len() < effects.len();
             let ends = (at > first || starts) && (owed == 0 || dies);
             if ends && !goes_on {
-                let phase = if owed == 0 { NodePhase::Started } else { NodePhase::Dying };
-                found.push(self.after(run, reaction, (at, phase), (evidence, &pairing.said_of)));
+                if owed == 0 {
+                    found.push(self.after(
+                        run,
+                        reaction,
+                        (at, NodePhase::Started),
+                        (evidence, &[]),
+                    ));
+                } else {
+                    let sends = |line: usize, effect: usize| {
+                        effects[effect].0.is_some() && tells(names, &said[line], &effects[effect])
+                    };
+                    let pairings = pairing.alternatives(&sends, DEPARTURES);
+                    self.pruned |= pairings.len() == DEPARTURES;
+                    for Pairing { said_of, .. } in &pairings {
+                        found.push(self.after(
+                            run,
+                            reaction,
+                            (at, NodePhase::Dying),
+                            (evidence, said_of),
+                        ));
+                    }
+                }
                 let may_be_lost = !starts && reaction.step.act != Act::Crash;
                 if dies && next.is_some() && may_be_lost && reaction.node != run.of(me).node {
                     found.push(self.after(
@@ -397,13 +421,11 @@ impl<'a> Follower<'a> {
                 return;
             };
             said.push(Rc::clone(&next));
-            let fits = |line: usize, effect: usize| {
-                let (line, (to, effect)) = (&said[line], &effects[effect]);
-                line.verb == Some(if to.is_some() { Verb::Send } else { Verb::Event })
-                    && line.peer.is_none_or(|peer| Some(peer) == *to)
-                    && effect.fits(names, line)
-            };
-            let is_paired = is_effect && pairing.add(said.len() - 1, &fits);
+            let fits = |line: usize, effect: usize| tells(names, &said[line], &effects[effect]);
+            let mut add =
+                |wanted: &dyn Fn(usize) -> bool| pairing.add(said.len() - 1, &fits, wanted);
+            // What must have a line gets one first.
+            let is_paired = is_effect && (add(&|it| effects[it].1.logged) || add(&|_| true));
             if is_paired && !state.fits(names, &next) || next.verb.is_none() && at == first {
                 return self.miss_state(run, (me, at), Some(reaction), &state);
             }
@@ -417,6 +439,13 @@ impl<'a> Follower<'a> {
             at += 1;
         }
     }
+}
+
+/// Whether a line may tell of that message or event.
+fn tells(names: &NodeNames, line: &LogLine, (to, effect): &(Option<NodeId>, Rc<Viewed>)) -> bool {
+    line.verb == Some(if to.is_some() { Verb::Send } else { Verb::Event })
+        && line.peer.is_none_or(|peer| Some(peer) == *to)
+        && effect.fits(names, line)
 }
 
 /// The run in which a node has passed lines without a step.

@@ -92,7 +92,8 @@ impl Follower<'_> {
         let link = run.link(from, me);
         let unheard = link.lanes[0].iter().take_while(|posted| posted.stamp > link.heard);
         let posted = { unheard }.nth(OVERDUE as usize)?;
-        let may = !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp);
+        let may =
+            !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp);
         may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 

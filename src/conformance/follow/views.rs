@@ -40,7 +40,8 @@ impl Viewed {
     }
 
     pub(super) fn fits(&self, names: &NodeNames, line: &LogLine) -> bool {
-        names.fits(&line.value, self.json_for(line.printed))
+        let json = self.json_for(line.printed);
+        names.fits_kind(&line.kind, json) && names.fits(&line.value, json)
     }
 
     /// Whether the line says all of it, so that it fits no other value.
