@@ -62,7 +62,7 @@ fn a_log_that_says_less_fits_too() {
 #[test]
 fn a_leader_hears_from_a_follower_though_no_line_needs_that() {
     let mut lines = vec![json!({"node": "n0", "event": "elected"})];
-    for serial in 0..40 {
+    for serial in 0..100 {
         let command = json!({"client": "c0", "serial": serial, "command": {"add": 1}});
         lines.push(json!({"node": "n0", "input": {"command": command}}));
         lines.extend(["n0", "n1", "n2"].map(|node| json!({"node": node, "event": "stored"})));
@@ -72,7 +72,7 @@ fn a_leader_hears_from_a_follower_though_no_line_needs_that() {
     found.assert_fits();
     // One answer a command would explain the log; but then the other follower gets all entries each time.
     let answers = found.guessed.iter().find(|(what, _)| what == "receive appended");
-    assert!(answers.is_some_and(|(_, times)| *times > 60), "{found}");
+    assert!(answers.is_some_and(|(_, times)| *times > 101), "{found}");
 }
 
 #[test]

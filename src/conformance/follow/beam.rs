@@ -15,6 +15,9 @@ const ALL: usize = 64;
 /// The line that was written first gets so many unlogged steps before a later one is tried.
 const PATIENCE: u32 = 3;
 
+/// Messages of more parts slow the search down.
+const LARGE: usize = 256;
+
 /// How hard the search tries: at first, and each time that it has gone back in vain.
 #[derive(Clone, Copy)]
 struct Breadth(u32);
@@ -143,7 +146,8 @@ impl<'a> Beam<'a> {
             }
             earlier.keep(round, &runs);
             self.follower.last_try = end;
-            if self.breadth.0 == 0 && self.bound.is_none() && self.follower.pruned {
+            let is_slow = std::mem::take(&mut self.follower.views.largest) > LARGE;
+            if is_slow && self.breadth.0 == 0 && self.bound.is_none() && self.follower.pruned {
                 runs.iter_mut().for_each(|run| self.catch_up(run));
             }
             runs = self.round(&runs);

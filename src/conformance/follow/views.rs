@@ -61,6 +61,8 @@ pub(super) struct Views {
     parts: usize,
     /// What it has taken to write values as JSON, in calls of handlers that take as long.
     pub(super) work: u64,
+    /// The parts of the largest new message, since somebody set this to 0.
+    pub(super) largest: usize,
     /// The kinds that the model has shown, by their plain names.
     pub(super) kinds: BTreeMap<(Verb, String), String>,
 }
@@ -90,6 +92,7 @@ impl Views {
         let (kind, printed) = (fields::kind(&json), OnceCell::new());
         let mut keys = Vec::new();
         if verb == Verb::Send {
+            self.largest = self.largest.max(parts);
             self.note(Verb::Receive, kind);
             for ((_, is_printed), form) in &lines.forms {
                 let json = match is_printed {
