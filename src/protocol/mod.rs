@@ -66,6 +66,28 @@ impl NodeId {
         let node = NodeId(word.strip_prefix('n')?.parse().ok()?);
         (node.to_string() == word).then_some(node)
     }
+
+    /// A text with other names for the nodes in it. What a node is only a part of, such as `1.n3`, stays.
+    pub(crate) fn renamed(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
+        let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+        let joins = |sign: Option<char>| matches!(sign, Some('.' | ':'));
+        let (mut told, mut rest) = (String::new(), text);
+        while !rest.is_empty() {
+            let (word, behind) =
+                rest.split_at(rest.find(|it| !is_letter(it)).unwrap_or(rest.len()));
+            let mut next = behind.chars();
+            let is_part = joins(told.chars().last())
+                || joins(next.next()) && next.next().is_some_and(is_letter);
+            let node = NodeId::printed(word).filter(|_| !is_part);
+            // A transition system has no nodes to name.
+            let name = node.map(name_of).filter(|name| !name.is_empty());
+            told += name.as_deref().unwrap_or(word);
+            let signs = behind.find(is_letter).unwrap_or(behind.len());
+            told += &behind[..signs];
+            rest = &behind[signs..];
+        }
+        told
+    }
 }
 
 /// One client (or operator) that asks something of the nodes; written `c0`, `c1`, …

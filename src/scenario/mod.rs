@@ -356,26 +356,9 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// A text in which nodes are called as they print themselves, with the names that they have here:
-    /// invariants do not know these. What a node is only a part of, such as `1.n3`, stays.
+    /// invariants do not know these.
     pub(crate) fn in_names(&self, text: &str) -> String {
-        let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
-        let joins = |sign: Option<char>| matches!(sign, Some('.' | ':'));
-        let (mut told, mut rest) = (String::new(), text);
-        while !rest.is_empty() {
-            let (word, behind) =
-                rest.split_at(rest.find(|it| !is_letter(it)).unwrap_or(rest.len()));
-            let mut next = behind.chars();
-            let is_part = joins(told.chars().last())
-                || joins(next.next()) && next.next().is_some_and(is_letter);
-            let node = NodeId::printed(word).filter(|_| !is_part);
-            // A transition system has no nodes to name.
-            let name = node.map(|node| self.node_name(node)).filter(|name| !name.is_empty());
-            told += name.as_deref().unwrap_or(word);
-            let signs = behind.find(is_letter).unwrap_or(behind.len());
-            told += &behind[..signs];
-            rest = &behind[signs..];
-        }
-        told
+        NodeId::renamed(text, &|node| self.node_name(node))
     }
 
     /// The nodes of these names, which are two or more if any.

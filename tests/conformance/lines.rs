@@ -48,6 +48,29 @@ fn loggers_may_write_a_line_in_many_ways() {
 }
 
 #[test]
+fn a_report_calls_nodes_as_the_log_does() {
+    let wrong = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
+    let renamed = wrong.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
+    let log = Log::new("log", renamed).names(["n1", "n2", "n3"]).always("all");
+    let told = followed(log).expect("a log").to_string();
+    for part in
+        ["n2 receives RequestVote", "} from n1; then", "to is n3 in the system, n1 in the model"]
+    {
+        assert!(told.contains(part), "{part} is not in:\n{told}");
+    }
+}
+
+#[test]
+fn a_field_of_the_state_can_be_left_out() {
+    for state in [r#""state":{"commit":7,"#, r#""state.commit":7,"state":{"#] {
+        let log = with(r#""state":{"#, state).always("receive,timeout,input");
+        followed(log.clone().ignore("state.commit")).expect("a log").assert_fits();
+    }
+    let log = with(r#""state":{"#, r#""state":{"commit":7,"#).always("receive,timeout,input");
+    followed(log).expect("a log").assert_does_not_fit();
+}
+
+#[test]
 fn what_cannot_be_read_is_refused_with_its_line() {
     let start = r#"{"node":"n2","life":"start"}"#;
     for (log, why) in [

@@ -141,7 +141,13 @@ impl Followed {
             row("hint", hints);
             row("also waiting", &[others.join(", ")]);
         }
-        row("names", self.names.as_slice());
+        row(
+            "names",
+            self.names
+                .as_ref()
+                .map(|it| format!("where the run is drawn or saved, {it}"))
+                .as_slice(),
+        );
         row("would help", &self.advice.iter().map(|it| format!("· {it}")).collect::<Vec<_>>());
         row("logged", &[self.logged.join("; ")]);
         row("not logged", &[self.unlogged.join("; ")]);

@@ -125,7 +125,12 @@ impl LineReader {
         let mut fields = nested(fields)?;
         let node = fields.remove("node").or(in_span);
         let verb = verb_of(&fields, node.is_some())?;
-        let state = fields.remove("state").map(|state| opened(state, "state", &mut false));
+        let mut state = fields.remove("state").map(|state| opened(state, "state", &mut false));
+        if let Some(Json::Object(parts)) = &mut state {
+            parts.retain(|name, _| {
+                !self.ignored.iter().any(|it| it.strip_prefix("state.") == Some(name))
+            });
+        }
         if verb.is_none() && state.is_none() {
             return Ok(None);
         }

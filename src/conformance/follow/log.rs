@@ -78,8 +78,8 @@ impl Log {
         self
     }
 
-    /// Names a field of its lines that says nothing of the model. With `granted=false`, the lines that have
-    /// that are left out.
+    /// Names a field of its lines that says nothing of the model: `host`, `state.commit`. With
+    /// `granted=false`, the lines that have that are left out.
     pub fn ignore(mut self, field: &str) -> Log {
         self.ignored.push(field.to_string());
         self
@@ -95,6 +95,16 @@ impl Log {
     pub fn effort(mut self, steps: u64) -> Log {
         self.effort = Some(steps);
         self
+    }
+
+    /// A text of the model's with the log's own names for the nodes, if it has any. What is quoted stays.
+    pub(super) fn in_names(&self, text: &str) -> String {
+        let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
+        let parts = text.split('"').enumerate().map(|(at, part)| match at % 2 {
+            0 => NodeId::renamed(part, &name_of),
+            _ => part.to_string(),
+        });
+        parts.collect::<Vec<_>>().join("\"")
     }
 
     /// What it calls the nodes, if it has names of its own: `n0 is a, n1 is b`.
@@ -120,7 +130,7 @@ type KeptLine = (usize, Rc<LogLine>);
 /// The lines of a log by node. They are read again where they are needed: a long log is much larger as
 /// values than as text.
 pub(super) struct NodeLines<'a> {
-    log: &'a Log,
+    pub(super) log: &'a Log,
     pub(super) reader: LineReader,
     places: Vec<Vec<LinePlace<'a>>>,
     kept: Vec<Vec<Option<KeptLine>>>,

@@ -157,11 +157,12 @@ impl Follower<'_> {
         let near = near.map(|effect @ (to, viewed)| {
             let mut differences = viewed.differences(&self.lines.reader.names, &line);
             if let Some((said, to)) = line.peer.zip(*to).filter(|(said, to)| said != to) {
-                let (system, model) = (said.to_string(), Some(to.to_string()));
+                let [system, model] =
+                    [said, to].map(|node| self.lines.log.in_names(&node.to_string()));
                 differences.push(Difference {
                     field: "to".into(),
                     system,
-                    model,
+                    model: Some(model),
                     fields: Vec::new(),
                 });
             }
@@ -229,6 +230,8 @@ impl Follower<'_> {
         if could.first().is_some_and(|it| it.differences.iter().any(|it| it.model.is_none())) {
             hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
         }
+        let told = could.iter_mut().flat_map(|it| it.step.iter_mut().chain([&mut it.why]));
+        told.chain(&mut hints).for_each(|text| *text = self.lines.log.in_names(text));
         let (file, number, text) = self.lines.place(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
             let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;

@@ -120,7 +120,7 @@ fn search(
     let verdict = match end {
         SearchEnd::Fits if !violation.invariant.is_empty() => {
             let Violation { invariant, reason } = violation.clone();
-            Verdict::Violated { invariant, reason }
+            Verdict::Violated { invariant, reason: log.in_names(&reason) }
         }
         SearchEnd::Fits if moves.is_empty() => {
             Verdict::Vacuous { missing: vec!["line that takes a step of the model".to_string()] }
@@ -148,7 +148,7 @@ fn search(
     let file =
         Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
     let found = Followed {
-        verdict: verdict.in_names(scenario),
+        verdict: if log.names_in_words().is_some() { verdict } else { verdict.in_names(scenario) },
         lines,
         explained,
         steps,
@@ -160,7 +160,7 @@ fn search(
         mismatch,
         advice,
         notes,
-        last_steps: last_steps.map(|it| step_in_words(&it.step)).collect(),
+        last_steps: last_steps.map(|it| log.in_names(&step_in_words(&it.step))).collect(),
         run: file.text(),
     };
     Ok((found, is_spent))
@@ -205,9 +205,9 @@ impl Follower<'_> {
     fn notes(&self, moves: &[&Move], (witness, taken): (&WitnessEnd, usize)) -> Vec<String> {
         let mut notes = self.lines.notes.clone();
         let silent = self.scenario.node_ids().filter(|node| !self.speaks(*node));
-        notes.extend(
-            silent.map(|node| format!("{node} has no lines, so it may have done anything")),
-        );
+        notes.extend(silent.map(|node| {
+            self.lines.log.in_names(&format!("{node} has no lines, so it may have done anything"))
+        }));
         let kinds = &self.lines.kinds;
         for named @ (verb, kind) in kinds.always.iter().chain(&kinds.sometimes) {
             let is_known = kinds.found.contains_key(named) || self.views.kinds.contains_key(named);
@@ -258,7 +258,8 @@ impl Follower<'_> {
             )),
             WitnessEnd::Refused(why) => Some(format!(
                 "behind step {taken}, the run goes against an assumption of the \
-                 scenario ({why}); the run is saved and held to the invariants only up to there"
+                 scenario ({}); the run is saved and held to the invariants only up to there",
+                self.lines.log.in_names(why)
             )),
         });
         notes
