@@ -37,6 +37,7 @@ pub mod paxos;
 pub mod phi_accrual;
 pub mod primary_backup;
 pub mod raft;
+pub mod raft_textbook;
 pub mod replicated_lock;
 pub mod swim;
 pub mod token_ring;
@@ -51,6 +52,7 @@ pub fn catalog() -> Catalog {
         .with(raft::RaftModel)
         .with(raft::RaftMembershipModel)
         .with(raft::RaftExtensionsModel)
+        .with(raft_textbook::RaftTextbookModel)
         .with(paxos::PaxosModel)
         .with(multi_paxos::MultiPaxosModel)
         .with(flexible_paxos::FlexiblePaxosModel)

@@ -21,6 +21,7 @@ mod primary_backup;
 mod raft;
 mod raft_extensions;
 mod raft_membership;
+mod raft_textbook;
 mod replicated_lock;
 mod swim;
 mod token_ring;

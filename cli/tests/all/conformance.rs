@@ -1,5 +1,8 @@
 //! `follow` and `cover` as commands: what they write is read by the others.
 
+use std::path::Path;
+use std::process::{Command, Output};
+
 use serde_json::Value;
 use splitbrain_models::catalog;
 
@@ -18,7 +21,8 @@ fn what_tracing_writes_fits() {
 
 #[test]
 fn a_mismatch_is_told_by_field_in_json_too() {
-    let (code, out, _) = splitbrain("follow raft docs/logs/refusal.jsonl --no-save --json");
+    let (code, out, _) =
+        splitbrain("follow raft_textbook docs/logs/refusal.jsonl --no-save --json");
     let mismatch = &serde_json::from_str::<Value>(&out).expect("JSON")["mismatch"];
     assert_eq!((code, &mismatch["line"]), (1, &8.into()), "{out}");
     assert_eq!(mismatch["could"][0]["differences"][0]["field"], "vote.granted");
@@ -54,4 +58,56 @@ fn a_made_run_replays_and_its_log_is_followed_to_a_run_that_replays() {
     );
     assert!(run("follow raft DIR/none", 2).contains("cannot read DIR/none"));
     assert!(run("cover raft --scenario rival --out DIR", 2).contains("perhaps you mean `rivals`"));
+}
+
+const PYTHON_RAFT: &str = include_str!("../../../docs/logs/raft.py");
+
+/// Mistakes in that Raft: a text, what takes its place, and the field in which that shows.
+const MISTAKES: [(&str, &str, &str); 5] = [
+    (r#"commit = "follower", 0"#, r#"commit, self.voted_for = "follower", 0, None"#, "voted_for"),
+    (" and self.term_at(held) == self.term", "", "commit"),
+    (r#"prev + len(call["entries"])))"#, "len(self.log)))", "commit"),
+    (r#"index > len(self.log) or self.term_at(index) != entry["term"]"#, "True", "last_index"),
+    (r#"is_now and self.role == "candidate""#, r#"self.role == "candidate""#, "role"),
+];
+
+fn python(folder: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Output> {
+    Command::new("python3").current_dir(folder).args(["-c", source]).args(arguments).output()
+}
+
+#[test]
+fn the_manuals_raft_in_python_fits_both_ways_and_its_mistakes_do_not() {
+    for page in [include_str!("../../../docs/logs.md"), include_str!("../../../docs/cover.md")] {
+        let (_, block) = page.split_once("```python\n").expect("an example");
+        let (block, _) = block.split_once("```").expect("its end");
+        assert!(PYTHON_RAFT.contains(block), "raft.py lacks:\n{block}");
+    }
+    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let folder = folder.path();
+    let is_new = python(folder, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);
+    if !is_new.is_ok_and(|it| it.status.success()) {
+        return eprintln!("left out: there is no python3 of version 3.10 or later");
+    }
+    let ours =
+        |line: &str| answer_in(folder, "splitbrain", &catalog, &format!("{line} --no-progress"));
+    assert_eq!(ours("cover raft_textbook --out DIR").0, 0);
+    let judged = |source: &str| {
+        let log = python(folder, source, &["run"]).expect("Python runs");
+        assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));
+        std::fs::write(folder.join("log"), log.stdout).expect("it can be written");
+        let (code, told, _) =
+            ours("follow raft_textbook DIR/log --always receive,timeout,input,send --no-save");
+        let tested = python(folder, source, &["test", "."]).expect("Python runs");
+        (code, told, String::from_utf8_lossy(&[tested.stdout, tested.stderr].concat()).into_owned())
+    };
+    let (code, told, tested) = judged(PYTHON_RAFT);
+    assert!(code == 0 && tested.ends_with(" tests pass\n"), "{told}{tested}");
+    for (right, wrong, field) in MISTAKES {
+        let (code, told, tested) = judged(&PYTHON_RAFT.replace(right, wrong));
+        assert!(
+            code == 1 && told.contains(&format!("differs     state.{field} is ")),
+            "{right}:\n{told}"
+        );
+        assert!(tested.contains(&format!(": {field} is ")), "{right}:\n{tested}");
+    }
 }

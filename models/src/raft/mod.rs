@@ -29,6 +29,8 @@
 //! transfer and leaders that step down when no majority answers them are in [`extensions`], each
 //! behind an option.
 //!
+//! **Your own Raft** sends other appends than this one. Hold it to [`raft_textbook`](crate::raft_textbook).
+//!
 //! Not modelled:
 //! - Changes of members, log compaction, and reads that bypass the log: `raft_membership` and
 //!   `raft_extensions` have them.

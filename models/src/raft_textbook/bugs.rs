@@ -1,0 +1,53 @@
+//! The deliberate mistakes: one for each invariant. The model `raft` has these and more.
+
+use splitbrain::catalog::BugInfo;
+use splitbrain::data;
+
+/// A rule of Figure 2 that a server breaks.
+#[data(Copy, Saved, Named)]
+pub enum Bug {
+    /// A server forgets its vote in a crash.
+    ForgotVote,
+    /// A server votes whatever the candidate's log is.
+    NoElectionRestriction,
+    /// A follower does not compare the term of the entry before the new ones.
+    NoPrevCheck,
+    /// A follower commits up to the end of its own log.
+    CommitBeyondMatch,
+}
+
+/// The mistakes as the catalog lists them.
+pub(super) const BUGS: &[BugInfo] = &[
+    BugInfo {
+        name: Bug::ForgotVote.name(),
+        about: "A restarted server has forgotten whom it voted for, and votes again in that term.",
+        source: "Figure 2, persistent state",
+        invariant: "election-safety",
+        explored: ("election", &[]),
+        simulated: ("storm", &[]),
+    },
+    BugInfo {
+        name: Bug::NoElectionRestriction.name(),
+        about: "A server votes for candidates whose logs lack entries of its own.",
+        source: "Figure 2, RequestVote, 2",
+        invariant: "leader-completeness",
+        explored: ("takeover", &[]),
+        simulated: ("storm", &[]),
+    },
+    BugInfo {
+        name: Bug::NoPrevCheck.name(),
+        about: "A follower takes entries behind one of another term than the leader's.",
+        source: "Figure 2, AppendEntries, 2",
+        invariant: "log-matching",
+        explored: ("rivals", &[]),
+        simulated: ("storm", &[]),
+    },
+    BugInfo {
+        name: Bug::CommitBeyondMatch.name(),
+        about: "A follower commits entries of its own that lie behind those of the leader's call.",
+        source: "Figure 2, AppendEntries, 5",
+        invariant: "state-machine-safety",
+        explored: ("rivals", &[]),
+        simulated: ("storm", &[]),
+    },
+];

@@ -1,0 +1,95 @@
+//! What must hold (Figure 3), and what scenarios must be seen to reach.
+
+use splitbrain::invariants::{Agreement, LeaderCompleteness};
+use splitbrain::{Goal, Invariant, NodeId, Observed, broken};
+
+use super::{Entry, Event, RaftTextbook, Server};
+use crate::raft::{Index, Term};
+
+pub(super) fn all() -> [Invariant<RaftTextbook>; 4] {
+    [election_safety(), log_matching(), leader_completeness(), state_machine_safety()]
+}
+
+fn election_safety() -> Invariant<RaftTextbook> {
+    Invariant::history(
+        "election-safety",
+        "At most one leader is elected in a term.",
+        Agreement::<Term, NodeId>::new(),
+        |leaders, observed| match observed {
+            Observed::Event { node, event: Event::Elected { term }, .. } => {
+                leaders.agree_named("term", "leader", *term, *node)
+            }
+            _ => Ok(()),
+        },
+    )
+}
+
+fn log_matching() -> Invariant<RaftTextbook> {
+    Invariant::<RaftTextbook>::nodes(
+        "log-matching",
+        "Two logs with an entry of the same index and term are equal up to there.",
+        |_, nodes| {
+            for (at, one) in nodes.iter().enumerate() {
+                for (other_at, other) in nodes.iter().enumerate().take(at) {
+                    if let Some(index) = same_term_behind_a_difference(&one.state, &other.state) {
+                        let (one, other) = (NodeId::at(other_at), NodeId::at(at));
+                        return broken(format!(
+                            "{one} and {other} have entry {index} of the same term, and differ up to there"
+                        ));
+                    }
+                }
+            }
+            Ok(())
+        },
+    )
+}
+
+fn same_term_behind_a_difference(one: &Server, other: &Server) -> Option<Index> {
+    let equal = one.log.agreeing(0, &other.log, Entry::eq);
+    let mut behind = (equal + 1..=one.log.len().min(other.log.len())).map(|it| Index(it as u32));
+    behind.find(|index| one.term_at(*index) == other.term_at(*index))
+}
+
+fn leader_completeness() -> Invariant<RaftTextbook> {
+    Invariant::<RaftTextbook>::history(
+        "leader-completeness",
+        "An entry committed in one term is in the log of every leader of a later term.",
+        LeaderCompleteness::<Index, Option<Entry>, Term>::new(),
+        |committed, observed| match observed {
+            Observed::Event { event: Event::Applied { index, .. }, state, .. } if state.leads() => {
+                committed.commit(index, &state.entry(*index).cloned(), &state.term);
+                Ok(())
+            }
+            Observed::Event { node, event: Event::Elected { term }, state } => {
+                committed.lead(node, term, |index, entry| state.entry(*index) == entry.as_ref())
+            }
+            _ => Ok(()),
+        },
+    )
+}
+
+fn state_machine_safety() -> Invariant<RaftTextbook> {
+    Invariant::history(
+        "state-machine-safety",
+        "No two servers ever apply different commands at the same index.",
+        Agreement::<Index, String>::new(),
+        |applied, observed| match observed {
+            Observed::Event { event: Event::Applied { index, command }, .. } => {
+                applied.agree_named("index", "command", *index, command.clone())
+            }
+            _ => Ok(()),
+        },
+    )
+}
+
+pub(super) fn leader_elected() -> Goal<RaftTextbook> {
+    Goal::event("leader-elected", "A leader is elected.", |event| {
+        matches!(event, Event::Elected { .. })
+    })
+}
+
+pub(super) fn command_applied() -> Goal<RaftTextbook> {
+    Goal::<RaftTextbook>::node("command-applied", "A follower applies a command.", |node| {
+        !node.state.leads() && node.state.commit > Index(0)
+    })
+}

@@ -1,0 +1,398 @@
+//! Raft by the rules of Figure 2 alone: the model to hold your own Raft to.
+//!
+//! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)* (2014),
+//! Figure 2. [`raft`](crate::raft) tells why these rules are right.
+//!
+//! The figure says exactly how a server answers each call. But leaders differ in when they send which entries:
+//! some send all that a follower lacks, some one at a time, and some send more before they have an answer.
+//! Safety does not depend on that. So **a leader here may send any part of its log to anybody, at any time**, with
+//! any commit index that it has reached. The input `replicate` makes it do so. What the input leaves open, the
+//! leader chooses, and a search tries every way.
+//!
+//! A real Raft says by that input what it has decided to send. All else follows from the rules, so
+//! `splitbrain follow` can check each line of its log. The tests of `splitbrain cover` fit it, too, whatever its
+//! own leader would send.
+//!
+//! A command is any text. The empty entry of a new leader (§8) is a command like any other. One rule is
+//! stricter than the figure's words: a late append never lowers a follower's commit index.
+//!
+//! Not modelled:
+//! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says that a
+//!   command is ever committed.
+//! - Sessions, changes of members, snapshots and pre-votes: `raft`, `raft_membership` and `raft_extensions` have
+//!   them.
+//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
+
+mod bugs;
+mod invariants;
+mod scenarios;
+
+use std::collections::BTreeSet;
+
+use splitbrain::{NodeId, Outbox, Protocol, Summary, Units, data};
+
+use crate::parts::segments::Segments;
+use crate::raft::{Index, Term};
+
+pub use bugs::Bug;
+pub use scenarios::RaftTextbookModel;
+
+/// The code of one server.
+#[data(Saved)]
+pub struct RaftTextbook {
+    /// The deliberate mistake, if any.
+    pub bug: Option<Bug>,
+}
+
+/// What a server remembers (Figure 2, *State*).
+#[data]
+pub struct Server {
+    /// The latest term that it has seen. Durable.
+    pub term: Term,
+    /// Whom it has voted for in that term. Durable.
+    pub voted_for: Option<NodeId>,
+    /// Its entries. The first has the index 1. Durable.
+    pub log: Segments<Entry>,
+    /// The last entry that it knows to be committed, and has applied.
+    pub commit: Index,
+    /// What it is.
+    pub role: Role,
+}
+
+/// An entry of a log.
+#[data(Saved)]
+#[serde(deny_unknown_fields)]
+pub struct Entry {
+    /// The term of the leader that took it.
+    pub term: Term,
+    /// What a client asked.
+    pub command: String,
+}
+
+/// What a server is.
+#[data]
+pub enum Role {
+    /// It answers leaders and candidates.
+    Follower,
+    /// It stands for election.
+    Candidate {
+        /// Who has voted for it, itself included.
+        votes: BTreeSet<NodeId>,
+    },
+    /// It replicates its log.
+    Leader {
+        /// By server, how far that one is known to have this log (`matchIndex`). Its own stays 0.
+        matched: Vec<Index>,
+    },
+}
+
+/// The two calls and their results. Each has its sender's term.
+#[data(Saved)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Message {
+    /// The RequestVote call.
+    RequestVote {
+        /// The candidate's term.
+        term: Term,
+        /// The index of its last entry.
+        last_index: Index,
+        /// The term of its last entry.
+        last_term: Term,
+    },
+    /// The result of RequestVote.
+    Vote {
+        /// The voter's term.
+        term: Term,
+        /// Whether the candidate has the vote.
+        granted: bool,
+    },
+    /// The AppendEntries call.
+    Append {
+        /// The leader's term.
+        term: Term,
+        /// The index just before the entries.
+        prev_index: Index,
+        /// The term of the entry there.
+        prev_term: Term,
+        /// The entries; none in a heartbeat.
+        entries: Segments<Entry>,
+        /// An index that the leader knows to be committed.
+        commit: Index,
+    },
+    /// The result of AppendEntries, a success.
+    Appended {
+        /// The follower's term.
+        term: Term,
+        /// The call's `prev_index` and its number of entries, added up.
+        matched: Index,
+    },
+    /// The result of AppendEntries, a failure.
+    Rejected {
+        /// The follower's term.
+        term: Term,
+    },
+}
+
+/// What only a leader takes.
+#[data(Saved)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Input {
+    /// A client's command, for the end of the log.
+    Command(String),
+    /// It is time to send one follower an append.
+    Replicate(Part),
+}
+
+/// What an append is to have. The leader chooses what is not said, and sends no more than it has.
+#[data(Copy, Default, Saved)]
+#[serde(deny_unknown_fields)]
+pub struct Part {
+    /// The index just before the entries.
+    pub prev_index: Option<u32>,
+    /// How many entries.
+    pub entries: Option<u32>,
+    /// The commit index.
+    pub commit: Option<u32>,
+}
+
+/// The only timer.
+#[data(Copy, Saved)]
+#[serde(rename_all = "snake_case")]
+pub enum Timer {
+    /// A follower or a candidate has not heard of a leader for too long.
+    Election,
+}
+
+/// What a server tells the outside.
+#[data]
+pub enum Event {
+    /// It leads from now on.
+    Elected {
+        /// In which term.
+        term: Term,
+    },
+    /// It applies a committed entry.
+    Applied {
+        /// The entry's index.
+        index: Index,
+        /// The entry's command.
+        command: String,
+    },
+}
+
+type Out = Outbox<RaftTextbook>;
+
+impl Protocol for RaftTextbook {
+    type State = Server;
+    type Message = Message;
+    type Timer = Timer;
+    type Input = Input;
+    type Event = Event;
+
+    fn start(&self, out: &mut Out) -> Server {
+        wait_for_leader(out);
+        let (term, commit) = (Term(0), Index(0));
+        Server { term, voted_for: None, log: Segments::new(), commit, role: Role::Follower }
+    }
+
+    /// Term, vote and log survive.
+    fn restart(&self, crashed: &Server, out: &mut Out) -> Server {
+        wait_for_leader(out);
+        let forgets = crashed.voted_for.is_some() && self.errs(Bug::ForgotVote, out);
+        let voted_for = crashed.voted_for.filter(|_| !forgets);
+        Server { voted_for, commit: Index(0), role: Role::Follower, ..crashed.clone() }
+    }
+
+    fn on_timeout(&self, server: &mut Server, _: Timer, out: &mut Out) {
+        wait_for_leader(out);
+        (server.term, server.voted_for) = (server.term.next(), Some(out.me()));
+        server.role = Role::Candidate { votes: BTreeSet::from([out.me()]) };
+        let (last_term, last_index) = server.end();
+        out.broadcast(Message::RequestVote { term: server.term, last_index, last_term });
+    }
+
+    fn accepts(&self, _: NodeId, server: &Server, _: &Input) -> bool {
+        server.leads()
+    }
+
+    fn on_input(&self, server: &mut Server, input: Input, out: &mut Out) {
+        match input {
+            Input::Command(command) => server.log.push(Entry { term: server.term, command }),
+            Input::Replicate(part) => server.replicate(part, out),
+        }
+    }
+
+    fn on_message(&self, server: &mut Server, from: NodeId, message: Message, out: &mut Out) {
+        let (Message::RequestVote { term, .. }
+        | Message::Vote { term, .. }
+        | Message::Append { term, .. }
+        | Message::Appended { term, .. }
+        | Message::Rejected { term }) = message;
+        if term > server.term {
+            if server.leads() {
+                wait_for_leader(out);
+            }
+            (server.term, server.voted_for, server.role) = (term, None, Role::Follower);
+        }
+        let (is_stale, term) = (term < server.term, server.term);
+        match message {
+            Message::RequestVote { last_index, last_term, .. } => {
+                let granted = !is_stale && self.votes(server, from, (last_term, last_index), out);
+                out.send(from, Message::Vote { term, granted });
+            }
+            Message::Append { .. } if is_stale => out.send(from, Message::Rejected { term }),
+            Message::Append { prev_index, prev_term, entries, commit, .. } => {
+                wait_for_leader(out);
+                server.role = Role::Follower;
+                let answer = self.append(server, (prev_term, prev_index), &entries, commit, out);
+                out.send(from, answer);
+            }
+            Message::Vote { granted: true, .. } if !is_stale => server.count_vote(from, out),
+            Message::Appended { matched, .. } if !is_stale => server.note_match(from, matched, out),
+            Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. } => {}
+        }
+    }
+
+    fn summarize(&self, server: &Server, summary: &mut Summary) {
+        let role = match server.role {
+            Role::Follower => "follower",
+            Role::Candidate { .. } => "candidate",
+            Role::Leader { .. } => "leader",
+        };
+        let (last_term, last_index) = server.end();
+        summary.field("role", role);
+        summary.field("term", server.term);
+        summary.field("voted_for", server.voted_for);
+        summary.field("last_index", last_index);
+        summary.field("last_term", last_term);
+        summary.field("commit", server.commit);
+    }
+}
+
+fn wait_for_leader(out: &mut Out) {
+    out.set_timer(Timer::Election, 600.ms()..1_200.ms());
+}
+
+impl RaftTextbook {
+    /// Gives the vote, if it is free and the candidate's log does not end before the voter's
+    /// (*RequestVote*, 2).
+    fn votes(
+        &self,
+        server: &mut Server,
+        candidate: NodeId,
+        end: (Term, Index),
+        out: &mut Out,
+    ) -> bool {
+        let granted = server.voted_for.is_none_or(|other| other == candidate)
+            && (end >= server.end() || self.errs(Bug::NoElectionRestriction, out));
+        if granted {
+            server.voted_for = Some(candidate);
+            wait_for_leader(out);
+        }
+        granted
+    }
+
+    /// Takes a leader's entries, and returns the result (*AppendEntries*, 2 to 5).
+    fn append(
+        &self,
+        server: &mut Server,
+        (prev_term, prev_index): (Term, Index),
+        entries: &Segments<Entry>,
+        commit: Index,
+        out: &mut Out,
+    ) -> Message {
+        let own = server.term_at(prev_index);
+        if !own.is_some_and(|own| own == prev_term || self.errs(Bug::NoPrevCheck, out)) {
+            return Message::Rejected { term: server.term };
+        }
+        let before = prev_index.0 as usize;
+        let known = server.log.agreeing(before, entries, |own, sent| own.term == sent.term);
+        if known < entries.len() {
+            server.log.truncate(before + known);
+            entries.range(known, entries.len()).for_each(|entry| server.log.push(entry.clone()));
+        }
+        let (matched, (_, last)) = (Index((before + entries.len()) as u32), server.end());
+        let overreaches = matched < commit.min(last) && self.errs(Bug::CommitBeyondMatch, out);
+        server.commit_up_to(commit.min(if overreaches { last } else { matched }), out);
+        Message::Appended { term: server.term, matched }
+    }
+
+    /// Whether it has that bug. Ask where the bug makes a difference: this marks the line.
+    fn errs(&self, bug: Bug, out: &mut Out) -> bool {
+        let errs = self.bug == Some(bug);
+        if errs {
+            out.mark(bug.name());
+        }
+        errs
+    }
+}
+
+impl Server {
+    /// Whether it leads its term.
+    pub fn leads(&self) -> bool {
+        matches!(self.role, Role::Leader { .. })
+    }
+
+    /// Its entry of that index.
+    pub fn entry(&self, index: Index) -> Option<&Entry> {
+        self.log.get((index.0 as usize).checked_sub(1)?)
+    }
+
+    /// The term of that entry. Every log has the index 0, with the term 0.
+    fn term_at(&self, index: Index) -> Option<Term> {
+        if index == Index(0) { Some(Term(0)) } else { self.entry(index).map(|entry| entry.term) }
+    }
+
+    /// The term and the index of its last entry.
+    fn end(&self) -> (Term, Index) {
+        (self.log.last().map_or(Term(0), |entry| entry.term), Index(self.log.len() as u32))
+    }
+
+    fn count_vote(&mut self, voter: NodeId, out: &mut Out) {
+        let Role::Candidate { votes } = &mut self.role else { return };
+        votes.insert(voter);
+        if 2 * votes.len() > out.cluster() {
+            self.role = Role::Leader { matched: vec![Index(0); out.cluster()] };
+            out.cancel_timer(Timer::Election);
+            out.emit(Event::Elected { term: self.term });
+        }
+    }
+
+    /// Sends a part of the log to a follower.
+    fn replicate(&self, part: Part, out: &mut Out) {
+        let peers: Vec<NodeId> = out.peers().collect();
+        let to = peers[out.choose(peers.len() as u32) as usize];
+        let mut up_to = |most: u32, said: Option<u32>| {
+            said.map_or_else(|| out.choose(most + 1), |it| it.min(most))
+        };
+        let prev_index = Index(up_to(self.log.len() as u32, part.prev_index));
+        let mut entries = self.log.behind(prev_index.0 as usize);
+        entries.truncate(up_to(entries.len() as u32, part.entries) as usize);
+        let commit = Index(up_to(self.commit.0, part.commit));
+        let prev_term = self.term_at(prev_index).expect("an index within the log");
+        out.send(to, Message::Append { term: self.term, prev_index, prev_term, entries, commit });
+    }
+
+    /// A follower has the log that far. An entry of the leader's own term is committed once a majority has it
+    /// (*Rules for Servers*, *Leaders*).
+    fn note_match(&mut self, follower: NodeId, index: Index, out: &mut Out) {
+        let (_, last) = self.end();
+        let Role::Leader { matched } = &mut self.role else { return };
+        matched[follower.index()] = matched[follower.index()].max(index);
+        let mut held = matched.clone();
+        held[out.me().index()] = last;
+        held.sort();
+        let by_majority = held[(held.len() - 1) / 2];
+        if self.term_at(by_majority) == Some(self.term) {
+            self.commit_up_to(by_majority, out);
+        }
+    }
+
+    fn commit_up_to(&mut self, index: Index, out: &mut Out) {
+        while self.commit < index {
+            self.commit = self.commit.next();
+            let command = self.entry(self.commit).expect("a committed entry").command.clone();
+            out.emit(Event::Applied { index: self.commit, command });
+        }
+    }
+}

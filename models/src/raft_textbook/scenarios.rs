@@ -1,0 +1,176 @@
+//! The systems that it is checked in.
+
+use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::{Act, ClientId, Faults, Firing, Links, NodeId, Scenario, Step, To, Units};
+
+use super::bugs::BUGS;
+use super::{Bug, Input, Message, Part, RaftTextbook, Timer, invariants};
+use crate::parts::named::nodes_named;
+use crate::raft::{Index, Term};
+
+/// Figure 2 in the catalog.
+#[derive(Clone, Copy, Debug)]
+pub struct RaftTextbookModel;
+
+impl Listed for RaftTextbookModel {
+    type Protocol = RaftTextbook;
+
+    const INFO: ModelInfo<RaftTextbook> = ModelInfo {
+        name: "raft_textbook",
+        about: "Raft by the rules of Figure 2 alone, with a leader that may send any part of its log: the \
+                model for logs and tests of your own Raft.",
+        source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
+                 (Extended Version), 2014, Figures 2 and 3",
+        prose: include_str!("mod.rs"),
+        picture: Some(("replication", "command-applied")),
+        parameters: PARAMETERS,
+        scenarios: SCENARIOS,
+        bugs: BUGS,
+        ..ModelInfo::new(build)
+    };
+}
+
+fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
+    let (nodes, crashes) = (ask.count("nodes"), ask.count("crashes"));
+    let turns = nodes_named(ask, "turns", 0..nodes as u8, "set `nodes` higher")?;
+    let elections =
+        if turns.is_empty() { Firing::Times(ask.count("elections")) } else { Firing::Turns(turns) };
+    let protocol = RaftTextbook { bug: ask.bug.and_then(Bug::named) };
+    let commands = (0..ask.get("commands")).map(|number| Input::Command(format!("c{number}")));
+    let appends = (0..ask.get("appends")).map(|_| Input::Replicate(Part::default()));
+    let mut scenario = Scenario::new(ask.scenario, protocol, nodes.into())
+        .links(Links::Set)
+        .timer("elections", |_| true, elections)
+        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
+        .storm(storm())
+        .goal(invariants::leader_elected());
+    for inputs in [commands.collect(), appends.collect::<Vec<_>>()] {
+        if !inputs.is_empty() {
+            scenario = scenario.client(inputs.into_iter().map(|input| (To::Any, input)));
+        }
+    }
+    if ["replication", "rivals", "storm"].contains(&ask.scenario) {
+        scenario = scenario.goal(invariants::command_applied());
+    }
+    if let Some((name, steps)) = prefix(ask.scenario) {
+        scenario = scenario.after(name, steps);
+    }
+    Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
+}
+
+/// The steps that a scenario begins behind, and what they stand for.
+fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
+    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
+    // The term of a call, and the term of the only entry of its sender, or 0.
+    let call = |term, last: u32| Message::RequestVote {
+        term: Term(term),
+        last_index: Index(last.min(1)),
+        last_term: Term(last),
+    };
+    let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
+    let elected = |leader, voter, term, last| {
+        vec![
+            Step::new(leader, Act::Timeout(Timer::Election)),
+            arrives(leader, voter, call(term, last)),
+            arrives(voter, leader, Message::Vote { term: Term(term), granted: true }),
+        ]
+    };
+    let asked = |leader, command: &str| {
+        let input = Input::Command(command.to_string());
+        vec![Step::new(leader, Act::Input { client: ClientId(2), input })]
+    };
+    let rivals =
+        [elected(n0, n1, 1, 0), asked(n0, "a"), elected(n1, n2, 2, 0), asked(n1, "b")].concat();
+    match scenario {
+        "rivals" => Some(("n0 leads term 1, n1 term 2, each with an entry of its own", rivals)),
+        "figure-8" => Some((
+            "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3",
+            [rivals, vec![arrives(n1, n0, call(2, 0))], elected(n0, n2, 3, 1)].concat(),
+        )),
+        _ => None,
+    }
+}
+
+/// Clients ask for a command now and then. Mostly they let the leader send what it likes.
+fn storm() -> Storm<RaftTextbook> {
+    Storm::default()
+        .lasts(20.s(), 2.s())
+        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .clients(3, |_, client, asked| {
+            let input = match asked % 8 {
+                0 => Input::Command(format!("{client}.{}", asked / 8)),
+                _ => Input::Replicate(Part::default()),
+            };
+            Some((To::Any, input))
+        })
+}
+
+const PARAMETERS: &[Parameter] = &[
+    Parameter { name: "nodes", about: "Servers.", default: 3, range: 2..=9 },
+    Parameter {
+        name: "elections",
+        about: "Election timeouts, at any server; `turns` replaces it.",
+        default: 0,
+        range: 0..=20,
+    },
+    Parameter {
+        name: "turns",
+        about: "Whose election timers fire, a digit each: 121 is n0, n1, n0. 0 is any server.",
+        default: 0,
+        range: 0..=999_999_999,
+    },
+    Parameter { name: "commands", about: "Commands.", default: 0, range: 0..=9 },
+    Parameter { name: "appends", about: "Appends that leaders send.", default: 0, range: 0..=20 },
+    Parameter {
+        name: "crashes",
+        about: "Crashes, and as many restarts.",
+        default: 0,
+        range: 0..=5,
+    },
+];
+
+const SCENARIOS: &[ScenarioInfo] = &[
+    ScenarioInfo {
+        name: "election",
+        about: "Two elections and a crash.",
+        engine: Engine::Explore,
+        settings: &[("elections", 2), ("crashes", 1)],
+    },
+    ScenarioInfo {
+        name: "replication",
+        about: "n0 leads, takes two commands, and sends two appends; a server crashes.",
+        engine: Engine::Explore,
+        settings: &[("turns", 1), ("commands", 2), ("appends", 2), ("crashes", 1)],
+    },
+    ScenarioInfo {
+        name: "takeover",
+        about: "n0 may lead, then n1; a command that n0 committed is not lost.",
+        engine: Engine::Explore,
+        settings: &[("turns", 12), ("commands", 1), ("appends", 1)],
+    },
+    ScenarioInfo {
+        name: "rivals",
+        about: "Two leaders have an entry each; the later one's replaces the other.",
+        engine: Engine::Explore,
+        settings: &[("commands", 1), ("appends", 2)],
+    },
+    ScenarioInfo {
+        name: "figure-8",
+        about: "A leader replicates an entry of an earlier term, and may not commit it by counting.",
+        engine: Engine::Explore,
+        settings: &[("turns", 2), ("commands", 1), ("appends", 1)],
+    },
+    ScenarioInfo {
+        name: "deep",
+        about: "Two elections at any server, two commands and two appends.",
+        engine: Engine::ExploreDeep,
+        settings: &[("elections", 2), ("commands", 2), ("appends", 2)],
+    },
+    ScenarioInfo {
+        name: "storm",
+        about: "Three servers lose messages, are cut off, stand still, crash and come back.",
+        engine: Engine::Simulate,
+        settings: &[("crashes", 1)],
+    },
+];

@@ -1,0 +1,57 @@
+//! Figure 2 with a leader that may send anything: its scenarios, and what an append may have.
+
+use super::common;
+use splitbrain::catalog::Model;
+use splitbrain::conformance::Log;
+use splitbrain_models::raft_textbook::{Bug, RaftTextbookModel};
+
+#[test]
+fn it_holds_in_every_small_scenario() {
+    // States, transitions, depth.
+    let table = [
+        ("election", (6_680, 47_613, 12)),
+        ("replication", (23_225, 171_578, 16)),
+        ("takeover", (4_771, 46_928, 16)),
+        ("rivals", (25_821, 294_474, 11)),
+        ("figure-8", (4_804, 70_184, 10)),
+    ];
+    common::small_scenarios_are(&RaftTextbookModel, &table.map(|(name, _)| name));
+    common::hold_as_large(&RaftTextbookModel, &table, &common::up_to(300_000));
+}
+
+#[test]
+fn it_holds_where_its_mistakes_show() {
+    common::protocol_holds_where_bugs_show(&RaftTextbookModel, 300_000, |_| true);
+}
+
+#[test]
+fn mistakes_are_found_by_their_names() {
+    let listed = RaftTextbookModel.bugs();
+    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+}
+
+#[test]
+fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
+    let storm = common::scenario(&RaftTextbookModel, "storm", None, &[]);
+    let sends = |prev: u32, entries: u32, commit: u32| {
+        let part = format!(r#""prev_index":{prev},"entries":{entries},"commit":{commit}"#);
+        let lines = format!(
+            r#"{{"node":"n0","input":{{"command":"a"}}}}
+               {{"node":"n0","input":{{"command":"b"}}}}
+               {{"node":"n0","input":"replicate",{part}}}
+               {{"node":"n0","send":"append","to":"n2",{part}}}"#
+        );
+        let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
+        storm.follow(&log.and("append", lines).always("all"))
+    };
+    for (prev, entries) in [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (2, 0)] {
+        sends(prev, entries, 0).assert_fits();
+    }
+    for (found, field) in [
+        (sends(3, 0, 0), "append.prev_index"),
+        (sends(1, 2, 0), "the length of append.entries"),
+        (sends(0, 2, 1), "append.commit"),
+    ] {
+        assert_eq!(found.assert_does_not_fit().could[0].differences[0].field, field, "{found}");
+    }
+}
