@@ -1,7 +1,7 @@
 //! A model's values as JSON, and whether what a system says of a value fits it.
 //!
-//! A system may say less than the model knows. It may leave out fields and the names around a value, and
-//! give the length of a list for the list. Names fit whatever their case is.
+//! A system may say less than the model knows. It may leave out fields and the names around a part of a
+//! value, and give the length of a list for the list. Names fit whatever their case is.
 
 use std::borrow::Cow;
 use std::fmt::{self, Debug};
@@ -123,8 +123,9 @@ pub(super) fn plain(name: &str) -> String {
     letters(name).collect()
 }
 
+/// Whether it may be a name. Other texts are equal only letter by letter.
 fn is_word(text: &str) -> bool {
-    text.starts_with(char::is_alphabetic)
+    text.starts_with(char::is_alphabetic) && letters(text).all(char::is_alphanumeric)
 }
 
 fn same_word(one: &str, other: &str) -> bool {
@@ -417,7 +418,7 @@ mod tests {
     fn what_fits_a_value_has_its_key_and_nothing_false_fits() {
         let value = json!({"append": {"term": 1, "by": "n0", "entries": [{"term": 1}],
             "next": {"index": 5}, "role": {"pre_candidate": {"votes": []}}, "vote": null,
-            "counts": {"n0": 1, "n2": 1}}});
+            "counts": {"n0": 1, "n2": 1}, "command": "add -3"}});
         for (said, fits) in [
             (json!({}), true),
             (json!("Append"), true),
@@ -443,6 +444,8 @@ mod tests {
             (json!({"counts": {"1": 1, "n1": 1}}), true),
             (json!({"counts": {"n0": 1}}), false),
             (json!({"counts": {}}), false),
+            (json!({"command": "add -3"}), true),
+            (json!({"command": "add 3"}), false),
         ] {
             let names = names();
             assert_eq!(names.fits(&said, &value), fits, "{said}");

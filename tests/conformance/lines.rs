@@ -62,12 +62,16 @@ fn a_report_calls_nodes_as_the_log_does() {
 
 #[test]
 fn a_field_of_the_state_can_be_left_out() {
-    for state in [r#""state":{"commit":7,"#, r#""state.commit":7,"state":{"#] {
-        let log = with(r#""state":{"#, state).always("receive,timeout,input");
-        followed(log.clone().ignore("state.commit")).expect("a log").assert_fits();
+    for (state, field) in [
+        (r#"{"term":1,"commit":7}"#, "state.commit"),
+        (r#"{"term":1,"peers":{"down":2}}"#, "state.peers.down"),
+        (r#""State { term: 1, peers: 3 }""#, "state.peers"),
+    ] {
+        let log = with(r#"{"term":1,"voted_for":"n0"}"#, state).always("receive,timeout,input");
+        followed(log.clone()).expect("a log").assert_does_not_fit();
+        let found = followed(log.ignore(field)).expect("a log");
+        assert!(found.verdict.holds(), "{field}: {found}");
     }
-    let log = with(r#""state":{"#, r#""state":{"commit":7,"#).always("receive,timeout,input");
-    followed(log).expect("a log").assert_does_not_fit();
 }
 
 #[test]
@@ -212,7 +216,16 @@ fn a_crash_may_undo_the_step_before_it_unless_another_node_has_heard_of_that() {
     assert!(found.notes[0].contains("a crash has undone the step before it"), "{found}");
 
     let heard = followed(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
-    heard.expect("a log").assert_does_not_fit();
+    assert_eq!(heard.expect("a log").assert_does_not_fit().hints, [""; 0]);
+}
+
+#[test]
+fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
+    let asked: String = ELECTED.lines().take(5).map(|line| format!("{line}\n")).collect();
+    let restart = r#"{"node":"n1","life":"restart","state":{"term":1,"voted_for":null}}"#;
+    let found = followed(Log::new("log", asked + restart).always("all")).expect("a log");
+    assert!(found.assert_does_not_fit().hints[0].contains("in several writes"), "{found}");
+    assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are told");
 }
 
 #[test]

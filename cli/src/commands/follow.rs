@@ -89,8 +89,11 @@ fn log_of(follow: &Follow) -> Result<Log, Problem> {
 
 fn tell_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
     if followed.steps > DRAWN || followed.steps > 0 && followed.explained < followed.lines {
-        page.gap();
-        page.headline(Mood::Plain, "The run's last steps");
+        if !followed.last_steps.is_empty() {
+            let whose = if followed.mismatch.is_some() { "That node's" } else { "The run's" };
+            page.gap();
+            page.headline(Mood::Plain, &format!("{whose} last steps"));
+        }
         followed.last_steps.iter().for_each(|step| page.row_of(0, "", step));
     } else if followed.steps > 0 {
         page.gap();

@@ -41,7 +41,7 @@ pub struct Followed {
     pub advice: Vec<String>,
     /// What else a reader should know.
     pub notes: Vec<String>,
-    /// The last steps of the run, in words.
+    /// The last steps of the run, in words; where there is a mismatch, those of its node.
     pub last_steps: Vec<String>,
     /// The run as a file that can be replayed and played; of a long one, its beginning.
     #[serde(skip)]

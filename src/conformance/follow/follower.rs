@@ -11,7 +11,7 @@ use super::channel::{Channel, LinkFaults, Parcel};
 use super::explanation::{Evidence, Explanation, Move, NodePhase, NodeSoFar};
 use super::line::{LogLine, Verb};
 use super::log::NodeLines;
-use super::mismatch::NearMiss;
+use super::mismatch::{NearMiss, step_in_words};
 use super::views::{Viewed, Views};
 use crate::conformance::Oversight;
 use crate::protocol::NodeId;
@@ -224,7 +224,9 @@ impl<'a> Follower<'a> {
             }
             let step = Step { node: me, act: cause.act.clone(), choices: self.out.choices.taken() };
             if let Err(panicked) = happened {
-                self.refuse(run, me, || format!("at `{step}`, {}", panicked.reason(me)));
+                self.refuse(run, me, || {
+                    format!("{}; {}", step_in_words(&step), panicked.reason(me))
+                });
                 continue;
             }
             let sends = self.out.sends.iter().map(|(to, it)| (Some(*to), Verb::Send, it));

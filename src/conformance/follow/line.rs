@@ -126,10 +126,8 @@ impl LineReader {
         let node = fields.remove("node").or(in_span);
         let verb = verb_of(&fields, node.is_some())?;
         let mut state = fields.remove("state").map(|state| opened(state, "state", &mut false));
-        if let Some(Json::Object(parts)) = &mut state {
-            parts.retain(|name, _| {
-                !self.ignored.iter().any(|it| it.strip_prefix("state.") == Some(name))
-            });
+        for path in self.ignored.iter().filter_map(|it| it.strip_prefix("state.")) {
+            state.iter_mut().for_each(|state| leave_out(state, path));
         }
         if verb.is_none() && state.is_none() {
             return Ok(None);
@@ -197,6 +195,20 @@ fn has(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
         own == name && scalar(it).is_some_and(|it| it == value)
             || it.as_object().is_some_and(|inner| has(inner, name, value))
     })
+}
+
+/// Removes a field such as `peers.down`, whatever names are around its parts.
+fn leave_out(value: &mut Json, path: &str) {
+    let Json::Object(fields) = value else { return };
+    let (name, rest) = path.split_once('.').unwrap_or((path, ""));
+    match (fields.contains_key(name), rest, fields.len()) {
+        (true, "", _) => drop(fields.remove(name)),
+        (true, ..) => leave_out(&mut fields[name], rest),
+        (false, _, 1) => fields.values_mut().for_each(|inner| leave_out(inner, path)),
+        (false, ..) => return,
+    }
+    // `{}` would say that the part is empty.
+    fields.retain(|own, it| own != name || it.as_object().is_none_or(|it| !it.is_empty()));
 }
 
 /// The node that the innermost of `tracing`'s spans names.

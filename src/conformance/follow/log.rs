@@ -100,7 +100,13 @@ impl Log {
     /// A text of the model's with the log's own names for the nodes, if it has any. What is quoted stays.
     pub(super) fn in_names(&self, text: &str) -> String {
         let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
-        let parts = text.split('"').enumerate().map(|(at, part)| match at % 2 {
+        let mut is_escaped = false;
+        let is_quote = |letter: char| {
+            let is_quote = letter == '"' && !is_escaped;
+            is_escaped = letter == '\\' && !is_escaped;
+            is_quote
+        };
+        let parts = text.split(is_quote).enumerate().map(|(at, part)| match at % 2 {
             0 => NodeId::renamed(part, &name_of),
             _ => part.to_string(),
         });

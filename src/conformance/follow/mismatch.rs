@@ -7,7 +7,7 @@ use std::rc::Rc;
 use serde_json::Value as Json;
 
 use super::beam::Beam;
-use super::explanation::{Evidence, Explanation};
+use super::explanation::{Evidence, Explanation, NodePhase};
 use super::followed::{Alternative, Mismatch};
 use super::follower::{Follower, Reaction};
 use super::line::{LogLine, Verb};
@@ -282,6 +282,13 @@ impl Follower<'_> {
             let choose = choose_among(&shown, kind).replace("choose one of", "it has done");
             let choose = if shown.is_empty() { String::new() } else { format!("; {choose}") };
             hints.push(format!("up to there, the model has done no `{verb} {kind}`{choose}"));
+        }
+        if line.ends_a_life() && run.of(line.node).phase == NodePhase::Dying {
+            hints.push(format!(
+                "{} died within its last step, and the model keeps all of a step or none; does your node keep \
+                 one in several writes?",
+                line.node
+            ));
         }
         let sender = line.peer.filter(|_| lacks_a_step && line.verb == Some(Verb::Receive));
         if let Some(from) =

@@ -143,7 +143,9 @@ fn search(
     for it in moves.iter().filter(|it| it.evidence != Evidence::Cause) {
         *guessed.entry(follower.named(&it.step.act)).or_insert(0) += 1;
     }
-    let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();
+    let mut told = moves.clone();
+    told.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
+    let last_steps = told[told.len().saturating_sub(LAST_STEPS)..].iter();
     let (logged, unlogged) = follower.kinds_in_words();
     let file =
         Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
