@@ -172,7 +172,7 @@ def run(seed: int) -> None:
             happen(nodes[to], cause, nodes[to].receive(sender, message))
 
 
-def feed(node: Server, fed: Json | str) -> Sends:
+def feed(node: Server, fed: Any) -> Sends:
     match fed:
         case "restart":
             return node.restart()

@@ -25,6 +25,17 @@ fn it_holds_where_its_mistakes_show() {
 }
 
 #[test]
+fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
+    for (name, settings) in [
+        ("figure-8", &[("noop", 1)][..]),
+        ("replication", &[("noop", 1), ("durable-commit", 1), ("commands", 0)]),
+    ] {
+        let scenario = common::scenario(&RaftTextbookModel, name, None, settings);
+        let _ = common::holds(&scenario, &common::up_to(300_000));
+    }
+}
+
+#[test]
 fn mistakes_are_found_by_their_names() {
     let listed = RaftTextbookModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
@@ -47,11 +58,22 @@ fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
     for (prev, entries) in [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (2, 0)] {
         sends(prev, entries, 0).assert_fits();
     }
-    for (found, field) in [
-        (sends(3, 0, 0), "append.prev_index"),
-        (sends(1, 2, 0), "the length of append.entries"),
-        (sends(0, 2, 1), "append.commit"),
+    for (found, why) in [
+        (sends(3, 0, 0), "prev_index is 3, but this leader may send 2 at most"),
+        (sends(1, 2, 0), "entries is 2, but this leader may send 1 at most"),
+        (sends(0, 2, 1), "commit is 1, but this leader may send 0 at most"),
     ] {
-        assert_eq!(found.assert_does_not_fit().could[0].differences[0].field, field, "{found}");
+        assert!(found.assert_does_not_fit().could[0].why.contains(why), "{found}");
     }
+}
+
+#[test]
+fn an_append_without_its_input_is_guessed() {
+    let append = r#"{"node":"n0","input":{"command":"a"}}
+                    {"node":"n0","send":"append","to":"n1","entries":1}"#;
+    let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
+    let found =
+        common::scenario(&RaftTextbookModel, "storm", None, &[]).follow(&log.and("append", append));
+    found.assert_fits();
+    assert_eq!(found.guessed, [("input replicate".to_string(), 1)]);
 }

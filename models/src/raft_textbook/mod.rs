@@ -13,15 +13,18 @@
 //! `splitbrain follow` can check each line of its log. The tests of `splitbrain cover` fit it, too, whatever its
 //! own leader would send.
 //!
-//! A command is any text. The empty entry of a new leader (§8) is a command like any other. One rule is
-//! stricter than the figure's words: a late append never lowers a follower's commit index.
+//! A command is any text. With `noop`, a new leader appends the empty one (§8).
+//!
+//! One rule is stricter than the figure's words: a late append never lowers a follower's commit index. And a
+//! server applies an entry as soon as it knows that the entry is committed.
 //!
 //! Not modelled:
 //! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says that a
 //!   command is ever committed.
 //! - Sessions, changes of members, snapshots and pre-votes: `raft`, `raft_membership` and `raft_extensions` have
 //!   them.
-//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
+//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave, and a crash
+//!   keeps all of it or none.
 
 mod bugs;
 mod invariants;
@@ -40,6 +43,10 @@ pub use scenarios::RaftTextbookModel;
 /// The code of one server.
 #[data(Saved)]
 pub struct RaftTextbook {
+    /// Whether a new leader appends an entry with an empty command (§8).
+    pub noop: bool,
+    /// Whether the commit index is on disk, too.
+    pub durable_commit: bool,
     /// The deliberate mistake, if any.
     pub bug: Option<Bug>,
 }
@@ -143,7 +150,9 @@ pub enum Input {
     Replicate(Part),
 }
 
-/// What an append is to have. The leader chooses what is not said, and sends no more than it has.
+/// What an append is to have. The leader chooses what is not said.
+///
+/// Its handler panics if this is more than the leader has, so that such a log does not fit.
 #[data(Copy, Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Part {
@@ -200,7 +209,8 @@ impl Protocol for RaftTextbook {
         wait_for_leader(out);
         let forgets = crashed.voted_for.is_some() && self.errs(Bug::ForgotVote, out);
         let voted_for = crashed.voted_for.filter(|_| !forgets);
-        Server { voted_for, commit: Index(0), role: Role::Follower, ..crashed.clone() }
+        let commit = if self.durable_commit { crashed.commit } else { Index(0) };
+        Server { voted_for, commit, role: Role::Follower, ..crashed.clone() }
     }
 
     fn on_timeout(&self, server: &mut Server, _: Timer, out: &mut Out) {
@@ -247,7 +257,7 @@ impl Protocol for RaftTextbook {
                 let answer = self.append(server, (prev_term, prev_index), &entries, commit, out);
                 out.send(from, answer);
             }
-            Message::Vote { granted: true, .. } if !is_stale => server.count_vote(from, out),
+            Message::Vote { granted: true, .. } if !is_stale => self.count_vote(server, from, out),
             Message::Appended { matched, .. } if !is_stale => server.note_match(from, matched, out),
             Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. } => {}
         }
@@ -290,6 +300,20 @@ impl RaftTextbook {
             wait_for_leader(out);
         }
         granted
+    }
+
+    /// A candidate leads once a majority has voted for it.
+    fn count_vote(&self, server: &mut Server, voter: NodeId, out: &mut Out) {
+        let Role::Candidate { votes } = &mut server.role else { return };
+        votes.insert(voter);
+        if 2 * votes.len() > out.cluster() {
+            server.role = Role::Leader { matched: vec![Index(0); out.cluster()] };
+            out.cancel_timer(Timer::Election);
+            out.emit(Event::Elected { term: server.term });
+            if self.noop {
+                server.log.push(Entry { term: server.term, command: String::new() });
+            }
+        }
     }
 
     /// Takes a leader's entries, and returns the result (*AppendEntries*, 2 to 5).
@@ -348,27 +372,19 @@ impl Server {
         (self.log.last().map_or(Term(0), |entry| entry.term), Index(self.log.len() as u32))
     }
 
-    fn count_vote(&mut self, voter: NodeId, out: &mut Out) {
-        let Role::Candidate { votes } = &mut self.role else { return };
-        votes.insert(voter);
-        if 2 * votes.len() > out.cluster() {
-            self.role = Role::Leader { matched: vec![Index(0); out.cluster()] };
-            out.cancel_timer(Timer::Election);
-            out.emit(Event::Elected { term: self.term });
-        }
-    }
-
     /// Sends a part of the log to a follower.
     fn replicate(&self, part: Part, out: &mut Out) {
         let peers: Vec<NodeId> = out.peers().collect();
         let to = peers[out.choose(peers.len() as u32) as usize];
-        let mut up_to = |most: u32, said: Option<u32>| {
-            said.map_or_else(|| out.choose(most + 1), |it| it.min(most))
+        let mut up_to = |most: u32, field: &str, said: Option<u32>| {
+            let taken = said.unwrap_or_else(|| out.choose(most + 1));
+            assert!(taken <= most, "{field} is {taken}, but this leader may send {most} at most");
+            taken
         };
-        let prev_index = Index(up_to(self.log.len() as u32, part.prev_index));
+        let prev_index = Index(up_to(self.log.len() as u32, "prev_index", part.prev_index));
         let mut entries = self.log.behind(prev_index.0 as usize);
-        entries.truncate(up_to(entries.len() as u32, part.entries) as usize);
-        let commit = Index(up_to(self.commit.0, part.commit));
+        entries.truncate(up_to(entries.len() as u32, "entries", part.entries) as usize);
+        let commit = Index(up_to(self.commit.0, "commit", part.commit));
         let prev_term = self.term_at(prev_index).expect("an index within the log");
         out.send(to, Message::Append { term: self.term, prev_index, prev_term, entries, commit });
     }

@@ -36,8 +36,9 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
     let turns = nodes_named(ask, "turns", 0..nodes as u8, "set `nodes` higher")?;
     let elections =
         if turns.is_empty() { Firing::Times(ask.count("elections")) } else { Firing::Turns(turns) };
-    let protocol = RaftTextbook { bug: ask.bug.and_then(Bug::named) };
-    let commands = (0..ask.get("commands")).map(|number| Input::Command(format!("c{number}")));
+    let [noop, durable_commit] = ["noop", "durable-commit"].map(|name| ask.get(name) == 1);
+    let protocol = RaftTextbook { noop, durable_commit, bug: ask.bug.and_then(Bug::named) };
+    let commands = (0..ask.get("commands")).map(|number| Input::Command(format!("x{number}")));
     let appends = (0..ask.get("appends")).map(|_| Input::Replicate(Part::default()));
     let mut scenario = Scenario::new(ask.scenario, protocol, nodes.into())
         .links(Links::Set)
@@ -53,19 +54,19 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
     if ["replication", "rivals", "storm"].contains(&ask.scenario) {
         scenario = scenario.goal(invariants::command_applied());
     }
-    if let Some((name, steps)) = prefix(ask.scenario) {
+    if let Some((name, steps)) = prefix(ask.scenario, noop) {
         scenario = scenario.after(name, steps);
     }
     Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
 }
 
 /// The steps that a scenario begins behind, and what they stand for.
-fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
+fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
-    // The term of a call, and the term of the only entry of its sender, or 0.
+    // The term of a call, and the term in which its sender has led and taken a command, or 0.
     let call = |term, last: u32| Message::RequestVote {
         term: Term(term),
-        last_index: Index(last.min(1)),
+        last_index: Index(if last == 0 { 0 } else { 1 + u32::from(noop) }),
         last_term: Term(last),
     };
     let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
@@ -92,14 +93,14 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
     }
 }
 
-/// Clients ask for a command now and then. Mostly they let the leader send what it likes.
+/// One client asks for a command now and then. Otherwise they let the leader send what it likes.
 fn storm() -> Storm<RaftTextbook> {
     Storm::default()
         .lasts(20.s(), 2.s())
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, client, asked| {
-            let input = match asked % 8 {
-                0 => Input::Command(format!("{client}.{}", asked / 8)),
+            let input = match (client, asked % 4) {
+                (ClientId(0), 0) => Input::Command(format!("x{}", asked / 4)),
                 _ => Input::Replicate(Part::default()),
             };
             Some((To::Any, input))
@@ -127,6 +128,18 @@ const PARAMETERS: &[Parameter] = &[
         about: "Crashes, and as many restarts.",
         default: 0,
         range: 0..=5,
+    },
+    Parameter {
+        name: "noop",
+        about: "1: a new leader appends an empty command.",
+        default: 0,
+        range: 0..=1,
+    },
+    Parameter {
+        name: "durable-commit",
+        about: "1: the commit index survives a crash.",
+        default: 0,
+        range: 0..=1,
     },
 ];
 
@@ -171,6 +184,6 @@ const SCENARIOS: &[ScenarioInfo] = &[
         name: "storm",
         about: "Three servers lose messages, are cut off, stand still, crash and come back.",
         engine: Engine::Simulate,
-        settings: &[("crashes", 1)],
+        settings: &[("elections", 2), ("crashes", 1)],
     },
 ];
