@@ -64,6 +64,16 @@ pub const BRIDGES: [(Bridge, Shows, Shows); 15] = [
     (Bridge::Sessions, Some("state.last_index"), Some("state.last_index")),
 ];
 
+/// The bridges that the model `raft_textbook` needs, with `noop` and `durable-commit`.
+pub const TEXTBOOK: [Bridge; 6] = [
+    Bridge::StaleCalls,
+    Bridge::CountedRefusals,
+    Bridge::KnownLeader,
+    Bridge::CommitByVote,
+    Bridge::Heartbeats,
+    Bridge::BelowCommit,
+];
+
 /// A fault that is put into the crate. Each makes `voted_for` wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
@@ -80,14 +90,19 @@ pub const FAULTS: [Fault; 2] = [Fault::ForgetsVote, Fault::ComparesLengths];
 pub struct Setup {
     bridged: bool,
     but: Option<Bridge>,
+    /// Whether only the bridges stand that the model `raft_textbook` needs.
+    textbook: bool,
     pub fault: Option<Fault>,
 }
 
 impl Setup {
     /// The crate as it is published.
-    pub const BARE: Setup = Setup { bridged: false, but: None, fault: None };
+    pub const BARE: Setup = Setup { bridged: false, but: None, textbook: false, fault: None };
     /// The crate behind every bridge.
     pub const BRIDGED: Setup = Setup { bridged: true, ..Setup::BARE };
+
+    /// The crate behind the bridges of [`TEXTBOOK`].
+    pub const TEXTBOOK: Setup = Setup { textbook: true, ..Setup::BRIDGED };
 
     pub fn without(self, bridge: Bridge) -> Setup {
         Setup { but: Some(bridge), ..self }
@@ -98,7 +113,7 @@ impl Setup {
     }
 
     pub fn has(self, bridge: Bridge) -> bool {
-        self.bridged && self.but != Some(bridge)
+        self.bridged && self.but != Some(bridge) && (!self.textbook || TEXTBOOK.contains(&bridge))
     }
 }
 

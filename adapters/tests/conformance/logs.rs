@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde_json::{Value as Json, json};
+use splitbrain::Verdict;
 use splitbrain::conformance::{Followed, Log, Response, Stimulus};
 use splitbrain_models::raft::Timer;
 
@@ -12,11 +13,7 @@ use crate::bridges::{BRIDGES, FAULTS, Fault, Setup};
 use crate::model;
 use crate::run::{Step, run};
 
-const SEEDS: Range<u64> = 0..20;
-
-/// Without bridges, seven of the other eight seeds stay undecided. There a follower that is behind catches
-/// up, and the search would have to guess several round trips before the leader's next line.
-const BARE_SEEDS: Range<u64> = 0..12;
+pub const SEEDS: Range<u64> = 0..20;
 
 /// Follows a log with every cause, message, applied entry and state, so the search may guess nothing.
 fn follow_all(steps: &[Step]) -> Followed {
@@ -103,16 +100,21 @@ fn a_log_does_not_fit_with_a_fault() {
     }
 }
 
+/// The search must guess every message here, and does not always find a run.
 #[test]
-fn without_bridges_the_states_fit() {
-    let mut lines = 0;
-    for seed in BARE_SEEDS {
+fn without_bridges_most_logs_of_states_fit_and_none_is_refuted() {
+    let (mut lines, mut undecided) = (0, Vec::new());
+    for seed in SEEDS {
         let followed = follow_states(&run(Setup::BARE, seed), HIDDEN_ROLE);
+        if matches!(followed.verdict, Verdict::Inconclusive { .. }) {
+            undecided.push(seed);
+            continue;
+        }
         followed.assert_fits();
         assert!(followed.notes.is_empty(), "{followed}");
         lines += followed.explained;
     }
-    assert_eq!(lines, 1_459);
+    assert_eq!((lines, undecided), (1_624, vec![12, 13, 14, 16, 17, 18, 19]));
 }
 
 /// These logs say too little to rule out every run, so the search only gets stuck.

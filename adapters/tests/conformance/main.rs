@@ -3,6 +3,7 @@
 //! - `server` runs a node of the crate, and `words` translates its messages;
 //! - `bridges` lists where the two differ, and `bridged` makes up for each difference;
 //! - `run` lets three nodes meet faults, and `logs` holds what they do to the model;
+//! - `textbook` holds it to the rules of Figure 2 alone, with its own way to send appends;
 //! - `made_tests` replays the model's tests on the crate.
 
 mod bridged;
@@ -11,6 +12,7 @@ mod logs;
 mod made_tests;
 mod run;
 mod server;
+mod textbook;
 mod words;
 
 use splitbrain::Scenario;

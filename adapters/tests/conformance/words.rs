@@ -1,4 +1,5 @@
-//! The crate's messages in the model's words, and back. This changes names and no behaviour.
+//! The crate's messages in the model's words, and back. This changes names, and one value: the hint of
+//! a rejection.
 
 use raft::eraftpb::{Entry, Message, MessageType};
 use serde_json::{Value as Json, json};

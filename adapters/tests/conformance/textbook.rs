@@ -1,0 +1,83 @@
+//! The model `raft_textbook` must explain the crate's leader as it is: with its pipelining, its probes and its
+//! way back after a rejection.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+use splitbrain::catalog::build;
+use splitbrain::conformance::{Followed, Log, Stimulus};
+use splitbrain_models::raft_textbook::RaftTextbookModel;
+
+use crate::bridges::{FAULTS, Setup, TEXTBOOK};
+use crate::logs::SEEDS;
+use crate::run::{Step, run};
+
+/// A message of the model `raft` with the number of its entries, and without its hint.
+fn plain(message: &Json) -> Json {
+    let mut message = message.clone();
+    if let Some(entries) = message.pointer_mut("/append/entries") {
+        *entries = json!(entries.as_array().expect("a list").len());
+    }
+    if let Some(Json::Object(fields)) = message.get_mut("rejected") {
+        fields.remove("hint");
+    }
+    message
+}
+
+/// The lines of a step, without their node.
+fn lines_of((_, cause, did): &Step, number: usize) -> Vec<Json> {
+    let mut lines = Vec::from_iter(match cause {
+        Stimulus::Receive { from, message } => {
+            Some(json!({"receive": plain(message), "from": from}))
+        }
+        Stimulus::Timeout(timer) => (timer == "election").then(|| json!({"timeout": timer})),
+        Stimulus::Input(_) => Some(json!({"input": {"command": format!("x{number}")}})),
+        life => Some(json!({"life": life})),
+    });
+    for sent in did.sends.iter().flatten() {
+        let message = plain(&sent.message);
+        if let Some(call) = message.get("append") {
+            let [prev, entries, commit] = ["prev_index", "entries", "commit"].map(|it| &call[it]);
+            lines.push(json!({"input": "replicate", "prev_index": prev, "entries": entries, "commit": commit}));
+        }
+        lines.push(json!({"send": message, "to": sent.to}));
+    }
+    lines.extend(did.state.iter().map(|state| json!({"state": state})));
+    lines
+}
+
+fn followed(setup: Setup, seed: u64) -> Followed {
+    let mut text = String::new();
+    for (number, step @ (node, ..)) in run(setup, seed).iter().enumerate() {
+        for mut line in lines_of(step, number) {
+            line["node"] = json!(node);
+            text += &format!("{line}\n");
+        }
+    }
+    let options = ["noop", "durable-commit"].map(|name| (name.to_string(), 1));
+    let storm =
+        build(&RaftTextbookModel, "storm", None, &BTreeMap::from(options)).expect("it is listed");
+    storm.follow(&Log::new("log", text).always("receive,timeout,input,send").effort(5_000))
+}
+
+#[test]
+fn every_line_fits_whatever_the_leader_sends() {
+    let mut lines = 0;
+    for seed in SEEDS {
+        let followed = followed(Setup::TEXTBOOK, seed);
+        followed.assert_fits();
+        assert_eq!((&followed.guessed, &followed.notes), (&vec![], &vec![]), "{followed}");
+        lines += followed.explained;
+    }
+    assert_eq!(lines, 25_475);
+}
+
+#[test]
+fn a_log_does_not_fit_without_one_of_its_bridges_or_with_a_fault() {
+    let lacking = TEXTBOOK.map(|bridge| Setup::TEXTBOOK.without(bridge));
+    for setup in lacking.into_iter().chain(FAULTS.map(|fault| Setup::TEXTBOOK.with(fault))) {
+        let found = SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds());
+        let found = found.unwrap_or_else(|| panic!("all logs fit with {setup:?}"));
+        found.assert_does_not_fit();
+    }
+}
