@@ -1,6 +1,7 @@
 //! Logs of a node that has a clock, counts its lives, and passes on the texts that it is given.
 
 use splitbrain::conformance::{Followed, Log};
+use splitbrain::simulate::Storm;
 use splitbrain::{
     Clocks, Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data,
 };
@@ -86,5 +87,17 @@ fn a_client_may_have_asked_another_node_first() {
     let scenario = Scenario::new("diaries", Diary { has_clock: false }, 2).client(asks);
     let found =
         scenario.follow(&Log::new("log", r#"{"node":1,"event":2}"#).always("receive").effort(500));
+    assert!(!matches!(found.verdict, Verdict::Violated { .. }), "{found}");
+}
+
+#[test]
+fn a_storms_client_may_ask_unlogged_only_behind_its_first_request() {
+    let storm = Storm::default().clients(1, |_, _, asked| {
+        let (node, text) = *[(0, "a"), (0, "b"), (1, "cc")].get(asked as usize)?;
+        Some((To::Node(NodeId(node)), text.to_string()))
+    });
+    let scenario = Scenario::new("diaries", Diary { has_clock: false }, 2).storm(storm);
+    let log = Log::new("log", r#"{"node":0,"input":"a"}"#).and("log", r#"{"node":1,"event":2}"#);
+    let found = scenario.follow(&log.always("receive").sometimes("event").effort(500));
     assert!(!matches!(found.verdict, Verdict::Violated { .. }), "{found}");
 }

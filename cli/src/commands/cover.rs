@@ -99,7 +99,7 @@ fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
     }
     for ScenarioCover { name, panics, .. } in covering.scenarios.iter().filter(|it| it.panics > 0) {
         let steps = of(*panics as u64, "step");
-        page.row("note", &format!("the model panics in {steps} of `{name}`; no test has those, and `explore` shows one"));
+        page.row("note", &format!("the model panics in {steps} of `{name}`; no test has those"));
     }
     if !left_out.is_empty() {
         let why = "other nodes or another protocol than the first scenario (--scenario)";

@@ -15,8 +15,8 @@
 //!
 //! A command is any text. With `noop`, a new leader appends the empty one (§8).
 //!
-//! One rule is stricter than the figure's words: a late append never lowers a follower's commit index. And a
-//! server applies an entry as soon as it knows that the entry is committed.
+//! The model is stricter than the figure in two things. A late append never lowers a follower's commit index.
+//! A server commits and applies an entry as soon as it can.
 //!
 //! Not modelled:
 //! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says that a

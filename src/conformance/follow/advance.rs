@@ -120,8 +120,8 @@ impl<'a> Follower<'a> {
         runs
     }
 
-    /// The run in which the node has heard from those whose messages pile up, if that shows in no line. No line
-    /// may need an answer; but a node that gets none may send more and more, and each step then takes longer.
+    /// The run in which the node has received an overdue message, if that step needs no line. A node that
+    /// never gets its answers may send larger and larger messages, which slows the search down.
     pub(super) fn caught_up(&mut self, run: &Explanation, me: NodeId) -> Option<Explanation> {
         let own = run.of(me);
         if !own.node.up || own.phase != NodePhase::Started {

@@ -15,7 +15,7 @@ const ALL: usize = 64;
 /// The line that was written first gets so many unlogged steps before a later one is tried.
 const PATIENCE: u32 = 3;
 
-/// Messages of more parts slow the search down.
+/// A message with more JSON values than this slows the search down.
 const LARGE: usize = 256;
 
 /// How hard the search tries: at first, and each time that it has gone back in vain.

@@ -120,7 +120,9 @@ fn search(
     let verdict = match end {
         SearchEnd::Fits if !violation.invariant.is_empty() => {
             let Violation { invariant, reason } = violation.clone();
-            Verdict::Violated { invariant, reason: log.in_names(&reason) }
+            let has_names = log.names_in_words().is_some();
+            let reason = if has_names { log.in_names(&reason) } else { scenario.in_names(&reason) };
+            Verdict::Violated { invariant, reason }
         }
         SearchEnd::Fits if moves.is_empty() => {
             Verdict::Vacuous { missing: vec!["line that takes a step of the model".to_string()] }
@@ -143,14 +145,13 @@ fn search(
     for it in moves.iter().filter(|it| it.evidence != Evidence::Cause) {
         *guessed.entry(follower.named(&it.step.act)).or_insert(0) += 1;
     }
-    let mut told = moves.clone();
-    told.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
-    let last_steps = told[told.len().saturating_sub(LAST_STEPS)..].iter();
+    moves.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
+    let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();
     let (logged, unlogged) = follower.kinds_in_words();
     let file =
         Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
     let found = Followed {
-        verdict: if log.names_in_words().is_some() { verdict } else { verdict.in_names(scenario) },
+        verdict,
         lines,
         explained,
         steps,

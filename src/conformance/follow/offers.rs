@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::channel::Posted;
+use super::channel::{Channel, Posted};
 use super::explanation::Explanation;
 use super::follower::{Follower, StepCause, cost, on_link};
 use super::line::{LogLine, Verb};
@@ -14,6 +14,9 @@ use crate::system::untyped::{Value, ValueRole};
 
 /// A message is overdue once so many were sent behind it, and none of them has arrived.
 const OVERDUE: u32 = 8;
+
+/// A storm's clients ask for ever. So many of their requests are taken to show all kinds.
+const FIRST_REQUESTS: u32 = 64;
 
 /// An input of one of the scenario's clients.
 struct ClientInput {
@@ -73,14 +76,16 @@ impl Follower<'_> {
         (from, me): (NodeId, NodeId),
         behind: u32,
     ) -> Vec<StepCause> {
-        let (link, speaks) = (run.link(from, me), self.speaks(me));
+        let link = run.link(from, me);
         let waiting = link.lanes[0].iter().take_while(|posted| posted.stamp > behind);
-        let mut waiting = waiting.filter(|posted| {
-            !(speaks && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp)
-        });
+        let mut waiting = waiting.filter(|posted| self.may_arrive_unlogged(link, me, posted));
         let newest: Vec<_> = waiting.by_ref().take(self.window).map(|it| (0, it)).collect();
         self.pruned |= waiting.next().is_some();
         self.arrivals(run, (from, me), newest)
+    }
+
+    fn may_arrive_unlogged(&self, link: &Channel, me: NodeId, posted: &Posted) -> bool {
+        !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp)
     }
 
     /// The newest message that is overdue, if it may arrive without a line.
@@ -92,8 +97,7 @@ impl Follower<'_> {
         let link = run.link(from, me);
         let unheard = link.lanes[0].iter().take_while(|posted| posted.stamp > link.heard);
         let posted = { unheard }.nth(OVERDUE as usize)?;
-        let may =
-            !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp);
+        let may = self.may_arrive_unlogged(link, me, posted);
         may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 
@@ -256,9 +260,10 @@ impl Follower<'_> {
         let scenario = self.scenario;
         let all_speak = scenario.node_ids().all(|node| self.speaks(node));
         let lanes = scenario.lanes.iter().filter(|lane| lane.inputs.len() > 1);
-        // A storm's clients ask for ever; their first requests stand for all.
         let clients = (0..scenario.storm.clients).map(ClientId);
-        let first = clients.flat_map(|client| scenario.protocol.requests(client, 0));
+        let first = clients.flat_map(|client| {
+            (0..FIRST_REQUESTS).flat_map(move |number| scenario.protocol.requests(client, number))
+        });
         let mut inputs = lanes.flat_map(|lane| lane.inputs.clone()).chain(first);
         inputs.any(|(_, input)| !(all_speak && self.view(Verb::Input, &input).logged))
     }

@@ -61,7 +61,7 @@ pub(super) struct Views {
     parts: usize,
     /// What it has taken to write values as JSON, in calls of handlers that take as long.
     pub(super) work: u64,
-    /// The parts of the largest new message, since somebody set this to 0.
+    /// How many JSON values the largest new message of this round has.
     pub(super) largest: usize,
     /// The kinds that the model has shown, by their plain names.
     pub(super) kinds: BTreeMap<(Verb, String), String>,
