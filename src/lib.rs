@@ -125,7 +125,7 @@ pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, Observed, Violation};
 pub use scenario::{Scenario, To};
-pub use verdict::Verdict;
+pub use verdict::{Evidence, Omission, Verdict};
 
 // What the code that `#[data(Compact)]` writes refers to.
 #[doc(hidden)]

@@ -1,4 +1,8 @@
-//! What an engine may say, and no more than that.
+//! Verdicts, and the one rule that derives them.
+//!
+//! A result is a pass only if everything that was asked for was checked. No engine chooses its own
+//! verdict: it reports [`Evidence`], including the work that it left out, and [`Evidence::verdict`]
+//! decides.
 
 use std::fmt;
 
@@ -6,6 +10,100 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
+use crate::scenario::invariant::Violation;
+use crate::words::many;
+
+/// Requested work that a check did not do. Any omission rules out [`Verdict::Holds`].
+///
+/// Declared bounds and assumptions are not omissions: they are part of the request.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Omission {
+    /// A limit on time, memory or states, a signal or an I/O error ended the check. Holds the reason.
+    Stopped(String),
+    /// The search passed through waypoints, so it skipped every path that avoids them.
+    Waypoints,
+    /// An [`Invariant::recovers`](crate::Invariant::recovers) was neither proved nor refuted.
+    Recovery {
+        /// The name of the invariant.
+        invariant: String,
+        /// What prevented an answer.
+        why: String,
+    },
+    /// Nodes were declared symmetric, and that was neither proved nor refuted. Holds the reason.
+    Symmetry(String),
+    /// The search discarded messages that [`Protocol::ignores`] wrongly calls obsolete. Holds the
+    /// evidence.
+    UnsoundReduction(String),
+    /// Simulated runs reached the limit on steps before their end.
+    TruncatedRuns {
+        /// The number of such runs.
+        runs: u64,
+        /// The limit.
+        steps: u64,
+    },
+    /// The search discarded candidates that it had not ruled out, or sampled them. Holds the reason.
+    Pruned(String),
+    /// A part of the input was not checked. Holds the reason.
+    Unchecked(String),
+}
+
+impl fmt::Display for Omission {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Omission::Stopped(why) | Omission::Pruned(why) | Omission::Unchecked(why) => {
+                f.write_str(why)
+            }
+            Omission::Waypoints => {
+                f.write_str("a search by waypoints covers only what lies behind them")
+            }
+            Omission::Recovery { invariant, why } => {
+                write!(f, "whether it recovers is not known: `{invariant}`: {why}")
+            }
+            Omission::Symmetry(why) => write!(f, "symmetry was not proved: {why}"),
+            Omission::UnsoundReduction(why) => {
+                write!(f, "the claim on dead mail (Protocol::ignores) is false: {why}")
+            }
+            Omission::TruncatedRuns { runs: 1, steps } => {
+                write!(f, "a run was cut short after {}", many(*steps, "step"))
+            }
+            Omission::TruncatedRuns { runs, steps } => {
+                write!(f, "{runs} runs were cut short after {}", many(*steps, "step"))
+            }
+        }
+    }
+}
+
+/// What a check found, covered and left out.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Evidence {
+    /// A violation for which there is a witness. A failed proof is an [`Omission`] instead.
+    pub violation: Option<Violation>,
+    /// The requested work that was not done.
+    pub omitted: Vec<Omission>,
+    /// The goals that were never reached, and anything else that left a property untested.
+    pub unreached: Vec<String>,
+    /// What was covered: "exhaustively within these bounds", "in 10000 runs".
+    pub covered: String,
+}
+
+impl Evidence {
+    /// Returns the verdict: violated if there is a witness, otherwise inconclusive if any work was left
+    /// out, otherwise vacuous if anything was never reached, and only otherwise holds.
+    pub fn verdict(&self) -> Verdict {
+        let covered = self.covered.clone();
+        if let Some(Violation { invariant, reason }) = self.violation.clone() {
+            Verdict::Violated { invariant, reason }
+        } else if !self.omitted.is_empty() {
+            let reasons: Vec<String> = self.omitted.iter().map(Omission::to_string).collect();
+            Verdict::Inconclusive { why: reasons.join("; "), covered }
+        } else if !self.unreached.is_empty() {
+            Verdict::Vacuous { missing: self.unreached.clone() }
+        } else {
+            Verdict::Holds { covered }
+        }
+    }
+}
 
 /// The answer of an engine. What it rests on is printed beside it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

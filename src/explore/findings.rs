@@ -18,7 +18,7 @@ use crate::system::situation::Situation;
 use crate::system::starts::{can_try_all, starts_in};
 use crate::system::untested::untested;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
-use crate::verdict::Verdict;
+use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
 /// A breadth-first search of one scenario.
@@ -372,25 +372,19 @@ fn report<'a, S: Search<'a>>(
     let odds = searched.fingerprint.map(|bits| odds(states, bits));
     let states_in_words = format!("{}{}", many(states, "state"), searched.symmetry.in_words());
     let told_apart = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
-    let mut verdict = verdict(scenario, limits, &findings, ended, told_apart);
-    if let (Verdict::Inconclusive { why, .. }, Some(grows)) = (&mut verdict, grows) {
+    let mut evidence = evidence(scenario, limits, &findings, ended, told_apart);
+    if let (Some(Omission::Stopped(why)), Some(grows)) = (evidence.omitted.first_mut(), grows) {
         why.push_str("; ");
         why.push_str(&grows);
     }
-    verdict = match verdict {
-        Verdict::Holds { covered } if !recovered.unknown.is_empty() => {
-            let why = format!("whether it recovers is not known: {}", recovered.unknown.join("; "));
-            Verdict::Inconclusive { why, covered }
-        }
-        Verdict::Holds { covered } if !recovered.within.is_empty() => {
-            let within = recovered.within.iter().map(|(name, timeouts)| {
-                format!("`{name}` within at most {}", many(timeouts, "timeout"))
-            });
-            let within: Vec<String> = within.collect();
-            Verdict::Holds { covered: format!("{covered}; once calm: {}", within.join(", ")) }
-        }
-        verdict => verdict,
-    };
+    evidence.omitted.extend(recovered.unknown.iter().cloned());
+    if !recovered.within.is_empty() {
+        let within = recovered.within.iter().map(|(name, timeouts)| {
+            format!("`{name}` within at most {}", many(timeouts, "timeout"))
+        });
+        let within: Vec<String> = within.collect();
+        evidence.covered = format!("{}; once calm: {}", evidence.covered, within.join(", "));
+    }
     // A search that ended early may have come to it yet.
     let untested = match ended {
         Ended::Exhausted if findings.found.is_empty() => {
@@ -411,7 +405,8 @@ fn report<'a, S: Search<'a>>(
         *marks.entry(line).or_default() += 1;
     }
     Exploration {
-        verdict,
+        verdict: evidence.verdict(),
+        evidence,
         completed,
         exhausted: matches!(ended, Ended::Exhausted) && recovered.unknown.is_empty(),
         states,
@@ -451,59 +446,61 @@ fn lines_behind(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     }
 }
 
-fn verdict(
+fn evidence(
     scenario: &AnyScenario,
     limits: &Limits,
     findings: &Findings<AnyStep>,
     ended: &Ended,
     (states, odds): (&str, &str),
-) -> Verdict {
+) -> Evidence {
     let sought = findings.found.iter().find(|(violation, _)| {
         limits.only.as_ref().is_none_or(|only| violation.invariant == *only)
     });
-    if let Some((violation, _)) = sought.or(findings.found.first()) {
-        let Violation { invariant, reason } = violation.clone();
-        return Verdict::Violated { invariant, reason };
-    }
-    let depth = findings.levels.len() - 1;
+    let violation = sought.or(findings.found.first()).map(|(violation, _)| violation.clone());
+    let depth = findings.levels.len().saturating_sub(1);
     let transitions = many(findings.transitions, "transition");
-    let covered = format!("{states}, {transitions}, depth {depth}");
-    let mut missing = missing(scenario, findings);
-    if let Some(last) = missing.last_mut() {
-        // What was missed may be what is missing.
-        last.push_str(odds);
-    }
-    let way = match (&scenario.prefix, scenario.waypoints.is_empty()) {
-        (None, true) => "",
-        _ => " behind the prefix and waypoints named",
-    };
+    let size = format!("{states}, {transitions}, depth {depth}");
+    let mut evidence =
+        Evidence { violation, covered: format!("{size}{odds}"), ..Evidence::default() };
     match ended {
         Ended::Stopped(why, at) => {
-            let depth = findings.depth_of(*at);
-            let covered =
-                format!("{covered}: every schedule of up to {}{odds}", many(depth, "step"));
-            Verdict::Inconclusive { why: why.clone(), covered }
+            let depth = many(findings.depth_of(*at), "step");
+            evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
+            evidence.omitted.push(Omission::Stopped(why.clone()));
         }
-        Ended::Missed(sentence) => {
-            Verdict::Vacuous { missing: vec![format!("the waypoint: {sentence}{odds}")] }
+        Ended::Missed(sentence) => evidence.unreached.push(format!("the waypoint: {sentence}")),
+        Ended::Found | Ended::Waypoint(_) => {
+            let why = "the search ended at what it was looking for".to_string();
+            evidence.omitted.push(Omission::Stopped(why));
         }
-        Ended::Exhausted if !scenario.waypoints.is_empty() => Verdict::Inconclusive {
-            why: "a search by waypoints covers only what lies behind them".to_string(),
-            covered: format!("{covered}{odds}"),
-        },
-        Ended::Exhausted if !missing.is_empty() => Verdict::Vacuous { missing },
-        Ended::Exhausted if findings.transitions == 0 && scenario.goals.is_empty() => {
-            let nothing = "anything at all: no step is possible in the first state";
-            Verdict::Vacuous { missing: vec![nothing.to_string()] }
+        Ended::Exhausted if !scenario.waypoints.is_empty() => {
+            evidence.omitted.push(Omission::Waypoints);
         }
-        Ended::Exhausted | Ended::Found | Ended::Waypoint(_) => {
+        Ended::Exhausted => {
+            evidence.unreached = missing(scenario, findings);
+            if evidence.unreached.is_empty()
+                && findings.transitions == 0
+                && scenario.goals.is_empty()
+            {
+                let nothing = "anything at all: no step is possible in the first state";
+                evidence.unreached.push(nothing.to_string());
+            }
             let within = match odds {
                 "" => "exhaustively within these bounds",
                 _ => "within these bounds, but for what fingerprints may have missed",
             };
-            Verdict::Holds { covered: format!("{within}{way}: {covered}{odds}") }
+            let after = match scenario.prefix {
+                None => "",
+                Some(_) => " behind the prefix and waypoints named",
+            };
+            evidence.covered = format!("{within}{after}: {size}{odds}");
         }
     }
+    if let Some(last) = evidence.unreached.last_mut() {
+        // A state that fingerprints missed may be the one that reaches it.
+        last.push_str(odds);
+    }
+    evidence
 }
 
 /// What has to be said with any verdict that rests on fingerprints of so many bits.

@@ -41,7 +41,7 @@ use crate::protocol::step::Step;
 use crate::scenario::Scenario;
 use crate::scenario::budget::Bound;
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
-use crate::verdict::Verdict;
+use crate::verdict::{Evidence, Omission, Verdict};
 
 pub(crate) use ways::add_ways;
 
@@ -89,15 +89,15 @@ fn by_numbers(
 ) -> Result<Exploration, String> {
     let mut explored = packed::explore(system, limits, observer)?;
     if !limits.alike.is_empty()
-        && let Verdict::Holds { covered } = &explored.verdict
+        && explored.verdict.holds()
         && !matches!(explored.searched.symmetry, Symmetry::Found { .. })
     {
         let why = match &explored.searched.symmetry {
             Symmetry::None { why } => why,
             Symmetry::Unsought | Symmetry::Found { .. } => "this search tells all states apart",
         };
-        let why = format!("whether names matter was not asked: {why}");
-        explored.verdict = Verdict::Inconclusive { why, covered: covered.clone() };
+        let omission = Omission::Symmetry(why.to_string());
+        explored.amend(|evidence| evidence.omitted.push(omission));
     }
     Ok(explored)
 }
@@ -272,8 +272,10 @@ pub struct Found<P: Protocol = AnyProtocol> {
 /// What an exploration found and covered.
 #[derive(Clone, Debug)]
 pub struct Exploration<P: Protocol = AnyProtocol> {
-    /// What it says, and no more.
+    /// The verdict that follows from [`evidence`](Self::evidence).
     pub verdict: Verdict,
+    /// What the search found, covered and left out.
+    pub evidence: Evidence,
     /// The violations, each by a shortest trace, in the order found.
     pub found: Vec<Found<P>>,
     /// Different states.
@@ -411,10 +413,17 @@ impl<P: Protocol> Found<P> {
 }
 
 impl<P: Protocol> Exploration<P> {
-    /// One of which only the verdict is known.
-    fn of_verdict(verdict: Verdict) -> Exploration<P> {
+    /// Changes the evidence and derives the verdict again.
+    fn amend(&mut self, change: impl FnOnce(&mut Evidence)) {
+        change(&mut self.evidence);
+        self.verdict = self.evidence.verdict();
+    }
+
+    /// Returns a result without counts or traces.
+    fn of_evidence(evidence: Evidence) -> Exploration<P> {
         Exploration {
-            verdict,
+            verdict: evidence.verdict(),
+            evidence,
             found: Vec::new(),
             states: 0,
             transitions: 0,
@@ -443,6 +452,7 @@ impl<P: Protocol> Exploration<P> {
     pub(crate) fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Exploration<Q> {
         Exploration {
             verdict: self.verdict,
+            evidence: self.evidence,
             found: self.found.into_iter().map(|found| found.map_steps(convert)).collect(),
             states: self.states,
             transitions: self.transitions,

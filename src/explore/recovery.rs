@@ -7,6 +7,7 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::system::calm::{Recovery, RecoveryAnswer, lost};
 use crate::system::situation::Situation;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
+use crate::verdict::Omission;
 use crate::words::many;
 
 /// What was found out of the invariants that ask whether it recovers.
@@ -17,7 +18,7 @@ pub(super) struct Recovered {
     /// The others, each with the most timeouts until all is well.
     pub(super) within: Vec<(&'static str, u32)>,
     /// Why some have no answer.
-    pub(super) unknown: Vec<String>,
+    pub(super) unknown: Vec<Omission>,
 }
 
 /// Shows a first world of each kind, with its number and its depth, in the order found.
@@ -57,7 +58,9 @@ pub(super) fn recovered<'a>(
         let name = invariant.name;
         match answer {
             RecoveryAnswer::Within(timeouts) => recovered.within.push((name, timeouts)),
-            RecoveryAnswer::Unknown(why) => recovered.unknown.push(format!("`{name}`: {why}")),
+            RecoveryAnswer::Unknown(why) => {
+                recovered.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
+            }
             RecoveryAnswer::Not(start) => {
                 let trace = search.trace_to(start);
                 let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();

@@ -24,7 +24,9 @@ pub const NO_PANIC: &str = "no-panic";
 pub const DETERMINISTIC: &str = "deterministic";
 
 /// An invariant that does not hold, and why.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(
+    Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
+)]
 pub struct Violation {
     /// The name of the invariant.
     pub invariant: String,

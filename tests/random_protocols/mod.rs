@@ -74,7 +74,8 @@ fn no_walk_is_shorter(
 
 /// All that an exploration says of a scenario, but for how it searched.
 fn told(explored: Exploration<Table>) -> String {
-    format!("{:#?}", Exploration { searched: Searched::default(), ..explored })
+    let evidence = splitbrain::Evidence::default();
+    format!("{:#?}", Exploration { searched: Searched::default(), evidence, ..explored })
 }
 
 /// What an exploration by fingerprints says, but for the odds.

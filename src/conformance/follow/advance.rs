@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use super::explanation::{DistinctRuns, Evidence, Explanation, NodePhase, NodeSoFar};
+use super::explanation::{Basis, DistinctRuns, Explanation, NodePhase, NodeSoFar};
 use super::follower::{Follower, Reaction, StepCause, cost};
 use super::line::{LogLine, Verb};
 use super::views::{StateView, Viewed};
@@ -308,7 +308,7 @@ impl<'a> Follower<'a> {
         let what = self.named(act);
         self.guess(!matches!(act, Act::Deliver { .. }), format!("a line for each `{what}`"));
         let phase = if shows { NodePhase::Dying } else { NodePhase::Started };
-        let mut next = self.after(run, reaction, (own.at, phase), (Evidence::Nothing, &[]));
+        let mut next = self.after(run, reaction, (own.at, phase), (Basis::Nothing, &[]));
         next.cost += cost::UNLOGGED;
         Some(next)
     }
@@ -364,9 +364,9 @@ impl<'a> Follower<'a> {
             return self.miss_state(run, (me, first), Some(reaction), &state);
         }
         let evidence = match (starts, cause) {
-            (true, _) => Evidence::Start,
-            (false, Some(_)) => Evidence::Cause,
-            (false, None) => Evidence::Effects,
+            (true, _) => Basis::Start,
+            (false, Some(_)) => Basis::Cause,
+            (false, None) => Basis::Effects,
         };
         let mut at = first + usize::from(cause.is_some());
         let (mut pairing, mut said) = (Pairing::of(effects.len()), Vec::<Rc<LogLine>>::new());
@@ -413,7 +413,7 @@ impl<'a> Follower<'a> {
                         run,
                         reaction,
                         (at, NodePhase::Dying),
-                        (Evidence::Undone, &[]),
+                        (Basis::Undone, &[]),
                     ));
                 }
             }

@@ -77,7 +77,7 @@ pub(super) struct Move {
     pub(super) stamp: u32,
     /// What its node's clock read.
     pub(super) clock: Option<u64>,
-    pub(super) evidence: Evidence,
+    pub(super) evidence: Basis,
     /// The node's next line before it.
     pub(super) at: u32,
     /// Whether its node dies in it.
@@ -86,7 +86,7 @@ pub(super) struct Move {
 
 /// What the log has of a step.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Evidence {
+pub(super) enum Basis {
     /// It is the node's first start.
     Start,
     /// A line says what reached the node.

@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use super::channel::{Channel, LinkFaults, Parcel};
-use super::explanation::{Evidence, Explanation, Move, NodePhase, NodeSoFar};
+use super::explanation::{Basis, Explanation, Move, NodePhase, NodeSoFar};
 use super::line::{LogLine, Verb};
 use super::log::NodeLines;
 use super::mismatch::{NearMiss, step_in_words};
@@ -245,7 +245,7 @@ impl<'a> Follower<'a> {
         run: &Explanation,
         reaction: &Reaction,
         (at, phase): (usize, NodePhase),
-        (evidence, said_of): (Evidence, &[Option<usize>]),
+        (evidence, said_of): (Basis, &[Option<usize>]),
     ) -> Explanation {
         let Reaction { cause, step, node, effects } = reaction;
         let (me, (lane, stamp), mut next) = (step.node, cause.posted, run.clone());
@@ -253,7 +253,7 @@ impl<'a> Follower<'a> {
         let (clock, before) = (node.clock, run.of(me).at as u32);
         next.moves.push(Move { step: step.clone(), stamp, clock, evidence, at: before, dies });
         next.cost += cause.cost + if dies { cost::DYING } else { 0 };
-        if evidence == Evidence::Undone {
+        if evidence == Basis::Undone {
             next.nodes[me.index()] = NodeSoFar::new(run.of(me).node.clone(), at, phase);
             return next;
         }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use serde_json::Value as Json;
 
 use super::beam::Beam;
-use super::explanation::{Evidence, Explanation, NodePhase};
+use super::explanation::{Basis, Explanation, NodePhase};
 use super::followed::{Alternative, Mismatch};
 use super::follower::{Follower, Reaction};
 use super::line::{LogLine, Verb};
@@ -331,9 +331,9 @@ impl Follower<'_> {
 /// What is said of a message or an event that the step before it does not have.
 fn without_a_step(run: &Explanation, line: &LogLine, is_all: bool) -> Option<Alternative> {
     let last = run.moves.iter().find(|last| last.step.node == line.node);
-    let last = last.filter(|it| it.evidence != Evidence::Undone);
+    let last = last.filter(|it| it.evidence != Basis::Undone);
     let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
-    let why = match (is_all, last.is_some_and(|it| it.evidence == Evidence::Cause) && is_effect) {
+    let why = match (is_all, last.is_some_and(|it| it.evidence == Basis::Cause) && is_effect) {
         (true, _) => {
             "that step sends and tells no more, and nothing reaches the node without a line"
         }

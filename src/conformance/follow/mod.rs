@@ -23,7 +23,7 @@ mod witness;
 use std::collections::BTreeMap;
 
 use self::beam::{Beam, SearchEnd};
-use self::explanation::{Evidence, Move};
+use self::explanation::{Basis, Move};
 use self::followed::Followed;
 use self::follower::Follower;
 use self::line::Verb;
@@ -106,7 +106,7 @@ fn search(
     moves.reverse();
     let Witness { steps: trace, end: witness } = Witness::of(scenario, &moves);
     let notes = follower.notes(&moves, (&witness, trace.len()));
-    moves.retain(|it| !matches!(it.evidence, Evidence::Start | Evidence::Undone));
+    moves.retain(|it| !matches!(it.evidence, Basis::Start | Basis::Undone));
 
     let is_whole = matches!(witness, WitnessEnd::Whole);
     let steps = if is_whole { trace.len() - starts_in(&trace) } else { moves.len() };
@@ -142,7 +142,7 @@ fn search(
         SearchEnd::Stopped(why, _) => Verdict::Inconclusive { why, covered },
     };
     let mut guessed = BTreeMap::new();
-    for it in moves.iter().filter(|it| it.evidence != Evidence::Cause) {
+    for it in moves.iter().filter(|it| it.evidence != Basis::Cause) {
         *guessed.entry(follower.named(&it.step.act)).or_insert(0) += 1;
     }
     moves.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
@@ -223,7 +223,7 @@ impl Follower<'_> {
         }
         let mut of_last_steps = |is_undone: bool, said: &str| {
             let own =
-                moves.iter().filter(|it| it.dies && (it.evidence == Evidence::Undone) == is_undone);
+                moves.iter().filter(|it| it.dies && (it.evidence == Basis::Undone) == is_undone);
             let place =
                 own.clone().next().and_then(|it| self.lines.place(it.step.node, it.at as usize));
             let times = many(own.count(), "time");
@@ -240,7 +240,7 @@ impl Follower<'_> {
         of_last_steps(false, "a node's last step, before a crash or the log's end, lacks lines");
         if let WitnessEnd::Breaks(_) = witness {
             let has = |is: fn(&Move) -> bool| {
-                moves.iter().any(|it| it.evidence != Evidence::Start && is(it))
+                moves.iter().any(|it| it.evidence != Basis::Start && is(it))
             };
             if has(|it| it.step.act == Act::Wiped) && !self.has_wipes() {
                 notes.push(
@@ -248,7 +248,7 @@ impl Follower<'_> {
                         .to_string(),
                 );
             }
-            if has(|it| it.evidence != Evidence::Cause) {
+            if has(|it| it.evidence != Basis::Cause) {
                 notes.push(
                     "the run has guessed steps; another one may fit and break nothing".to_string(),
                 );

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::channel::LinkFaults;
-use super::explanation::{Evidence, Move};
+use super::explanation::{Basis, Move};
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};
@@ -53,9 +53,9 @@ impl Witness {
         scenario.storm.progress = None;
         let (starts, moves): (Vec<&Move>, Vec<&Move>) = moves
             .iter()
-            .filter(|it| it.evidence != Evidence::Undone)
+            .filter(|it| it.evidence != Basis::Undone)
             .take(LONGEST + scenario.nodes + 1)
-            .partition(|it| it.evidence == Evidence::Start);
+            .partition(|it| it.evidence == Basis::Start);
         let chosen = starts.iter().filter(|start| !start.step.choices.is_empty());
         let steps: Vec<AnyStep> = chosen.map(|start| start.step.clone()).collect();
         let (here, out) = (Start::of_trace(&scenario, &steps).here, scenario.outbox());

@@ -59,7 +59,7 @@ use crate::protocol::Protocol;
 use crate::scenario::invariant::DETERMINISTIC;
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::verdict::Verdict;
+use crate::verdict::{Omission, Verdict};
 use crate::words::many;
 use search::Packed;
 
@@ -131,8 +131,10 @@ fn once(
         many(explored.states, "state"),
         many(explored.transitions, "transition")
     );
-    let why = format!("the claim on dead mail (Protocol::ignores) is false: {why}");
-    explored.verdict = Verdict::Inconclusive { why, covered };
+    explored.amend(|evidence| {
+        evidence.omitted.insert(0, Omission::UnsoundReduction(why));
+        evidence.covered = covered;
+    });
     explored.exhausted = false;
     Ok(explored)
 }

@@ -15,7 +15,7 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
 use crate::system::untested::Unmoved;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Verdict;
+use crate::verdict::Evidence;
 use crate::words::many;
 
 /// What a campaign has come to so far. Its runs are those from its first on, without a gap, so that
@@ -130,13 +130,14 @@ impl SoFar {
     pub(in crate::simulate) fn simulation(
         self,
         scenario: &AnyScenario,
-        verdict: Verdict,
+        evidence: Evidence,
         untested: Vec<String>,
     ) -> Simulation {
         let SoFar { books, digest, .. } = self;
         let goals = scenario.goals.iter().zip(&books.goals);
         Simulation {
-            verdict,
+            verdict: evidence.verdict(),
+            evidence,
             failure: None,
             others: Vec::new(),
             runs: books.runs,
@@ -251,7 +252,7 @@ pub(crate) fn as_it_stood(
     let mut so_far = SoFar::none(scenario);
     so_far.take(books, campaign)?;
     let broken = books.kept.first().map(Kept::violation);
-    let verdict = so_far.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
+    let evidence = so_far.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
     let untested = broken.map(|_| why.to_string()).into_iter().collect();
-    Ok(so_far.simulation(scenario, verdict, untested))
+    Ok(so_far.simulation(scenario, evidence, untested))
 }

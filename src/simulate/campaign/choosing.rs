@@ -153,7 +153,7 @@ impl SoFar {
             failures.into_iter().zip(alike).map(|(failure, alike)| Failure { alike, ..failure });
         let (failure, others) = (failures.next(), failures.collect());
         let broken = failure.as_ref().map(|failure| &failure.violation);
-        let verdict = self.judge(scenario, campaign, broken, stopped);
+        let evidence = self.judge(scenario, campaign, broken, stopped);
         let books = &mut self.books;
         let mut untested = untested(scenario, &books.unmoved, books.came_to_rest);
         if let Some(boundary) = scenario.boundary.as_ref().filter(|_| books.at_boundary > 0) {
@@ -175,7 +175,7 @@ impl SoFar {
                 words::many(books.runs, "run")
             ));
         }
-        Simulation { failure, others, ..self.simulation(scenario, verdict, untested) }
+        Simulation { failure, others, ..self.simulation(scenario, evidence, untested) }
     }
 
     fn progress(&self, campaign: &Campaign, shown: Option<u64>) -> Progress<'static> {

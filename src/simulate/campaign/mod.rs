@@ -40,7 +40,7 @@ use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::system::replay::{Replay, follow_all, replay, unwatched};
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
-use crate::verdict::Verdict;
+use crate::verdict::{Evidence, Omission, Verdict};
 use crate::words::many;
 
 /// Which runs to make.
@@ -135,8 +135,10 @@ impl Campaign {
 /// What a campaign found and covered.
 #[derive(Clone, Debug)]
 pub struct Simulation<P: Protocol = AnyProtocol> {
-    /// What it says, and no more.
+    /// The verdict that follows from [`evidence`](Self::evidence).
     pub verdict: Verdict,
+    /// What the runs found, covered and left out.
+    pub evidence: Evidence,
     /// The first failing run.
     pub failure: Option<Failure<P>>,
     /// The first failing run of each other kind, as many as are kept.
@@ -471,17 +473,14 @@ impl SoFar {
         self.digest = chained(self.digest, outcome.digest);
     }
 
-    /// The verdict: what the first failing run broke, if one failed, or what all of them covered.
+    /// Returns what the first failing run broke, if one failed, and what all runs covered and left out.
     pub(in crate::simulate) fn judge(
         &self,
         scenario: &AnyScenario,
         campaign: &Campaign,
         broken: Option<&Violation>,
         stopped: Option<String>,
-    ) -> Verdict {
-        if let Some(Violation { invariant, reason }) = broken.cloned() {
-            return Verdict::Violated { invariant, reason };
-        }
+    ) -> Evidence {
         let books = &self.books;
         let seconds = books.virtual_micros / 1_000_000;
         let covered = format!(
@@ -510,19 +509,12 @@ impl SoFar {
                 missing.push(format!("a quiet world, where `{}` is checked", held.name));
             }
         }
-        match stopped {
-            Some(why) => Verdict::Inconclusive { why, covered },
-            None if books.cut_short > 0 => {
-                let most = many(scenario.storm.steps, "step");
-                let why = match books.cut_short {
-                    1 => format!("a run was cut short after {most}"),
-                    runs => format!("{runs} runs were cut short after {most}"),
-                };
-                Verdict::Inconclusive { why, covered }
-            }
-            None if missing.is_empty() => Verdict::Holds { covered },
-            None => Verdict::Vacuous { missing },
+        let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
+        if books.cut_short > 0 {
+            let (runs, steps) = (books.cut_short, scenario.storm.steps);
+            omitted.push(Omission::TruncatedRuns { runs, steps });
         }
+        Evidence { violation: broken.cloned(), omitted, unreached: missing, covered }
     }
 }
 
@@ -546,6 +538,7 @@ impl<P: Protocol> Simulation<P> {
     pub(crate) fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Simulation<Q> {
         Simulation {
             verdict: self.verdict,
+            evidence: self.evidence,
             failure: self.failure.map(|failure| failure.map_steps(convert)),
             others: self.others.into_iter().map(|failure| failure.map_steps(convert)).collect(),
             runs: self.runs,

@@ -26,7 +26,7 @@ use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Verdict;
+use crate::verdict::{Evidence, Omission};
 
 /// The most states that a worker expands in a round.
 const SHARE: usize = 2 * BATCH;
@@ -50,7 +50,7 @@ enum Instruction {
     /// Take a window; its blocks follow.
     Expand(RoundShare),
     /// The exploration has ended so.
-    End(Result<Verdict, String>),
+    End(Result<Evidence, String>),
 }
 
 /// What one worker does in a round.
@@ -90,7 +90,7 @@ fn tell_all(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
 
 /// Tells the other workers how the exploration has ended.
 pub(super) fn dismiss(peers: &dyn Peers, explored: &Result<Exploration, String>) {
-    let end = explored.as_ref().map(|it| it.verdict.clone()).map_err(String::clone);
+    let end = explored.as_ref().map(|it| it.evidence.clone()).map_err(String::clone);
     tell_all(peers, &Instruction::End(end), &[]);
 }
 
@@ -110,11 +110,14 @@ pub(super) fn follow(
                 let Packed { mut core, mut values, .. } = Packed::begin(scenario, &limits, &way)?;
                 core.serve(&mut values, peers, observer)
             }
-            Ok(Instruction::End(verdict)) => return verdict.map(Exploration::of_verdict),
+            Ok(Instruction::End(evidence)) => return evidence.map(Exploration::of_evidence),
             Ok(_) => unreachable!("a search has begun before anything else is asked"),
             Err(error) => {
-                let (why, covered) = (error.to_string(), "process 0 says how much".to_string());
-                return Ok(Exploration::of_verdict(Verdict::Inconclusive { why, covered }));
+                return Ok(Exploration::of_evidence(Evidence {
+                    omitted: vec![Omission::Stopped(error.to_string())],
+                    covered: "process 0 says how much".to_string(),
+                    ..Evidence::default()
+                }));
             }
         };
     }

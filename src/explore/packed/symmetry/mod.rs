@@ -26,8 +26,8 @@ use crate::explore::packed::values::Values;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
 use crate::protocol::{NodeId, Protocol};
+use crate::scenario::invariant::Violation;
 use crate::system::untyped::AnyScenario;
-use crate::verdict::Verdict;
 
 /// The largest cluster of which states have other names.
 pub(super) const MOST_NODES: usize = 8;
@@ -114,8 +114,8 @@ pub(super) fn explored_alike(
         let explored = by_waypoints::<Packed<'_>>(scenario, limits, observer)?;
         let mut explored = told_apart(explored, &reason);
         if explored.found.is_empty() {
-            explored.verdict =
-                Verdict::Violated { invariant: "interchangeable".to_string(), reason };
+            let violation = Violation { invariant: "interchangeable".to_string(), reason };
+            explored.amend(|evidence| evidence.violation = Some(violation));
         }
         Ok(explored)
     })
