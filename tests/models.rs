@@ -35,9 +35,16 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
         states: Some(most_states()),
         ..Limits::default()
     };
-    let ours = model.explore(request, &limits, &mut Undisturbed).expect("it is listed");
-    if !ours.exhausted {
+    let explore =
+        |limits: &Limits| model.explore(request, limits, &mut Undisturbed).expect("it is listed");
+    let mut ours = explore(&limits);
+    if ours.states >= most_states() {
+        eprintln!("{} {} is too large to compare", model.name(), request.scenario);
         return false;
+    }
+    // The limit also counts the states of the recovery search, which Stateright does not have to visit.
+    if !ours.exhausted {
+        ours = explore(&Limits { states: None, ..limits });
     }
     let theirs = model.oracle(request).expect("it is listed");
     let counted = (ours.states, ours.transitions as usize, ours.verdict.holds());

@@ -4,6 +4,7 @@
 mod files;
 mod format;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -17,10 +18,11 @@ use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, Invariant, Scope, Violation};
 use crate::shape::clear;
 use crate::shrink::{Minimality, Standing, standing};
 use crate::simulate::Rerun;
+use crate::system::calm::WITHOUT_LOSS;
 use crate::system::replay::{Detour, Replay, follow_all, replay};
 use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyProtocol, AnyScenario, Of, typed_steps, untyped_steps};
@@ -362,7 +364,23 @@ impl<P: Protocol> Counterexample<P> {
         restored.links = self.links;
         restored.bug.clone_from(&self.bug);
         restored.parameters.clone_from(&self.parameters);
-        restored
+        self.with_its_losses(&restored).into_owned()
+    }
+
+    /// Returns the scenario with the message loss that a recovery counterexample was found under.
+    ///
+    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files whose reason starts with
+    /// "once calm" were written by releases that always assumed it.
+    fn with_its_losses<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+        let mut scenario = Cow::Borrowed(scenario);
+        let is_own = |it: &Invariant<P>| it.name == self.invariant && it.looks_at() == "recovers";
+        if !self.reason.starts_with(WITHOUT_LOSS)
+            && let Some(at) = scenario.invariants.iter().position(is_own)
+            && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[at].scope
+        {
+            rules.despite_loss = true;
+        }
+        scenario
     }
 
     /// Replays it in a scenario, each step exactly as it says, until its invariant breaks. A run is
@@ -370,7 +388,7 @@ impl<P: Protocol> Counterexample<P> {
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
         match &self.run {
             Some(run) => run.replay(&scenario.system(), &self.invariant).typed(),
-            None => replay(scenario, &self.steps, self.sought()),
+            None => replay(&self.with_its_losses(scenario), &self.steps, self.sought()),
         }
     }
 
@@ -391,6 +409,7 @@ impl<P: Protocol> Counterexample<P> {
 
     /// The run that it is part of, where the system does not recover behind its steps.
     pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
+        let scenario = self.with_its_losses(scenario);
         let (system, steps) = (scenario.system(), untyped_steps(&self.steps));
         let there = follow_all(&system, &steps).ok()?;
         Unrecovered::behind(&system, &steps, &there, self.sought())
@@ -403,7 +422,24 @@ impl<P: Protocol> Counterexample<P> {
 
     /// What to think of, before its protocol is blamed.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
-        self.asks_again(scenario).or_else(|| self.waits_for_timers(scenario))
+        let hint = self.asks_again(scenario).or_else(|| self.waits_for_timers(scenario));
+        hint.or_else(|| self.discards_messages(scenario))
+    }
+
+    /// Returns a note if the timed run of `settles` starts by losing messages, which no step shows.
+    fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
+        let invariant = scenario.find_invariant(&self.invariant)?;
+        if invariant.looks_at() != "settles" || !scenario.loses_freely() {
+            return None;
+        }
+        let there = follow_all(scenario, &self.steps).ok()?;
+        (!there.world.is_quiet()).then(|| {
+            format!(
+                "`{}` assumes that the messages in flight after the last step are lost; \
+                 Invariant::recovers delivers them",
+                self.invariant
+            )
+        })
     }
 
     /// Where a world is taken for quiet, though timers are set.
@@ -456,7 +492,7 @@ impl<P: Protocol> Counterexample<P> {
     pub fn story(&self, scenario: &Scenario<P>) -> Story {
         match &self.run {
             Some(run) => tell_run(scenario, run, &self.invariant),
-            None => tell(scenario, &self.steps, self.sought()),
+            None => tell(&self.with_its_losses(scenario), &self.steps, self.sought()),
         }
     }
 
@@ -553,7 +589,9 @@ fn asked_otherwise(recorded: &str, reason: &str) -> bool {
         Some(text.strip_prefix(before)?.split_once(": ")?.1)
     }
     let settled = world(recorded, "without further faults, not within ");
-    world(reason, "once calm, ") == Some(settled.unwrap_or(recorded))
+    let Some(wrong) = world(reason, "after faults stop") else { return false };
+    // Earlier releases chose another run after the same steps, and worded it differently.
+    recorded.starts_with("once calm, ") || wrong == settled.unwrap_or(recorded)
 }
 
 /// The same counterexample, its protocol and its steps told otherwise.

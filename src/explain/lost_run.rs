@@ -34,7 +34,7 @@ impl Unrecovered {
             0 => hopeless_since(scenario, trace, &violation.invariant),
             behind => calm + behind,
         });
-        let mut remarks = vec![(calm, "from here on it is calm: no more faults".to_string())];
+        let mut remarks = vec![(calm + lost.dropped, "faults stop here".to_string())];
         if let Some(again) = lost.again {
             remarks.push((calm + again, "what follows repeats for ever".to_string()));
         }

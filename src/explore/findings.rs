@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
 use crate::explore::order::steadiest;
-use crate::explore::recovery::{Recovered, Show, recovered};
+use crate::explore::recovery::{Recovered, recovered};
 use crate::explore::{Exploration, Found, Limits, Searched};
 use crate::observer::{Observer, Progress};
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::{Scope, Violation};
-use crate::system::calm::Recovery;
+use crate::system::calm::numbered::NumberedParts;
+use crate::system::calm::{Recovery, Show};
 use crate::system::monitors::Shown;
 use crate::system::replay;
 use crate::system::settle::lines_while_settling;
@@ -52,6 +53,10 @@ pub(super) trait Search<'a>: Sized {
     /// Why that is not known.
     fn recovers_alike(&self, _: &mut Recovery<'_>) -> Result<(), String> {
         Ok(())
+    }
+    /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
+    fn discarded(&self, _: &mut NumberedParts<'_>) -> Vec<u32> {
+        Vec::new()
     }
     /// What it found, and how it searched; and what was covered, where that is wanted and known.
     fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, Searched);
@@ -378,12 +383,14 @@ fn report<'a, S: Search<'a>>(
         why.push_str(&grows);
     }
     evidence.omitted.extend(recovered.unknown.iter().cloned());
-    if !recovered.within.is_empty() {
-        let within = recovered.within.iter().map(|(name, timeouts)| {
-            format!("`{name}` within at most {}", many(timeouts, "timeout"))
-        });
-        let within: Vec<String> = within.collect();
-        evidence.covered = format!("{}; once calm: {}", evidence.covered, within.join(", "));
+    let mut recovery = recovered.shown;
+    let broken = |shown: &str| {
+        findings.found.iter().any(|(it, _)| shown.starts_with(&format!("`{}`", it.invariant)))
+    };
+    recovery.retain(|shown| !broken(shown));
+    if !recovery.is_empty() {
+        evidence.covered =
+            format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
     }
     // A search that ended early may have come to it yet.
     let untested = match ended {
@@ -417,6 +424,7 @@ fn report<'a, S: Search<'a>>(
         marks,
         quiet: findings.quiet,
         recovers: recovered.within,
+        recovery,
         untested,
         found,
         waypoints,

@@ -299,6 +299,8 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     /// Each invariant that asks whether the system [recovers](crate::Invariant::recovers), and holds, with the
     /// most timeouts until all is well.
     pub recovers: Vec<(&'static str, u32)>,
+    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases covered.
+    pub recovery: Vec<String>,
     /// What may not have been put to the test, in words: invariants that seem to have had nothing to
     /// look at.
     pub untested: Vec<String>,
@@ -435,6 +437,7 @@ impl<P: Protocol> Exploration<P> {
             marks: BTreeMap::new(),
             quiet: 0,
             recovers: Vec::new(),
+            recovery: Vec::new(),
             untested: Vec::new(),
             waypoints: Vec::new(),
             begun_at: 0,
@@ -464,6 +467,7 @@ impl<P: Protocol> Exploration<P> {
             marks: self.marks,
             quiet: self.quiet,
             recovers: self.recovers,
+            recovery: self.recovery,
             untested: self.untested,
             waypoints: self.waypoints,
             begun_at: self.begun_at,

@@ -4,9 +4,10 @@ use crate::explore::Limits;
 use crate::explore::findings::{Ended, Search};
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::{Scope, Violation};
-use crate::system::calm::{Recovery, RecoveryAnswer, lost};
+use crate::system::calm::numbered::InFlightFate;
+use crate::system::calm::{Recovery, RecoveryAnswer, Show};
 use crate::system::situation::Situation;
-use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
+use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
 use crate::words::many;
 
@@ -17,12 +18,11 @@ pub(super) struct Recovered {
     pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
     /// The others, each with the most timeouts until all is well.
     pub(super) within: Vec<(&'static str, u32)>,
+    /// What was shown of each `recovers` and `settles` invariant that holds, and under which assumptions.
+    pub(super) shown: Vec<String>,
     /// Why some have no answer.
     pub(super) unknown: Vec<Omission>,
 }
-
-/// Shows a first world of each kind, with its number and its depth, in the order found.
-pub(super) type Show<'s> = dyn FnMut((usize, u32), &AnyWorld) -> Result<(), String> + 's;
 
 /// Asks all of them, or as many as were asked for, once every state behind these steps is known.
 ///
@@ -40,24 +40,52 @@ pub(super) fn recovered<'a>(
         return Ok(recovered);
     }
     for invariant in &scenario.invariants {
-        let Scope::Recovers(calm, well) = &invariant.scope else { continue };
         let is_asked = limits.only.as_ref().is_none_or(|only| only == invariant.name);
+        if let Scope::Settles(within, _) = &invariant.scope
+            && is_asked
+        {
+            let from = match scenario.loses_freely() {
+                true => "each state, with the messages in flight lost",
+                false => "each state without messages in flight",
+            };
+            let name = invariant.name;
+            recovered.shown.push(format!("`{name}` within {within} on one timed run from {from}"));
+        }
+        let Scope::Recovers(rules, well) = &invariant.scope else { continue };
         if !is_asked || !limits.all_invariants && !recovered.found.is_empty() {
             continue;
         }
-        let mut recovery = Recovery::new(scenario, *calm, &**well);
-        let mut limit = limit(search.states(), limits, observer);
-        let begin = &mut |start, world: &AnyWorld| recovery.begin(start, world, &mut limit);
-        let answer = match search.worlds(!scenario.loses_freely(), begin) {
-            Ok(()) => recovery.answer(&mut limit),
-            Err(why) => RecoveryAnswer::Unknown(why),
-        };
-        if !matches!(answer, RecoveryAnswer::Unknown(_)) {
+        let mut recovery = Recovery::new(scenario, *rules, &**well);
+        let origins =
+            |fate, show: &mut Show<'_>| search.worlds(fate == InFlightFate::Delivered, show);
+        let answer = loop {
+            let answer = recovery.answer(&origins, &mut limit(search.states(), limits, observer));
+            // A counterexample is real whatever the reductions assumed. A pass needs them proved.
+            if !matches!(answer, RecoveryAnswer::Within(_)) {
+                break answer;
+            }
             search.recovers_alike(&mut recovery)?;
+            if recovery.flushed_soundly() {
+                break answer;
+            }
+        };
+        let discarded = search.discarded(recovery.parts());
+        if matches!(answer, RecoveryAnswer::Within(_))
+            && !discarded.is_empty()
+            && let Err(why) = recovery.parts().stay_obsolete(&discarded)
+        {
+            let why = format!("after faults stop, {why}; --full searches without the claim");
+            recovered.unknown.push(Omission::UnsoundReduction(why));
+            continue;
         }
+        drop(recovery);
         let name = invariant.name;
         match answer {
-            RecoveryAnswer::Within(timeouts) => recovered.within.push((name, timeouts)),
+            RecoveryAnswer::Within(timeouts) => {
+                recovered.within.push((name, timeouts));
+                let (most, cases) = (many(timeouts, "timeout"), rules.cases(scenario));
+                recovered.shown.push(format!("`{name}` within at most {most}{cases}"));
+            }
             RecoveryAnswer::Unknown(why) => {
                 recovered.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
             }
@@ -65,9 +93,10 @@ pub(super) fn recovered<'a>(
                 let trace = search.trace_to(start);
                 let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();
                 let there = Situation::behind(scenario, &whole).0.world;
-                let reason = match lost(scenario, &there, *calm, &**well) {
+                let reason = match Recovery::new(scenario, *rules, &**well).lost(&there) {
                     Some(lost) => lost.to_string(),
-                    None => "once calm, a run does not recover, but it is too long to be told"
+                    None => "after faults stop, a run does not recover, but there are too many \
+                             states to show it"
                         .to_string(),
                 };
                 recovered.found.push((Violation { invariant: name.to_string(), reason }, trace));

@@ -9,7 +9,6 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::explore::findings::{self, Ended, Findings, Parent, Search, by_waypoints};
-use crate::explore::recovery::Show;
 use crate::explore::{Exploration, Limits, Searched};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
@@ -19,6 +18,7 @@ use crate::scenario::Scenario;
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::system::answer::Answer;
+use crate::system::calm::Show;
 use crate::system::monitors::Shown;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;

@@ -8,7 +8,6 @@
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
 use crate::explore::findings::{Ended, Findings, Parent, Search};
-use crate::explore::recovery::Show;
 use crate::explore::{Limits, Searched};
 use crate::observer::Observer;
 use crate::protocol::node::asked;
@@ -19,6 +18,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::budget::{Bound, Firing};
 use crate::scenario::invariant::Scope;
 use crate::shape::Shape;
+use crate::system::calm::Show;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};

@@ -193,6 +193,11 @@ impl<T> Deferred<T> {
         })
     }
 
+    /// Returns receiver, sender and message of each, the oldest first.
+    pub(crate) fn letters(&self) -> &[(NodeId, NodeId, T)] {
+        &self.letters
+    }
+
     pub(crate) fn take(&mut self, place: usize) -> (NodeId, NodeId, T) {
         self.letters.remove(place)
     }

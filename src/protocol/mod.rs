@@ -236,7 +236,8 @@ pub trait Protocol: Data {
     /// differ only by how high their terms are count as one. So a run that goes round for ever is
     /// seen to do so, though its terms grow. The search checks the claim: it calls each handler
     /// again with higher terms, and the answer must be the same with higher terms. The term 0 stays
-    /// 0: it may mean that there is none.
+    /// 0: it may mean that there is none. If a handler counts on from 0, states that still hold a current
+    /// term of 0 are not merged with others.
     fn terms_in_state(&self, state: &mut Self::State, terms: &mut Terms<'_>) {
         let _ = (state, terms);
     }

@@ -118,6 +118,9 @@ pub struct ExploreReport {
     /// The invariants by which it recovers, each with the most timeouts that it takes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recovers: Vec<(String, u32)>,
+    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases covered.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub recovery: Vec<String>,
     /// What may not have been put to the test, in words.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested: Vec<String>,
@@ -170,6 +173,7 @@ impl ExploreReport {
             marks: explored.marks.iter().map(|(mark, times)| (owned(mark), *times)).collect(),
             quiet: explored.quiet,
             recovers: explored.recovers.iter().map(|(name, most)| (owned(name), *most)).collect(),
+            recovery: explored.recovery.clone(),
             untested: explored.untested.clone(),
             waypoints: explored.waypoints.iter().map(|(name, leg)| (owned(name), *leg)).collect(),
             searched: explored.searched.clone(),

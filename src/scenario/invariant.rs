@@ -14,7 +14,7 @@ use crate::protocol::node::{Node, Panicked};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
-use crate::scenario::calm::Calm;
+use crate::scenario::calm::{Calm, RecoveryRules};
 use crate::scenario::incremental::Begins;
 
 /// The name under which a handler's panic is reported, beside the scenario's own invariants.
@@ -96,7 +96,7 @@ pub(crate) enum Scope<P: Protocol> {
     World(Arc<OfWorld<P, Held>>),
     Quiet(Arc<OfNodes<P, Held>>),
     Settles(Span, Arc<OfNodes<P, Held>>),
-    Recovers(Calm, Arc<OfNodes<P, Held>>),
+    Recovers(RecoveryRules, Arc<OfNodes<P, Held>>),
     History(Box<dyn Monitor<P>>),
 }
 
@@ -172,23 +172,44 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Settles(within, Arc::new(well)))
     }
 
-    /// Liveness: the faults end at any moment whatever, and from there on *every* schedule comes to a world
-    /// in which all is well. Whether it stays well is not asked.
+    /// Liveness: faults may stop at any moment, and from then on *every* schedule must reach a state in
+    /// which `well` holds. It need not hold afterwards.
     ///
-    /// Once it is calm, no node stops, no message is lost, and timers fire only where nothing is on its way;
-    /// see [`Calm`] and `docs/liveness.md`. What was on its way before is lost, where losing is free; clients
-    /// are silent; nodes that are down run again if the scenario has restarts; a perfect detector reports.
+    /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a timer
+    /// fires only when no message can be delivered; see [`Calm`] and `docs/liveness.md`. Clients are silent,
+    /// nodes that are down restart if the scenario has restarts, and a perfect detector reports.
     ///
-    /// Exploration asks it of everything that it has reached, and says within how many timeouts all is
-    /// well, or shows a run that ends, or one that can go round for ever. The simulator draws a few calm runs
-    /// when a storm ends.
+    /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
+    /// [set links](crate::Links::Set), or with [`recovers_despite_loss`](Invariant::recovers_despite_loss).
+    /// Each loss is a step of the counterexample.
+    ///
+    /// Exploration checks this from every state that it reached. It reports the most timeouts that recovery
+    /// takes, or a run that ends or loops without recovering. A simulated run samples a few schedules when
+    /// its faults stop.
     pub fn recovers(
         name: &'static str,
         sentence: &'static str,
         calm: Calm,
         well: fn(&P, &Nodes<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Recovers(calm, Arc::new(well)))
+        let rules = RecoveryRules { calm, despite_loss: false };
+        Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
+    }
+
+    /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's budget of
+    /// drops is. Unlike a budget, this adds no states to the main search.
+    ///
+    /// A message to a node that is down may be lost. So may all messages in flight at the moment when faults
+    /// stop, unless the links are FIFO, timers wait for messages, or the scenario assumes
+    /// [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
+    pub fn recovers_despite_loss(
+        name: &'static str,
+        sentence: &'static str,
+        calm: Calm,
+        well: fn(&P, &Nodes<P>) -> Held,
+    ) -> Invariant<P> {
+        let rules = RecoveryRules { calm, despite_loss: true };
+        Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
     }
 
     /// An invariant of the history: a monitor from [`invariants`](crate::invariants), or any value
@@ -219,7 +240,7 @@ impl<P: Protocol> Invariant<P> {
             Scope::Nodes(check) => Scope::Nodes(look_through(check)),
             Scope::Quiet(check) => Scope::Quiet(look_through(check)),
             Scope::Settles(within, well) => Scope::Settles(within, look_through(well)),
-            Scope::Recovers(calm, well) => Scope::Recovers(calm, look_through(well)),
+            Scope::Recovers(rules, well) => Scope::Recovers(rules, look_through(well)),
             Scope::World(_) => panic!("`{}` looks at mail, which is not seen through", self.name),
             Scope::History(monitor) => Scope::History(Box::new(Through::<O, P>::new(monitor))),
         };
@@ -249,7 +270,7 @@ impl<P: Protocol> Clone for Scope<P> {
             Scope::World(check) => Scope::World(Arc::clone(check)),
             Scope::Quiet(check) => Scope::Quiet(Arc::clone(check)),
             Scope::Settles(within, well) => Scope::Settles(*within, Arc::clone(well)),
-            Scope::Recovers(calm, well) => Scope::Recovers(*calm, Arc::clone(well)),
+            Scope::Recovers(rules, well) => Scope::Recovers(*rules, Arc::clone(well)),
             Scope::History(monitor) => Scope::History(monitor.copied()),
         }
     }

@@ -8,7 +8,6 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::incremental::{Begins, Quicker};
 use crate::scenario::invariant::{Invariant, Scope, Watch, held};
-use crate::system::calm::seems_lost;
 use crate::system::settle::settles;
 use crate::system::situation::Look;
 
@@ -42,7 +41,9 @@ impl<'a, P: Protocol> Checks<'a, P> {
                     checks.always.push(Check { invariant, quicker, yeses: 0 });
                 }
                 Scope::Quiet(_) => checks.quiet.push(invariant),
-                Scope::Settles(..) | Scope::Recovers(..) => checks.settling.push(invariant),
+                Scope::Settles(..) => checks.settling.push(invariant),
+                // The run checks it when its faults stop.
+                Scope::Recovers(..) => {}
                 // Their monitors were shown what happened.
                 Scope::History(_) => {}
             }
@@ -96,7 +97,7 @@ fn holds<P: Protocol>(
 }
 
 /// What an invariant says of a world, `changed` being the node that changed last, or all nodes if
-/// `None`. One of the history says nothing: its monitor does.
+/// `None`. Invariants of the history and of recovery are checked elsewhere.
 pub(crate) fn asked_now<P: Protocol>(
     invariant: &Invariant<P>,
     scenario: &Scenario<P>,
@@ -122,7 +123,6 @@ fn says<P: Protocol>(
         (Scope::Nodes(check) | Scope::Quiet(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
         (Scope::Settles(within, well), _) => settles(scenario, nodes, *within, well),
-        (Scope::Recovers(calm, well), _) => seems_lost(scenario, world, *calm, well),
-        (Scope::History(_), _) => Ok(()),
+        (Scope::Recovers(..) | Scope::History(_), _) => Ok(()),
     }
 }

@@ -177,7 +177,7 @@ impl<P: Protocol> Situation<P> {
         let waits = |held: &Invariant<P>| matches!(held.scope, Scope::Quiet(_));
         let quiet = scenario.invariants.iter().any(waits) && self.world.is_at_rest(scenario);
         let settling = scenario.loses_freely() || self.world.is_quiet();
-        let look = Look { quiet, settling, calm: false, changed, same: false, heard: true };
+        let look = Look { quiet, settling, changed, same: false, heard: true };
         violations_of(scenario, &self.world, &self.watches, look)
     }
 
@@ -274,8 +274,6 @@ pub(crate) struct Look {
     pub(crate) quiet: bool,
     /// Whether it is a world from which the protocol must settle.
     pub(crate) settling: bool,
-    /// Whether a storm is over, so that a few calm runs are drawn. Exploration tries them all, by itself.
-    pub(crate) calm: bool,
     /// Which node changed last; all of them if `None`.
     pub(crate) changed: Option<NodeId>,
     /// Whether all nodes are as they were when they were last looked at.
@@ -297,7 +295,6 @@ pub(crate) fn violations_of<P: Protocol>(
         let held = match &invariant.scope {
             Scope::Quiet(_) if !look.quiet => Ok(()),
             Scope::Settles(..) if !look.settling => Ok(()),
-            Scope::Recovers(..) if !look.calm => Ok(()),
             Scope::History(_) => {
                 let watch = watches.next().expect("a watch for each history invariant");
                 watch.broken.clone().map_or(Ok(()), Err)

@@ -1,5 +1,6 @@
 //! `Invariant::recovers`: once it is calm, every schedule comes to where all is well.
 
+mod in_flight;
 #[path = "../../examples/unfair_lock.rs"]
 mod lock;
 mod protocols;
@@ -39,8 +40,8 @@ fn said<P: Protocol>(scenario: &Scenario<P>) -> String {
     let explored = both(scenario);
     match explored.verdict {
         Verdict::Holds { covered } => {
-            let (_, within) = covered.split_once("once calm: ").expect("it is said");
-            within.to_string()
+            let (_, within) = covered.split_once("after faults stop: ").expect("it is said");
+            within.split(", with the messages").next().expect("a first part").to_string()
         }
         Verdict::Violated { reason, .. } => {
             format!("behind {}: {reason}", explored.found[0].trace.len())
@@ -79,8 +80,8 @@ fn a_lock_for_the_lowest_starves_the_last_of_three() {
             "first come, 2 clients: `last-is-served` within at most 1 timeout",
             "first come, 3 clients: `last-is-served` within at most 3 timeouts",
             "lowest first, 2 clients: `last-is-served` within at most 1 timeout",
-            "lowest first, 3 clients: behind 2: once calm, a run can go round for ever (10 steps): the last client waits; a way out stays open, but nothing forces it",
-            "by coin, 3 clients: behind 2: once calm, a run can go round for ever (10 steps): the last client waits; a way out stays open, but nothing forces it",
+            "lowest first, 3 clients: behind 2: after faults stop, a run can loop for ever (10 steps): the last client waits; it could recover, but nothing forces it to",
+            "by coin, 3 clients: behind 2: after faults stop, a run can loop for ever (10 steps): the last client waits; it could recover, but nothing forces it to",
         ],
     );
 }
@@ -98,7 +99,7 @@ fn a_token_ring_recovers_unless_the_token_is_lost() {
         &all,
         &[
             "no faults: `well` within at most 4 timeouts",
-            "1 crash, 1 restart: behind 2: once calm, a run ends: n2 waits for the token",
+            "1 crash, 1 restart: behind 5: after faults stop, a run ends: n2 waits for the token",
         ],
     );
 }
@@ -118,8 +119,8 @@ fn two_phase_commit_blocks_while_its_coordinator_is_down() {
         &all.map(|faults| (faults.to_string(), said(&commit(faults)))),
         &[
             "no faults: `well` within at most 0 timeouts",
-            "1 crash: behind 2: once calm, a run ends: n1 is prepared, and told nothing",
-            "1 crash, 1 restart: `well` within at most 1 timeout",
+            "1 crash: behind 2: after faults stop, a run ends: n1 is prepared, and told nothing",
+            "1 crash, 1 restart: `well` within at most 0 timeouts",
         ],
     );
 }
@@ -153,13 +154,13 @@ fn elections_recover_or_go_round_for_ever() {
     check(
         &all.map(|(name, votes)| (name.to_string(), said(&votes))),
         &[
-            "2 nodes: `well` within at most 3 timeouts",
-            "3 nodes: `well` within at most 3 timeouts",
-            "3 nodes, a crash and a restart: `well` within at most 3 timeouts",
-            "candidates never retry: behind 2: once calm, a run ends: nobody leads",
+            "2 nodes: `well` within at most 1 timeout",
+            "3 nodes: `well` within at most 1 timeout",
+            "3 nodes, a crash and a restart: `well` within at most 1 timeout",
+            "candidates never retry: behind 2: after faults stop, a run ends: nobody leads",
             "n1 is behind, others wait on: `well` within at most 4 timeouts",
-            "n1 is behind, others wait anew: behind 0: once calm, a run can go round for ever (3 steps): nobody leads; a way out stays open, but nothing forces it",
-            "the same, terms unknown: whether it recovers is not known: `well`: a run still waits after 30 timeouts (Calm::timeouts)",
+            "n1 is behind, others wait anew: behind 0: after faults stop, a run can loop for ever (3 steps): nobody leads; it could recover, but nothing forces it to",
+            "the same, terms unknown: whether it recovers is not known: `well`: a run still waits after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
             "odd terms only: whether it recovers is not known: `well`: terms are more than compared: `n1: deliver Ask(1) from n0` does otherwise in Voter { term: 0, votes: {}, leads: false, follows: false } if terms are higher",
         ],
     );
@@ -192,14 +193,14 @@ fn the_traps_are_seen_through() {
     check(
         &all,
         &[
-            "a timer that heartbeats set anew: behind 0: once calm, a run goes round for ever (2 steps): n1 has not taken over",
+            "a timer that heartbeats set anew: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
             "Joins, Unordered: `well` within at most 2 timeouts",
-            "Cycles, Unordered: behind 0: once calm, a run goes round for ever (2 steps): nobody is there",
-            "Chatters, Fifo: whether it recovers is not known: `well`: nodes can send each other messages for ever, while somebody waits for silence",
-            "OnlyChatters, Fifo: behind 0: once calm, a run goes round for ever (2 steps): nobody is there",
-            "CallsOnce, Fifo: behind 0: once calm, a run ends: nobody is there",
-            "CallsOnce, Set: behind 0: once calm, a run ends: nobody is there",
-            "AsksAgain, Unordered: `well` within at most 1 timeout",
+            "Cycles, Unordered: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
+            "Chatters, Fifo: whether it recovers is not known: `well`: messages can flow for ever while a timer stays set, and timers fire only when no message is in flight",
+            "OnlyChatters, Fifo: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
+            "CallsOnce, Fifo: behind 0: after faults stop, a run ends: nobody is there",
+            "CallsOnce, Set: behind 0: after faults stop, a run ends: nobody is there",
+            "AsksAgain, Unordered: `well` within at most 0 timeouts",
             "AsksAgain, Set: `well` within at most 1 timeout",
         ],
     );
@@ -208,7 +209,7 @@ fn the_traps_are_seen_through() {
 /// A client that waits for ever, since the others take turns.
 const STARVES: &str = "
   1  n1: timeout Think — state: Idle → Waits; sends Ask to n0
-  2  n3: timeout Think — state: Idle → Waits; sends Ask to n0; from here on it is calm: no more faults
+  2  n3: timeout Think — state: Idle → Waits; sends Ask to n0; faults stop here
   3  n0: deliver Ask from n1 — held: false → true; sends Grant to n1
   4  n0: deliver Ask from n3 — queue: + [n3]; what follows repeats for ever
   5  n1: deliver Grant from n0 — state: Waits → Holds; timers: + [Work]

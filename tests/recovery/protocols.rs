@@ -74,7 +74,7 @@ impl Protocol for Ring {
 }
 
 /// Two-phase commit. The coordinator, n0, writes down what it decided, and says it again when it runs again.
-#[data]
+#[data(Saved)]
 pub struct Commit;
 
 #[data]
@@ -85,7 +85,7 @@ pub enum Party {
     Decided(bool),
 }
 
-#[data]
+#[data(Saved)]
 pub enum Phase {
     Prepare,
     Yes,

@@ -1,5 +1,6 @@
-//! Random protocols, and a second way to decide whether they recover. It shares nothing with the first: its
-//! worlds are a few bytes, and it takes away those that cannot help recovering until none is left to take.
+//! Compares `recovers` on random protocols with a brute-force search for fault-free runs that never recover.
+//! That search shares no code with the engine. It starts from every reachable state with its messages in
+//! flight, and finds fair loops by the fixpoint of Emerson and Lei instead of by components.
 //!
 //! More of them: `PROPTEST_CASES=100000 cargo test --release recovery::random`.
 
@@ -88,6 +89,30 @@ struct System {
     fifo: bool,
     faults: [u8; 3],
     overtaken: u8,
+    despite_loss: bool,
+}
+
+/// A step after faults stop.
+struct Move {
+    to: World,
+    fires: bool,
+    /// The duties that are not put off by it: for each node two deliveries, a restart and its timer.
+    serves: [[bool; 4]; 2],
+}
+
+const RESTART: usize = 2;
+const TIMER: usize = 3;
+
+#[derive(PartialEq, Eq, Debug)]
+enum Answer {
+    Within(u32),
+    /// A run ends, or loops fairly.
+    Never {
+        ends: bool,
+        loops: bool,
+    },
+    /// Messages can flow for ever, but only while a timer never fires.
+    Unknown,
 }
 
 impl System {
@@ -165,34 +190,47 @@ impl System {
         all
     }
 
-    /// All that can happen once it is calm, and whether it is a timeout.
-    fn calm(&self, world: &World) -> Vec<(World, bool)> {
-        let mut all = Vec::new();
+    /// Returns the steps that are enabled after faults stop.
+    fn calm(&self, world: &World) -> Vec<Move> {
+        let [_, restarts, drops] = self.faults;
+        // Each with its node, its duty, and whether it sets the node's timer.
+        let mut enabled = Vec::new();
         for me in 0..2 {
             for at in self.heads(&world.mail[me]) {
                 let (taken, message) = Self::without(world, me, at);
-                all.push(if world.up[me] { self.react(&taken, me, message) } else { taken });
+                if world.up[me] {
+                    let sets = self.tables.rule(me, world.state[me], message).sets.is_some();
+                    enabled.push((self.react(&taken, me, message), me, message, sets));
+                } else if restarts == 0 || drops > 0 || self.despite_loss {
+                    enabled.push((taken, me, message, false));
+                }
             }
-            if !world.up[me] && self.faults[1] > 0 {
-                all.push(Self::restarted(world, me));
+            if !world.up[me] && restarts > 0 {
+                enabled.push((Self::restarted(world, me), me, RESTART, true));
             }
         }
-        if !all.is_empty() {
-            return all.into_iter().map(|next| (next, false)).collect();
+        if enabled.is_empty() {
+            let oldest = world.timer.iter().flatten().max().copied().unwrap_or(0);
+            let due = |age: u8| oldest < self.overtaken || age == oldest;
+            for me in (0..2).filter(|&me| world.timer[me].is_some_and(due)) {
+                let mut aged = world.clone();
+                aged.timer[1 - me] = aged.timer[1 - me].map(|age| age + 1);
+                enabled.push((self.fires(&aged, me), me, TIMER, true));
+            }
         }
-        let oldest = world.timer.iter().flatten().max().copied().unwrap_or(0);
-        let due = |age: u8| oldest < self.overtaken || age == oldest;
-        let fires = (0..2).filter(|&me| world.timer[me].is_some_and(due));
-        let fired = fires.map(|me| {
-            let mut aged = world.clone();
-            aged.timer[1 - me] = aged.timer[1 - me].map(|age| age + 1);
-            (self.fires(&aged, me), true)
-        });
-        fired.collect()
+        let mut idle = [[true; 4]; 2];
+        enabled.iter().for_each(|(_, me, duty, _)| idle[*me][*duty] = false);
+        (0..2).for_each(|me| idle[me][TIMER] = world.timer[me].is_none());
+        let step = |(to, me, duty, sets): (World, usize, usize, bool)| {
+            let mut serves = idle;
+            serves[me][duty] = true;
+            serves[me][TIMER] |= sets;
+            Move { to, fires: duty == TIMER, serves }
+        };
+        enabled.into_iter().map(step).collect()
     }
 
-    /// Whether it recovers, and within how many timeouts; if not, whether a run ends or goes on by timeouts.
-    fn decide(&self) -> Result<u32, bool> {
+    fn decide(&self) -> Answer {
         let first = World {
             state: [0, 0],
             timer: [Some(0), Some(0)],
@@ -207,68 +245,59 @@ impl System {
                 self.stormy(&world).into_iter().filter(|next| reached.insert(next.clone())),
             );
         }
-        let mut waiting: BTreeMap<World, Vec<(World, bool)>> = BTreeMap::new();
-        let calm = reached.into_iter().map(|world| {
-            let mail = if self.fifo { world.mail } else { Default::default() };
-            World { left: [0; 3], mail, ..world }
-        });
-        let mut work: Vec<World> = calm.collect();
+        for world in reached {
+            if self.despite_loss && !self.fifo {
+                work.push(World { left: [0; 3], mail: Default::default(), ..world.clone() });
+            }
+            work.push(World { left: [0; 3], ..world });
+        }
+        let mut waiting: BTreeMap<World, Vec<Move>> = BTreeMap::new();
         while let Some(world) = work.pop() {
             if !is_well(world.state[0], world.state[1]) && !waiting.contains_key(&world) {
-                let next = self.calm(&world);
-                work.extend(next.iter().map(|(next, _)| next.clone()));
-                waiting.insert(world, next);
+                let moves = self.calm(&world);
+                work.extend(moves.iter().map(|step| step.to.clone()));
+                waiting.insert(world, moves);
             }
         }
-        // Takes away what cannot help recovering.
-        let mut within: BTreeMap<World, u32> = BTreeMap::new();
+        let (ends, loops) = (waiting.values().any(Vec::is_empty), loops_fairly(&waiting, 4));
+        if ends || loops {
+            return Answer::Never { ends, loops };
+        }
+        if loops_fairly(&waiting, TIMER) {
+            return Answer::Unknown;
+        }
+        // No loop has a timeout, so the longest paths converge.
+        let mut within: BTreeMap<&World, u32> = BTreeMap::new();
         loop {
-            let known = within.len();
-            for (world, next) in &waiting {
-                let longest = next.iter().map(|(next, fires)| {
-                    let is_well = !waiting.contains_key(next);
-                    let behind = if is_well { Some(0) } else { within.get(next).copied() };
-                    behind.map(|behind| behind + u32::from(*fires))
-                });
-                let longest =
-                    longest.collect::<Option<Vec<u32>>>().and_then(|all| all.into_iter().max());
-                if let Some(longest) = longest {
-                    within.insert(world.clone(), longest);
-                }
+            let after = |step: &Move| within.get(&step.to).unwrap_or(&0) + u32::from(step.fires);
+            let longest = |moves: &[Move]| moves.iter().map(after).max().unwrap_or(0);
+            let next = waiting.iter().map(|(world, moves)| (world, longest(moves))).collect();
+            if within == next {
+                return Answer::Within(within.into_values().max().unwrap_or(0));
             }
-            if within.len() == known {
-                break;
-            }
+            within = next;
         }
-        if within.len() == waiting.len() {
-            return Ok(within.into_values().max().unwrap_or(0));
-        }
-        let mut left: BTreeSet<&World> =
-            waiting.keys().filter(|world| !within.contains_key(*world)).collect();
-        if left.iter().any(|world| waiting[*world].is_empty()) {
-            return Err(true);
-        }
-        // From what stays, a timeout can come again and again.
-        loop {
-            let mut good: BTreeSet<&World> = BTreeSet::new();
-            loop {
-                let before = good.len();
-                for &world in &left {
-                    let mut next = waiting[world].iter();
-                    if next
-                        .any(|(next, fires)| left.contains(next) && *fires || good.contains(next))
-                    {
-                        good.insert(world);
-                    }
-                }
-                if good.len() == before {
-                    break;
-                }
+    }
+}
+
+/// Whether an infinite run among these states serves the first `duties` duties of each node again and again.
+fn loops_fairly(waiting: &BTreeMap<World, Vec<Move>>, duties: usize) -> bool {
+    let mut left: BTreeSet<&World> = waiting.keys().collect();
+    loop {
+        let before = left.len();
+        for (me, duty) in (0..2).flat_map(|me| (0..duties).map(move |duty| (me, duty))) {
+            let mut can_serve: BTreeSet<&World> = BTreeSet::new();
+            while let Some(more) = left.difference(&can_serve).copied().find(|world| {
+                waiting[*world].iter().any(|step| {
+                    step.serves[me][duty] && left.contains(&step.to) || can_serve.contains(&step.to)
+                })
+            }) {
+                can_serve.insert(more);
             }
-            if good.len() == left.len() {
-                return Err(!left.is_empty());
-            }
-            left = good;
+            left = can_serve;
+        }
+        if left.len() == before {
+            return !left.is_empty();
         }
     }
 }
@@ -277,7 +306,7 @@ impl System {
 const ALL: u32 = 1_000;
 
 #[test]
-fn random_protocols_recover_where_a_second_way_says_so() {
+fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
     let cases = crate::cases(ALL);
     let mut seed = 0x9e37_79b9_7f4a_7c15_u64;
     let mut draw = |below: u64| {
@@ -290,25 +319,34 @@ fn random_protocols_recover_where_a_second_way_says_so() {
     for case in 0..cases {
         let tables = Tables(std::array::from_fn(|_| draw(45) as u8));
         let fifo = draw(2) == 0;
-        let faults = [[1, 1, 0], [1, 0, 0], [0, 0, 1], [0, 0, 0]][draw(4) as usize];
-        let system = System { tables: tables.clone(), fifo, faults, overtaken: draw(4) as u8 };
+        let faults = [[1, 1, 0], [1, 0, 0], [0, 0, 1], [1, 1, 1], [0, 0, 0]][draw(5) as usize];
+        let (overtaken, despite_loss) = (draw(4) as u8, draw(4) == 0);
+        let system = System { tables: tables.clone(), fifo, faults, overtaken, despite_loss };
         let [crashes, restarts, drops] = faults.map(u16::from);
         let calm = Calm { overtaken: system.overtaken, timeouts: 1_000 };
+        let make = if despite_loss {
+            Invariant::recovers_despite_loss
+        } else {
+            Invariant::<Tables>::recovers
+        };
+        let recovers = make("well", "It is.", calm, |_, nodes| {
+            let well = is_well(nodes[0].state, nodes[1].state);
+            if well { Ok(()) } else { broken("it is not") }
+        });
         let scenario = Scenario::new("random", tables, 2)
             .links(if fifo { Links::Fifo } else { Links::Unordered })
             .faults(Faults { crashes, restarts, drops, ..Faults::NONE })
             .boundary("at most 2 letters to a node", |_, world| {
                 world.mail.iter().all(|mail| mail.letters().len() <= 2)
             })
-            .invariant(Invariant::recovers("well", "It is.", calm, |_, nodes| {
-                let well = is_well(nodes[0].state, nodes[1].state);
-                if well { Ok(()) } else { broken("it is not") }
-            }));
+            .invariant(recovers);
         let explored = both(&scenario);
         let text = format!("case {case}: {:?}, {scenario:?}", explored.verdict);
         let answer = match explored.verdict {
             Verdict::Holds { covered } => {
-                let timeouts = system.decide().unwrap_or_else(|_| panic!("it does not: {text}"));
+                let Answer::Within(timeouts) = system.decide() else {
+                    panic!("it does not: {text}")
+                };
                 let expected = format!("within at most {timeouts} timeout");
                 assert!(covered.contains(&expected), "{expected}: {text}");
                 "recovers"
@@ -330,13 +368,17 @@ fn random_protocols_recover_where_a_second_way_says_so() {
                 let last = if ends { "nothing happens any more" } else { "and again from step" };
                 let told = story.last().is_none_or(|line| line.contains(last));
                 assert!(told, "{story:#?}: {text}");
-                // A loop of messages alone, for which nobody waits, is known to the first way only.
                 let found = system.decide();
-                assert!(found == Err(true) || found == Err(false) && !ends, "{found:?}: {text}");
-                if ends { "ends" } else { "goes round" }
+                let Answer::Never { ends: can_end, loops } = found else {
+                    panic!("{found:?}: {text}")
+                };
+                assert!(if ends { can_end } else { loops }, "{found:?}: {text}");
+                let loses = story.iter().any(|line| line.contains(": drop "));
+                assert!(!loses || despite_loss || drops > 0, "{story:#?}: {text}");
+                if ends { "ends" } else { "loops" }
             }
             Verdict::Inconclusive { .. } => {
-                assert_eq!(system.decide(), Err(false), "{text}");
+                assert_eq!(system.decide(), Answer::Unknown, "{text}");
                 "is not known"
             }
             Verdict::Vacuous { .. } => panic!("{text}"),

@@ -21,10 +21,7 @@ pub(crate) fn explored(
     page.list("bounds", &report.system.bounds, " · ");
     page.list("cut off by", &report.cut, " · ");
     page.list("goals", &goals(&report.goals), ", ");
-    let recovers = report.recovers.iter().map(|(name, most)| {
-        format!("{name} within {}, whatever the schedule", of(u64::from(*most), "timeout"))
-    });
-    page.list("once calm", &recovers.collect::<Vec<_>>(), " · ");
+    page.list("after faults", &report.recovery, " · ");
     page.row("bug lines", &marks(report));
     page.list("note", &report.untested, " · ");
     let ways = report

@@ -57,7 +57,7 @@ pub(super) fn all_said_yes<P: AtomicCommit>(participants: BTreeSet<NodeId>) -> I
 
 /// Condition AC5, and more: the site that failed need not be repaired.
 pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "outcome-known",
         "Without further faults every site that is up comes to know the outcome, even if the \
          coordinator stays down.",

@@ -66,7 +66,7 @@ pub(super) fn integrity(sender_lies: bool) -> Invariant<System> {
 
 /// For scenarios with an honest sender.
 pub(super) fn validity() -> Invariant<System> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "validity",
         "If an honest sender broadcasts, every honest node delivers in the end.",
         CALM,
@@ -84,7 +84,7 @@ pub(super) fn validity() -> Invariant<System> {
 
 /// With an honest sender it follows from integrity and validity.
 pub(super) fn totality() -> Invariant<System> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "totality",
         "If one honest node delivers, every honest node does in the end.",
         CALM,

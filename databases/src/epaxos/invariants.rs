@@ -101,7 +101,7 @@ pub(super) fn execution_consistency() -> Invariant<EPaxos> {
 
 /// Liveness, as long as a majority is up: of every calm schedule.
 pub(super) fn all_executed() -> Invariant<EPaxos> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "all-executed",
         "Without further faults every replica that is up executes all instances that it knows of.",
         Calm::default(),

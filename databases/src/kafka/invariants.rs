@@ -105,7 +105,7 @@ pub(super) fn no_divergence() -> Invariant<Kafka> {
 
 /// Left to itself, the partition is whole again.
 pub(super) fn in_sync_in_the_end() -> Invariant<Kafka> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "in-sync-in-the-end",
         "Without further faults every broker that runs comes to be in the ISR, to have the \
          leader's log, and to know that all of it is committed, unless the last member of the ISR \

@@ -55,7 +55,7 @@ pub(super) fn serializable() -> Invariant<Percolator> {
 
 /// No lock is in the way for ever.
 pub(super) fn transactions_end() -> Invariant<Percolator> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "transactions-end",
         "Without further faults every client that is up comes to the end of its transaction.",
         Calm::default(),

@@ -174,7 +174,7 @@ pub(super) fn recovers() -> Invariant<Chain> {
 
 /// The same of every schedule, however long it takes.
 pub(super) fn whole_in_the_end() -> Invariant<Chain> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "whole-in-the-end",
         "Without further faults every server comes to be in the chain, to have the same updates, and to \
          call them clean.",

@@ -219,7 +219,7 @@ pub(super) fn delivered_once() -> Invariant<Clocks> {
 
 /// Everything is delivered in the end.
 pub(super) fn all_delivered() -> Invariant<Clocks> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "all-delivered",
         "In the end no member holds anything, and all were delivered the same.",
         Calm::default(),

@@ -157,7 +157,9 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
          equal.",
     );
     match replicas {
-        2 => Invariant::recovers(name, sentence, Calm::default(), |_, nodes| are_in_step(nodes)),
+        2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
+            are_in_step(nodes)
+        }),
         _ => Invariant::settles(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
     }
 }

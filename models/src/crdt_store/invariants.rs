@@ -160,7 +160,9 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
         "Without further faults, all live replicas come to have all updates of all of them.",
     );
     match replicas {
-        2 => Invariant::recovers(name, sentence, Calm::default(), |_, nodes| are_in_step(nodes)),
+        2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
+            are_in_step(nodes)
+        }),
         _ => Invariant::settles(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
     }
 }

@@ -137,7 +137,7 @@ pub(super) fn leader_known() -> Invariant<Election> {
 
 /// Nobody calls one election after the other.
 pub(super) fn leader_in_the_end() -> Invariant<Election> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "leader-in-the-end",
         "Once crashes have ceased, all live nodes come to know the same live leader.",
         Calm::default(),

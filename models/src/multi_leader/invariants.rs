@@ -33,7 +33,7 @@ pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
 
 /// In the end everybody has seen everything.
 pub(super) fn converges() -> Invariant<MultiLeader> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "converges",
         "Without further faults all leaders come to have the same values.",
         Calm::default(),

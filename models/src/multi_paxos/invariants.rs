@@ -262,7 +262,7 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> 
 
 /// Nobody waits for ever: there is a leader, and nothing that it knows of is left undone.
 pub(crate) fn executed_in_the_end<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "executed-in-the-end",
         "Without further faults a replica comes to lead, and all that run come to have executed whatever it \
          knows of.",

@@ -170,7 +170,7 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
 
 /// Nobody tries for ever.
 pub(super) fn learned_in_the_end() -> Invariant<Paxos> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "learned-in-the-end",
         "Without further faults each proposer that was asked comes to learn what is chosen, unless it has \
          crashed since.",

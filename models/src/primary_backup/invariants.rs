@@ -107,7 +107,7 @@ impl Counted for PrimaryBackup {
 
 /// Left to themselves, all are in the view again.
 pub(super) fn recovers() -> Invariant<PrimaryBackup> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "recovers",
         "Without further faults the view comes to be acknowledged, every server is in it, and all have \
          the same updates.",

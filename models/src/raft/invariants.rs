@@ -60,7 +60,7 @@ pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
 /// The same of every schedule, once it is calm ([`Invariant::recovers`]): for servers without clocks.
 pub fn leader_once_calm<S: StateMachine>() -> Invariant<Raft<S>> {
     let Invariant { name, sentence, .. } = leader_in_the_end::<S>();
-    Invariant::recovers(name, sentence, Calm::default(), |_, nodes| can_commit(nodes))
+    Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| can_commit(nodes))
 }
 
 /// Whether somebody leads a majority.

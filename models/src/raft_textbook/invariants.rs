@@ -1,13 +1,19 @@
 //! What must hold (Figure 3), and what scenarios must be seen to reach.
 
 use splitbrain::invariants::{Agreement, LeaderCompleteness};
-use splitbrain::{Goal, Invariant, NodeId, Observed, broken};
+use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken};
 
 use super::{Entry, Event, RaftTextbook, Server};
 use crate::raft::{Index, Term};
 
-pub(super) fn all() -> [Invariant<RaftTextbook>; 4] {
-    [election_safety(), log_matching(), leader_completeness(), state_machine_safety()]
+pub(super) fn all() -> [Invariant<RaftTextbook>; 5] {
+    [
+        election_safety(),
+        log_matching(),
+        leader_completeness(),
+        state_machine_safety(),
+        leader_in_the_end(),
+    ]
 }
 
 fn election_safety() -> Invariant<RaftTextbook> {
@@ -78,6 +84,23 @@ fn state_machine_safety() -> Invariant<RaftTextbook> {
                 applied.agree_named("index", "command", *index, command.clone())
             }
             _ => Ok(()),
+        },
+    )
+}
+
+fn leader_in_the_end() -> Invariant<RaftTextbook> {
+    Invariant::<RaftTextbook>::recovers(
+        "leader-in-the-end",
+        "After faults stop, a majority that is up elects a leader of the latest term.",
+        Calm::default(),
+        |_, nodes| {
+            let up = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
+            let latest = up().map(|server| server.term).max();
+            let has_leader = up().any(|server| server.leads() && Some(server.term) == latest);
+            match has_leader || 2 * up().count() <= nodes.len() {
+                true => Ok(()),
+                false => broken("no server leads the latest term"),
+            }
         },
     )
 }

@@ -154,7 +154,7 @@ pub(super) fn views_converge() -> Invariant<Swim> {
 /// The same of every schedule: for small groups. In large ones more timeouts pass than are followed.
 pub(super) fn views_converge_always() -> Invariant<Swim> {
     let Invariant { name, sentence, .. } = views_converge();
-    Invariant::recovers(name, sentence, Calm::default(), |_, nodes| are_true(nodes))
+    Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| are_true(nodes))
 }
 
 /// Whether each member that is up knows exactly the others that are.

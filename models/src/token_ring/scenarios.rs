@@ -33,7 +33,7 @@ fn mutual_exclusion() -> Invariant<TokenRing> {
 }
 
 fn everybody_gets_in() -> Invariant<TokenRing> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "everybody-gets-in",
         "Without further faults every node that waits comes to be in the critical section.",
         Calm::default(),

@@ -67,7 +67,7 @@ pub(super) fn all_said_yes(participants: BTreeSet<NodeId>) -> Invariant<TwoPhase
 
 /// Condition AC5, of the participants.
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "outcome-known",
         "Without further faults every participant that is up comes to know the outcome.",
         Calm::default(),

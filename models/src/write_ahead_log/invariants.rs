@@ -135,7 +135,7 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
 
 /// The log opens again, and nobody waits for ever.
 pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "written-in-the-end",
         "After the last crash the server runs again, has done everything that is in its log, and keeps \
          nobody waiting.",

@@ -10,13 +10,13 @@ use crate::explore::packed::level::{Core, Halt};
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
-use crate::explore::recovery::Show;
 use crate::explore::{DeadMail, Limits, Searched, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
-use crate::system::calm::Recovery;
+use crate::system::calm::numbered::NumberedParts;
+use crate::system::calm::{Recovery, Show};
 use crate::system::replay::{Replay, replay};
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
@@ -111,6 +111,15 @@ impl<'a> Search<'a> for Packed<'a> {
 
     fn recovers_alike(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
         self.values.recover_alike(recovery)
+    }
+
+    fn discarded(&self, parts: &mut NumberedParts<'_>) -> Vec<u32> {
+        let mut numbers = Vec::new();
+        for (to, place) in self.scenario.node_ids().zip(&self.values.places) {
+            let letters = place.forgotten.iter().map(|&letter| place.letter(letter));
+            numbers.extend(letters.map(|letter| parts.number_of_message(to, letter)));
+        }
+        numbers
     }
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {

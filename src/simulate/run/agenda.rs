@@ -64,6 +64,14 @@ impl Agenda {
         self.order
     }
 
+    /// Returns everything that is due, in order.
+    pub(in crate::simulate) fn all(&self) -> impl Iterator<Item = Due> {
+        let mut entries = self.soon.clone();
+        entries.extend(self.later.iter().map(|Reverse(entry)| entry));
+        entries.sort_unstable();
+        entries.into_iter().map(|entry| entry.due)
+    }
+
     /// Takes the next thing off that is due by then: when it is, its number, and what it is.
     #[inline]
     pub(in crate::simulate) fn pop(&mut self, end: u64) -> Option<(u64, u64, Due)> {

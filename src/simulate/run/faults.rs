@@ -1,9 +1,15 @@
 //! The faults of a run: how each begins and ends, and the end of the storm.
 
+use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId};
+use crate::scenario::budget::Faults;
+use crate::scenario::invariant::{Scope, Violation};
 use crate::simulate::plan::{Fault, TimedFault};
 use crate::simulate::run::Run;
+use crate::simulate::run::agenda::Due;
+use crate::system::calm::Recovery;
+use crate::system::checks::asked_now;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, Since};
 
 impl Run<'_> {
@@ -100,7 +106,10 @@ impl Run<'_> {
                 let node = *node;
                 self.places[node.index()].down -= 1;
                 if self.places[node.index()].down == 0 {
-                    self.restart(node);
+                    self.check_crash_stop();
+                    if self.outcome.violation.is_none() {
+                        self.restart(node);
+                    }
                 }
             }
         }
@@ -139,6 +148,58 @@ impl Run<'_> {
         self.outcome.tally.torn += self.said.lost.torn;
     }
 
+    /// Every simulated crash ends in a restart. If the scenario allows crashes but no restarts, the system
+    /// must also recover without this one, provided that no more nodes are down than may crash.
+    fn check_crash_stop(&mut self) {
+        let down = self.places.iter().filter(|place| !place.up).count();
+        let Faults { crashes, restarts, .. } = self.scenario.faults;
+        if restarts == 0 && down <= usize::from(crashes) {
+            self.check_recovery(self.scenario.loses_freely());
+        }
+    }
+
+    /// Checks the `recovers` invariants as if faults stopped now, and on request those of `settles`.
+    fn check_recovery(&mut self, settles: bool) {
+        let (scenario, only) = (self.scenario, self.only);
+        let mut world = None;
+        for invariant in
+            scenario.invariants.iter().filter(|it| only.is_none_or(|only| only == it.name))
+        {
+            let reason = match &invariant.scope {
+                _ if self.outcome.violation.is_some() => return,
+                Scope::Recovers(rules, well) => {
+                    let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
+                    let lost = Recovery::new(scenario, *rules, &**well).seems_lost(world);
+                    self.outcome.recovery_undecided |= lost.is_err();
+                    lost.ok().flatten().map(|lost| lost.to_string())
+                }
+                Scope::Settles(..) if settles => {
+                    let held = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
+                    held.err().map(|broken| broken.to_string())
+                }
+                _ => None,
+            };
+            let invariant = invariant.name.to_string();
+            self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
+        }
+    }
+
+    /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
+    fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
+        // A replay on set links cannot know which messages were in flight, so only their loss is checked.
+        if self.scenario.links == Links::Set {
+            return Vec::new();
+        }
+        let deferred =
+            self.deferred.letters().iter().map(|&(to, from, (_, slot))| (to, from, slot));
+        let paused = self.places.iter().flat_map(|place| &place.late).map(|(_, due)| *due);
+        let arriving = paused.chain(self.agenda.all()).filter_map(|due| match due {
+            Due::Arrive { to, from, slot, .. } => Some((to, from, slot)),
+            _ => None,
+        });
+        deferred.chain(arriving).collect()
+    }
+
     /// The storm is over: faults have ended, nothing is lost any more, and progress counts afresh.
     pub(in crate::simulate) fn heal(&mut self) {
         for index in 0..self.active.len() {
@@ -148,12 +209,15 @@ impl Run<'_> {
         }
         self.stormy = false;
         self.gauge.heals(self.now);
-        let settles = ["settles", "recovers"].iter().any(|on| self.scenario.has_invariant_on(on));
-        if self.outcome.violation.is_none() && settles {
+        if self.outcome.violation.is_none() && self.scenario.has_invariant_on("settles") {
             // From here on there are no faults.
             self.settling = true;
             self.judge(Since::Anything);
+        } else if self.outcome.violation.is_none() && self.scenario.has_invariant_on("recovers") {
+            self.outcome.asked_to_settle += 1;
+            self.judge(Since::Anything);
         }
+        self.check_recovery(false);
         for client in 0..self.asked.len() {
             self.think(ClientId(client as u8));
         }

@@ -201,6 +201,7 @@ impl<'a> Run<'a> {
                 came_to_rest: false,
                 unmoved: Vec::new(),
                 asked_to_settle: 0,
+                recovery_undecided: false,
                 cut_short: false,
                 at_boundary: false,
                 measures: Measures::default(),

@@ -30,6 +30,9 @@ pub struct Outcome {
     /// How often it was asked whether the protocol settles: once, or never where no world was at rest
     /// after the storm.
     pub asked_to_settle: u64,
+    /// Whether the schedules that were sampled for a `recovers` invariant reached their limit without an
+    /// answer.
+    pub recovery_undecided: bool,
     /// Whether it took so many steps that it was ended before its time.
     pub cut_short: bool,
     /// Whether it ended since it had left the scenario's boundary.

@@ -1,13 +1,20 @@
-//! The worlds in calm in which all is not well yet, and the steps between them.
+//! The graph of the states after faults stop in which the system has not recovered yet.
+//!
+//! States are expanded by fewest timeouts, then by fewest messages in flight. If terms grow, an unfair
+//! schedule can pile up messages without bound. This order reaches the fair loops, which keep few messages
+//! in flight, before it is lost in the piles.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::Held;
 
 use crate::protocol::node::asked;
-use crate::scenario::calm::Calm;
+use crate::scenario::calm::RecoveryRules;
 use crate::scenario::invariant::{OfNodes, held};
-use crate::system::calm::numbered::{Key, NumberedParts, WorldStep};
+use crate::system::calm::numbered::{InFlightFate, Key, NumberedParts};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
 
 /// Where a step leads, and whether a timer fires in it.
@@ -32,57 +39,88 @@ impl Edge {
     }
 }
 
-/// How a world was reached first.
+/// A state of the main search in which faults stop.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum From {
-    /// Calm begins in the world with that number.
-    Start(u32),
-    /// By a step from another.
-    World(u32),
+pub(super) struct Origin {
+    /// The state of this graph in which recovery then starts.
+    pub(super) world: u32,
+    /// Its number in the main search.
+    pub(super) state: u32,
+    /// Its depth there.
+    pub(super) depth: u32,
 }
 
-/// Worlds in the order of how many steps lead to them, those before calm included.
+/// The limit at which a run was no longer followed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum CutOff {
+    Timeouts,
+    Steps,
+}
+
 pub(super) struct Graph<'a> {
     pub(super) parts: NumberedParts<'a>,
     well: &'a OfNodes<AnyProtocol, Held>,
-    calm: Calm,
-    pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
-    pub(super) from: Vec<From>,
-    /// How many steps lead there, and how many timeouts in calm.
-    pub(super) length: Vec<(u32, u16)>,
-    /// By world: where its edges end.
-    ends: Vec<u32>,
-    edges: Vec<Edge>,
     /// Whether all is well, by the numbers of the nodes.
     pub(super) judged: IndexMap<Box<[u32]>, bool, FxBuildHasher>,
-    /// The first world that was followed for as many timeouts as there may be.
-    pub(super) unfinished: Option<u32>,
-    /// The first world in which a handler panics.
-    pub(super) panics: Option<(u32, String)>,
+    pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
+    /// The origins of the case that is being searched, by increasing depth.
+    pub(super) origins: Vec<Origin>,
+    /// The states to expand, by timeouts and messages in flight, each with the steps that led to it.
+    frontier: BTreeMap<(u16, usize), VecDeque<(u32, u32)>>,
+    /// By state: the range of its edges, or `UNEXPANDED`.
+    ranges: Vec<Range<u32>>,
+    edges: Vec<Edge>,
+    /// The number of states that were taken from the frontier.
+    pub(super) expanded: usize,
+    /// Why the first state that was not followed was cut off.
+    pub(super) cut_off: Option<CutOff>,
+    /// The states in which a handler panics, with its message.
+    pub(super) panics: BTreeMap<u32, String>,
 }
+
+const UNEXPANDED: Range<u32> = u32::MAX..u32::MAX;
+
+/// The most states and edges that 32-bit numbers can address, with room for one more expansion.
+const CAPACITY: usize = 2_000_000_000;
 
 impl<'a> Graph<'a> {
     pub(super) fn new(
         scenario: &'a AnyScenario,
-        calm: Calm,
+        rules: RecoveryRules,
         well: &'a OfNodes<AnyProtocol, Held>,
     ) -> Graph<'a> {
         Graph {
-            parts: NumberedParts::new(scenario, calm),
+            parts: NumberedParts::new(scenario, rules),
             well,
-            calm,
-            worlds: IndexSet::default(),
-            from: Vec::new(),
-            length: Vec::new(),
-            ends: Vec::new(),
-            edges: Vec::new(),
             judged: IndexMap::default(),
-            unfinished: None,
-            panics: None,
+            worlds: IndexSet::default(),
+            origins: Vec::new(),
+            frontier: BTreeMap::new(),
+            ranges: Vec::new(),
+            edges: Vec::new(),
+            expanded: 0,
+            cut_off: None,
+            panics: BTreeMap::new(),
         }
     }
 
-    /// What is wrong in a world, if all is not well there.
+    /// Returns a new graph for the same invariant.
+    pub(super) fn empty_like(&self) -> Graph<'a> {
+        Graph::new(self.parts.scenario, self.parts.rules, self.well)
+    }
+
+    /// Removes all states, and keeps what is known about handlers.
+    pub(super) fn clear(&mut self) {
+        self.worlds.clear();
+        self.origins.clear();
+        self.frontier.clear();
+        self.ranges.clear();
+        self.edges.clear();
+        self.panics.clear();
+        (self.expanded, self.cut_off) = (0, None);
+    }
+
+    /// Evaluates the invariant in a state.
     pub(super) fn wrong(&self, key: &[u32]) -> Held {
         let nodes = self.parts.nodes(key);
         held(asked(|| (self.well)(&self.parts.scenario.protocol, &nodes)))
@@ -98,109 +136,125 @@ impl<'a> Graph<'a> {
         well
     }
 
-    /// The number of a world in which all is not well; new ones are reached in that way.
-    fn number(&mut self, key: Key, from: From, length: (u32, u16)) -> Option<u32> {
-        // Every world in here is its own normal form.
+    /// Returns the number of a state that is in the graph.
+    pub(super) fn find(&mut self, key: &[u32]) -> Option<u32> {
+        let normal = self.parts.normal(key);
+        self.worlds.get_index_of(normal.as_deref().unwrap_or(key)).map(|number| number as u32)
+    }
+
+    /// Returns the number of a state, or `None` if the system has recovered there. A new state joins the
+    /// frontier.
+    fn number(&mut self, key: Key, steps: u32, timeouts: u16) -> Option<u32> {
+        // Every state in here is its own normal form.
         if let Some(number) = self.worlds.get_index_of(&*key) {
             return Some(number as u32);
         }
         let normal = self.parts.normal(&key);
-        let mut is_well = self.is_well(&key);
-        if let Some(normal) = &normal {
-            let normal_is_well = self.is_well(normal);
-            if normal_is_well != is_well && self.parts.refuted.is_none() {
-                self.parts.refuted =
-                    Some("whether all is well depends on how high they are".to_string());
-            }
-            is_well = normal_is_well;
+        let is_well = self.is_well(&key);
+        if normal.as_ref().is_some_and(|normal| self.is_well(normal) != is_well) {
+            self.parts.terms.invariant_differs();
         }
         if is_well {
             return None;
         }
+        let in_flight = self.parts.mail(&key).len();
         let (number, is_new) = self.worlds.insert_full(normal.unwrap_or(key).into());
         if is_new {
-            self.from.push(from);
-            self.length.push(length);
+            self.ranges.push(UNEXPANDED);
+            let queue = self.frontier.entry((timeouts, in_flight)).or_default();
+            queue.push_back((number as u32, steps));
         }
         Some(number as u32)
     }
 
-    /// Lets calm begin in a world that so many steps lead to; never fewer than to the one before. `limit`
-    /// is asked with the number of worlds now and then, and ends the search.
+    /// Lets faults stop in a state of the main search, given with its number and depth.
     pub(super) fn begin(
         &mut self,
-        (start, steps): (usize, u32),
+        (state, depth): (usize, u32),
         world: &AnyWorld,
-        limit: &mut dyn FnMut(usize) -> Option<String>,
-    ) -> Result<(), String> {
-        self.expand(steps, limit)?;
-        let key = self.parts.begin(world);
-        self.number(key, From::Start(start as u32), (steps, 0));
-        Ok(())
-    }
-
-    /// Takes every step from the worlds that fewer steps lead to.
-    pub(super) fn expand(
-        &mut self,
-        steps: u32,
-        limit: &mut dyn FnMut(usize) -> Option<String>,
-    ) -> Result<(), String> {
-        let mut reached = Vec::new();
-        while let Some(&(length, fired)) = self.length.get(self.ends.len())
-            && length < steps
-        {
-            let at = self.ends.len();
-            if at.is_multiple_of(1_024)
-                && let Some(why) = limit(self.worlds.len())
-            {
-                return Err(why);
-            }
-            if fired >= self.calm.timeouts {
-                self.unfinished.get_or_insert(at as u32);
-            } else {
-                self.parts.steps(&self.worlds[at], |taken, next| reached.push((taken, next)));
-                for (taken, next) in reached.drain(..) {
-                    self.reach(at as u32, &taken, next);
-                }
-            }
-            self.ends.push(self.edges.len() as u32);
-        }
-        Ok(())
-    }
-
-    fn reach(&mut self, at: u32, taken: &WorldStep, next: Key) {
-        if let Some(sentence) = &taken.panicked {
-            self.panics.get_or_insert((at, sentence.clone()));
+        fate: InFlightFate,
+    ) {
+        let nodes = self.parts.number_nodes(world);
+        if self.is_well(&nodes) {
             return;
         }
-        let (length, fired) = self.length[at as usize];
-        let length = (length + 1, fired + u16::from(taken.fires()));
-        let to = self.number(next, From::World(at), length).unwrap_or(Edge::WELL);
-        let edge = Edge::new(to, taken.fires());
-        let first = self.ends.last().map_or(0, |end| *end as usize);
-        if !self.edges[first..].contains(&edge) {
-            self.edges.push(edge);
+        let (mut key, known) = (self.parts.begin(world, fate), self.worlds.len());
+        self.parts.flush(&mut key, |_, _| true);
+        if let Some(world) = self.number(key, 0, 0).filter(|world| *world as usize >= known) {
+            self.origins.push(Origin { world, state: state as u32, depth });
         }
     }
 
-    /// The steps from a world.
+    /// Whether no state is left to expand.
+    pub(super) fn is_complete(&self) -> bool {
+        self.frontier.is_empty()
+    }
+
+    /// Expands up to `count` states. `limit` is called now and then with the number of states.
+    ///
+    /// # Errors
+    /// The reason for which `limit` ended the search.
+    pub(super) fn expand(
+        &mut self,
+        count: usize,
+        limit: &mut dyn FnMut(usize) -> Option<String>,
+    ) -> Result<(), String> {
+        let calm = self.parts.rules.calm;
+        let mut reached = Vec::new();
+        for _ in 0..count {
+            if self.is_complete() || self.parts.terms.merged_wrongly() {
+                break;
+            }
+            if self.expanded.is_multiple_of(1_024) {
+                limit(self.worlds.len()).map_or(Ok(()), Err)?;
+            }
+            if self.edges.len().max(self.worlds.len()) > CAPACITY {
+                return Err("the recovery search has too many states to number".to_string());
+            }
+            let mut queue = self.frontier.first_entry().expect("the frontier is not empty");
+            let (timeouts, _) = *queue.key();
+            let (at, steps) = queue.get_mut().pop_front().expect("empty queues are removed");
+            if queue.get().is_empty() {
+                queue.remove();
+            }
+            self.expanded += 1;
+            if timeouts >= calm.timeouts || steps >= calm.steps() {
+                let limit = if steps >= calm.steps() { CutOff::Steps } else { CutOff::Timeouts };
+                self.cut_off.get_or_insert(limit);
+                continue;
+            }
+            let first = self.edges.len();
+            self.parts.steps(&self.worlds[at as usize], |taken, next| reached.push((taken, next)));
+            for (taken, next) in reached.drain(..) {
+                let fires = taken.fires();
+                if let Some(message) = taken.panicked {
+                    self.panics.entry(at).or_insert(message);
+                    continue;
+                }
+                let to = self.number(next, steps + 1, timeouts + u16::from(fires));
+                let edge = Edge::new(to.unwrap_or(Edge::WELL), fires);
+                if !self.edges[first..].contains(&edge) {
+                    self.edges.push(edge);
+                }
+            }
+            self.ranges[at as usize] = first as u32..self.edges.len() as u32;
+        }
+        Ok(())
+    }
+
+    /// Whether the steps from a state are known.
+    pub(super) fn is_expanded(&self, world: u32) -> bool {
+        self.ranges[world as usize] != UNEXPANDED
+    }
+
+    /// Returns the known steps from a state.
     pub(super) fn edges(&self, world: u32) -> &[Edge] {
-        let first = match world {
-            0 => 0,
-            _ => self.ends[world as usize - 1],
-        };
-        &self.edges[first as usize..self.ends[world as usize] as usize]
+        let Range { start, end } = self.ranges[world as usize];
+        self.edges.get(start as usize..end as usize).unwrap_or_default()
     }
 
-    /// For how many timeouts runs are followed.
-    pub(super) fn timeouts(&self) -> u16 {
-        self.calm.timeouts
-    }
-
-    /// Whether nothing happens any more in a world. One that was not followed has no such answer.
+    /// Whether a run can end in a state: no step is enabled, or a handler panics.
     pub(super) fn is_end(&self, world: u32) -> bool {
-        let (_, fired) = self.length[world as usize];
-        let panics = self.panics.as_ref().is_some_and(|(at, _)| *at == world);
-        fired < self.calm.timeouts && self.edges(world).is_empty() && !panics
+        self.is_expanded(world) && self.edges(world).is_empty() || self.panics.contains_key(&world)
     }
 }

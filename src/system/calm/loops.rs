@@ -1,93 +1,106 @@
-//! Where runs in calm can go round for ever, and how long the others last.
+//! The strongly connected components of the recovery graph: where runs can loop, and how long the others
+//! take.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::system::calm::graph::{Edge, Graph};
 
-/// How many worlds on loops are tried as a loop's beginning, those first that fewer steps lead to.
-const TRIED: usize = 60;
+/// Whether the system can still recover from a state.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) enum Prospect {
+    /// No path recovers.
+    #[default]
+    Hopeless,
+    /// No known path recovers, but some lead to states that were not expanded.
+    Unknown,
+    /// Some path recovers.
+    Open,
+}
 
-/// What the steps between the worlds of a graph amount to.
+#[derive(Clone, Copy, Default)]
+struct Component {
+    has_loop: bool,
+    has_timed_loop: bool,
+    prospect: Prospect,
+    /// The most timeouts until recovery, loops aside.
+    timeouts: u32,
+}
+
+/// The components of a graph.
 pub(super) struct LoopSummary {
-    /// By world: the set of worlds that all lead to each other. A step never leads to a greater one.
+    /// By state: its component. A step never leads to a greater one.
     part: Vec<u32>,
-    /// By world: whether it has a way to where all is well.
-    pub(super) open: Vec<bool>,
-    /// The most timeouts until all is well, loops aside.
-    pub(super) timeouts: u32,
-    /// By part: whether it has a loop, and whether a timer fires on it.
-    loops: Vec<(bool, bool)>,
+    components: Vec<Component>,
 }
 
 impl LoopSummary {
     pub(super) fn of(graph: &Graph<'_>) -> LoopSummary {
         let (part, order) = parts(graph);
         let count = part.iter().max().map_or(0, |last| *last as usize + 1);
-        let mut loops = vec![(false, false); count];
-        let (mut open, mut longest) = (vec![false; count], vec![0; count]);
-        // Whatever a world leads to comes before it.
+        let mut components = vec![Component::default(); count];
+        let recovered = Component { prospect: Prospect::Open, ..Component::default() };
+        // The successors of a component come before it.
         for world in order {
-            let own = part[world as usize] as usize;
+            let number = part[world as usize];
+            let mut own = components[number as usize];
+            if !graph.is_expanded(world) {
+                own.prospect = Prospect::Unknown;
+            }
             for edge in graph.edges(world) {
-                let to = edge.to().map(|to| part[to as usize] as usize);
-                if to == Some(own) {
-                    loops[own].0 = true;
-                    loops[own].1 |= edge.fires();
+                let to = edge.to().map(|to| part[to as usize]);
+                if to == Some(number) {
+                    own.has_loop = true;
+                    own.has_timed_loop |= edge.fires();
                 } else {
-                    open[own] |= to.is_none_or(|to| open[to]);
-                    let behind = to.map_or(0, |to| longest[to]) + u32::from(edge.fires());
-                    longest[own] = longest[own].max(behind);
+                    let next = to.map_or(recovered, |to| components[to as usize]);
+                    own.prospect = own.prospect.max(next.prospect);
+                    own.timeouts = own.timeouts.max(next.timeouts + u32::from(edge.fires()));
                 }
             }
+            components[number as usize] = own;
         }
-        let open = part.iter().map(|part| open[*part as usize]).collect();
-        LoopSummary { part, open, timeouts: longest.into_iter().max().unwrap_or(0), loops }
+        LoopSummary { part, components }
     }
 
-    /// The worlds that lie on loops, in order.
-    fn on_loops(&self) -> impl Iterator<Item = u32> {
-        (0..).zip(&self.part).filter(|(_, part)| self.loops[**part as usize].0).map(|(at, _)| at)
+    fn component(&self, world: u32) -> Component {
+        self.components[self.part[world as usize] as usize]
     }
 
-    /// The loop that fewest steps make, those that lead to it included, among the first that there are. A
-    /// loop on which timers fire is one that a run can go round for ever: they fire only where nothing is
-    /// on its way. One of messages alone is judged by `lasts`.
-    pub(super) fn least(
-        &self,
-        graph: &Graph<'_>,
-        mut lasts: impl FnMut(&[u32]) -> bool,
-    ) -> Option<Vec<u32>> {
-        let mut least: Option<(usize, Vec<u32>)> = None;
-        let by_timeouts = |world: &u32| self.loops[self.part[*world as usize] as usize].1;
-        let others = self.on_loops().filter(|world| !by_timeouts(world)).take(TRIED);
-        for first in self.on_loops().filter(by_timeouts).take(TRIED).chain(others) {
-            let steps = graph.length[first as usize].0 as usize;
-            if least.as_ref().is_some_and(|(most, _)| steps + 1 >= *most) {
-                continue;
-            }
-            let fires = by_timeouts(&first);
-            let Some(found) = self.round(graph, first, fires) else { continue };
-            let total = steps + found.len();
-            if least.as_ref().is_none_or(|(most, _)| total < *most) && (fires || lasts(&found)) {
-                least = Some((total, found));
+    pub(super) fn prospect(&self, world: u32) -> Prospect {
+        self.component(world).prospect
+    }
+
+    /// Returns the most timeouts on any path without loops.
+    pub(super) fn timeouts(&self) -> u32 {
+        self.components.iter().map(|component| component.timeouts).max().unwrap_or(0)
+    }
+
+    /// Whether a state lies on a loop on which a timer fires. Such a loop is fair, because timers fire only
+    /// when nothing else is enabled.
+    pub(super) fn is_on_timed_loop(&self, world: u32) -> bool {
+        self.component(world).has_timed_loop
+    }
+
+    /// Returns the states of each component that has loops, none of them with a timeout.
+    pub(super) fn untimed_components(&self) -> Vec<Vec<u32>> {
+        let mut members: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+        for (world, &part) in (0..).zip(&self.part) {
+            let component = self.components[part as usize];
+            if component.has_loop && !component.has_timed_loop {
+                members.entry(part).or_default().push(world);
             }
         }
-        least.map(|(_, found)| found)
+        members.into_values().collect()
     }
 
-    /// Whether there is any loop.
-    pub(super) fn has_loops(&self) -> bool {
-        self.on_loops().next().is_some()
-    }
-
-    /// A shortest way from a world back to itself: the worlds on it, that one first. `fires`: by a timeout.
-    fn round(&self, graph: &Graph<'_>, first: u32, fires: bool) -> Option<Vec<u32>> {
+    /// Returns the states of a shortest loop through `first` on which a timer fires, `first` first.
+    pub(super) fn timed_loop(&self, graph: &Graph<'_>, first: u32) -> Option<Vec<u32>> {
         let own = self.part[first as usize];
         let mut ways: IndexMap<(u32, bool), (u32, bool), FxBuildHasher> = IndexMap::default();
-        let mut queue = VecDeque::from([(first, !fires)]);
+        let mut queue = VecDeque::from([(first, false)]);
         while let Some(at) = queue.pop_front() {
             let within = |edge: &&Edge| edge.to().is_some_and(|to| self.part[to as usize] == own);
             for edge in graph.edges(at.0).iter().filter(within) {
@@ -95,14 +108,14 @@ impl LoopSummary {
                 if next == (first, true) {
                     let mut found = vec![at.0];
                     let mut back = at;
-                    while back != (first, !fires) {
+                    while back != (first, false) {
                         back = ways[&back];
                         found.push(back.0);
                     }
                     found.reverse();
                     return Some(found);
                 }
-                if next != (first, !fires) && !ways.contains_key(&next) {
+                if next != (first, false) && !ways.contains_key(&next) {
                     ways.insert(next, at);
                     queue.push_back(next);
                 }

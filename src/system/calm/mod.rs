@@ -1,394 +1,346 @@
-//! `recovers`: once calm begins, **every** schedule must come to a world in which all is well.
+//! `recovers`: after faults stop, **every** schedule must reach a state in which the invariant holds.
 //!
-//! Calm may begin in any world that was reached. From there on no node stops and no message is lost or
-//! doubled any more, and:
+//! Faults may stop in any reachable state. From then on no node crashes and no message is duplicated, and:
 //!
-//! - what is on its way at first is lost, where losing is free, as [`settle`](super::settle) has it; else
-//!   it arrives;
-//! - what is sent to a node that is down arrives when that runs again, or is lost;
-//! - nodes that are down run again if the scenario has restarts, and else never;
-//! - liars are silent;
-//! - a timer fires only where no message can arrive and no node has to run again;
-//! - a timer does not fire before another that was set no later and is surely due before it;
-//! - a timer that stays set fires before more than [`Calm::overtaken`] timeouts of others have passed it.
+//! - the messages in flight are delivered. Where the scenario allows it, a second case loses all of them;
+//! - a message to a node that is down is delivered after the restart or, where the scenario allows it, lost;
+//! - nodes that are down restart if the scenario has restarts, and otherwise never;
+//! - Byzantine nodes are silent;
+//! - a timer fires only when no message can be delivered and no node has to restart;
+//! - a timer does not fire before another that was set no later and is certainly due before it;
+//! - a timer that stays set fires before more than [`Calm::overtaken`](crate::Calm::overtaken) timeouts of
+//!   others have passed it.
 //!
-//! So there is no fairness to reason about. The rules bound every run, and what is asked is a property of a
-//! graph: among the worlds in which all is not well, a run can go round for ever (`loops`), it can end, or
-//! else the longest way says how many timeouts it takes. One kind of loop says nothing: where messages beget
-//! messages for ever and somebody waits all the time, the rules themselves keep it waiting.
+//! Among the states that have not recovered, a run can then end or loop fairly, which is a violation.
+//! Otherwise the longest path gives the number of timeouts that recovery takes.
 //!
-//! - `numbered` are the rules, on worlds by numbers;
-//! - `graph` is the search, from many first worlds;
-//! - `loops` finds the loops.
+//! - `numbered` has the rules; `terms` and `obsolete` merge states that behave alike;
+//! - `graph` is the search, `loops` finds its components, and `fairness` judges those without timeouts;
+//! - `lasso` extracts a counterexample, and `sampling` stands in for the search in simulation.
 
+mod fairness;
 mod graph;
+mod lasso;
 mod loops;
 pub(crate) mod numbered;
+mod obsolete;
+mod sampling;
+pub(crate) mod terms;
 
-use std::fmt;
-use std::sync::Arc;
+use splitbrain_invariants::Held;
 
-use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
-use splitbrain_invariants::{Held, broken};
-
-use crate::protocol::Protocol;
-use crate::protocol::cluster::World;
-use crate::random::{Purpose, below, stream};
-use crate::scenario::Scenario;
-use crate::scenario::calm::Calm;
+use crate::protocol::mail::Links;
+use crate::protocol::step::{Act, Step};
+use crate::scenario::calm::RecoveryRules;
 use crate::scenario::invariant::{OfNodes, Scope, Violation};
-use crate::system::calm::graph::{From, Graph};
-use crate::system::calm::loops::LoopSummary;
-use crate::system::calm::numbered::{Key, NumberedParts, WorldStep};
+use crate::system::calm::graph::{CutOff, Graph};
+use crate::system::calm::lasso::Analysis;
+use crate::system::calm::loops::Prospect;
+use crate::system::calm::numbered::{InFlightFate, NumberedParts};
+use crate::system::calm::sampling::{Sample, sample};
 use crate::system::situation::Situation;
-use crate::system::untyped::{
-    AnyProtocol, AnyScenario, AnyStep, AnyWorld, untyped_look, untyped_world,
-};
+use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 use crate::words::many;
 
-/// How many worlds are looked at where calm begins in one alone.
-const MOST: usize = 300_000;
-/// How many runs are drawn, where not all are tried.
-const DRAWN: u64 = 4;
-/// The seed of all drawn runs: what a verdict says must not depend on the day.
-const SEED: u64 = 0xca1a;
+pub(crate) use lasso::{LostRun, WITHOUT_LOSS};
+
+/// The most states of a search from one state alone.
+const MOST: usize = 2_000_000;
+/// The graph may be infinite, so the search looks for a failing run after this many states, and again
+/// each time it has doubled.
+const FIRST_LOOK: usize = 1 << 15;
 
 /// Whether every run recovers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum RecoveryAnswer {
-    /// Every one does, within so many timeouts.
+    /// Every run does, within this many timeouts.
     Within(u32),
-    /// One does not: where calm begins for it, by the number of that world.
+    /// Some run does not if faults stop in the state of this number.
     Not(usize),
-    /// Nobody knows, and why.
+    /// The search could not decide, for this reason.
     Unknown(String),
 }
 
-/// A run in calm that does not recover.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct LostRun {
-    /// What happens once calm has begun.
-    pub(crate) steps: Vec<AnyStep>,
-    /// The place of the first step that repeats for ever with those behind it; none where the run ends.
-    pub(crate) again: Option<usize>,
-    /// Behind how many of the steps there is no way any more to where all is well.
-    pub(crate) hopeless: Option<usize>,
-    /// What is wrong in the end, in words.
-    pub(crate) wrong: String,
-}
+/// Called with the number of states now and then. Returns a reason to end the search.
+pub(crate) type RecoveryLimit<'l> = dyn FnMut(usize) -> Option<String> + 'l;
 
-impl fmt::Display for LostRun {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let LostRun { steps, again, hopeless, wrong } = self;
-        let Some(again) = again else { return write!(f, "once calm, a run ends: {wrong}") };
-        let round = many(steps.len() - again, "step");
-        match hopeless {
-            Some(_) => write!(f, "once calm, a run goes round for ever ({round}): {wrong}"),
-            None => write!(
-                f,
-                "once calm, a run can go round for ever ({round}): {wrong}; a way out stays open, but \
-                 nothing forces it"
-            ),
-        }
-    }
-}
+/// Receives a state in which faults stop, with its number and its depth.
+pub(crate) type Show<'s> = dyn FnMut((usize, u32), &AnyWorld) -> Result<(), String> + 's;
 
-/// The search for runs that do not recover, from worlds in the order of how many steps lead to them.
+/// Shows the states in which faults stop, by increasing depth.
+pub(crate) type Origins<'o> = dyn Fn(InFlightFate, &mut Show<'_>) -> Result<(), String> + 'o;
+
+/// The search for runs that do not recover.
 pub(crate) struct Recovery<'a> {
     graph: Graph<'a>,
-}
-
-/// The worlds by which a run goes that does not recover, and where it begins to repeat.
-struct Lasso {
-    start: usize,
-    worlds: Vec<u32>,
-    again: Option<usize>,
-    panicked: Option<String>,
 }
 
 impl<'a> Recovery<'a> {
     pub(crate) fn new(
         scenario: &'a AnyScenario,
-        calm: Calm,
+        rules: RecoveryRules,
         well: &'a OfNodes<AnyProtocol, Held>,
     ) -> Recovery<'a> {
-        Recovery { graph: Graph::new(scenario, calm, well) }
+        Recovery { graph: Graph::new(scenario, rules, well) }
     }
 
-    /// Lets calm begin in the world of that number, which so many steps lead to: no fewer than to those
-    /// before. `limit` is asked with the number of worlds now and then, and ends the search with a reason.
-    pub(crate) fn begin(
-        &mut self,
-        start: (usize, u32),
-        world: &AnyWorld,
-        limit: &mut dyn FnMut(usize) -> Option<String>,
-    ) -> Result<(), String> {
-        self.graph.begin(start, world, limit)
+    /// Returns the cases to check. The one without messages comes first, because it is much smaller.
+    fn cases(&self) -> &'static [InFlightFate] {
+        match self.graph.parts.rules.may_lose_all(self.graph.parts.scenario) {
+            true => &[InFlightFate::Lost, InFlightFate::Delivered],
+            false => &[InFlightFate::Delivered],
+        }
     }
 
-    /// Searches to the end.
+    /// Decides whether the system recovers from all origins.
     pub(crate) fn answer(
         &mut self,
-        limit: &mut dyn FnMut(usize) -> Option<String>,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
     ) -> RecoveryAnswer {
-        if let Err(why) = self.graph.expand(u32::MAX, limit) {
-            return RecoveryAnswer::Unknown(why);
-        }
-        if let Some(why) = &self.graph.parts.refuted {
-            return RecoveryAnswer::Unknown(format!("terms are more than compared: {why}"));
-        }
-        let shape = LoopSummary::of(&self.graph);
-        match self.way(&shape) {
-            Some(way) => RecoveryAnswer::Not(way.start),
-            None if shape.has_loops() => RecoveryAnswer::Unknown(
-                "nodes can send each other messages for ever, while somebody waits for silence"
-                    .to_string(),
-            ),
-            None if self.graph.unfinished.is_some() => {
-                let most = many(self.graph.timeouts(), "timeout");
-                RecoveryAnswer::Unknown(format!("a run still waits after {most} (Calm::timeouts)"))
+        let calm = self.graph.parts.rules.calm;
+        let why = match self.search(self.cases(), origins, limit) {
+            Err(why) => why,
+            Ok((_, Analysis { lasso: Some(lasso), .. })) => {
+                return RecoveryAnswer::Not(lasso.start);
             }
-            None => RecoveryAnswer::Within(shape.timeouts),
+            Ok((_, analysis)) => match self.graph.cut_off {
+                _ if analysis.starves_timer => {
+                    let why = "messages can flow for ever while a timer stays set, and timers fire \
+                               only when no message is in flight";
+                    return RecoveryAnswer::Unknown(why.to_string());
+                }
+                None => return RecoveryAnswer::Within(analysis.summary.timeouts()),
+                Some(CutOff::Timeouts) => {
+                    let most = many(calm.timeouts, "timeout");
+                    format!("a run still waits after {most} (Calm::timeouts)")
+                }
+                Some(CutOff::Steps) => {
+                    let most = many(calm.steps(), "step");
+                    format!("a run still waits after {most} (100 times Calm::timeouts)")
+                }
+            },
+        };
+        let advice = if self.graph.expanded > 0 { self.graph.parts.terms.advice() } else { "" };
+        RecoveryAnswer::Unknown(why + advice)
+    }
+
+    /// Searches one case after the other until a run fails. Returns the last case and what it showed.
+    ///
+    /// # Errors
+    /// Why the search ended without an answer.
+    fn search(
+        &mut self,
+        cases: &[InFlightFate],
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<(InFlightFate, Analysis), String> {
+        let mut next = 0;
+        loop {
+            let analysis = self.search_case(cases[next], origins, limit)?;
+            if self.graph.parts.terms.take_back() {
+                self.graph.clear();
+                next = 0;
+            } else if analysis.lasso.is_some() || next + 1 == cases.len() {
+                return Ok((cases[next], analysis));
+            } else {
+                next += 1;
+            }
         }
     }
 
-    /// Everything that was asked, by numbers.
+    fn search_case(
+        &mut self,
+        fate: InFlightFate,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> Result<Analysis, String> {
+        let graph = &mut self.graph;
+        // No failing run passes through the states of earlier cases.
+        graph.origins.clear();
+        let mut shown = 0_usize;
+        origins(fate, &mut |start, world| {
+            shown += 1;
+            graph.begin(start, world, fate);
+            shown
+                .is_multiple_of(4_096)
+                .then(|| limit(graph.worlds.len()))
+                .flatten()
+                .map_or(Ok(()), Err)
+        })?;
+        loop {
+            graph.expand(graph.expanded.max(FIRST_LOOK), limit)?;
+            let analysis = Analysis::of(graph);
+            let terms = &graph.parts.terms;
+            if let Some(why) = terms.refuted.as_ref().filter(|_| !terms.merged_wrongly()) {
+                return Err(format!("terms are more than compared: {why}"));
+            }
+            if analysis.lasso.is_some() || graph.is_complete() || terms.merged_wrongly() {
+                return Ok(analysis);
+            }
+        }
+    }
+
+    /// Searches from one state.
+    fn search_from(
+        &mut self,
+        cases: &[InFlightFate],
+        world: &AnyWorld,
+        most: usize,
+    ) -> Result<(InFlightFate, Analysis), String> {
+        let limit = &mut |states: usize| (states > most).then(String::new);
+        self.search(cases, &|_, show| show((0, 0), world), limit)
+    }
+
+    /// Returns a short run that does not recover if faults stop in this state. Where there are too many
+    /// states to try all runs, it may be a sampled one.
+    pub(crate) fn lost(&mut self, world: &AnyWorld) -> Option<LostRun> {
+        let mut found = self.search_from(self.cases(), world, MOST).ok();
+        if found.as_ref().is_some_and(|(_, it)| it.lasso.is_none()) && !self.flushed_soundly() {
+            found = self.search_from(self.cases(), world, MOST).ok();
+        }
+        let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
+            let is_decided = found.is_some() && self.graph.cut_off.is_none();
+            return match is_decided {
+                true => None,
+                false => self.sample(world).ok().flatten(),
+            };
+        };
+        let first = self.graph.parts.begin(world, fate);
+        Some(lasso.run(&mut self.graph, &summary, first).after_dropping(self.drops(world, fate)))
+    }
+
+    /// Samples schedules from a state, and returns one that does not recover.
+    ///
+    /// # Errors
+    /// None failed, but one was cut off.
+    fn sample(&mut self, world: &AnyWorld) -> Result<Option<LostRun>, Undecided> {
+        let mut result = Ok(None);
+        for &fate in self.cases() {
+            let first = self.graph.parts.begin(world, fate);
+            match sample(&mut self.graph, &first) {
+                Sample::Recovers => {}
+                Sample::CutOff => result = Err(Undecided),
+                Sample::Fails(run) => return Ok(Some(run.after_dropping(self.drops(world, fate)))),
+            }
+        }
+        result
+    }
+
+    /// Like [`lost`](Self::lost), but searches only if a sampled schedule does not recover.
+    ///
+    /// # Errors
+    /// A sampled schedule was cut off, and the search did not settle the question.
+    pub(crate) fn seems_lost(&mut self, world: &AnyWorld) -> Result<Option<LostRun>, Undecided> {
+        let sampled = self.sample(world);
+        // The result must be the one that a replay finds, which starts with empty tables.
+        self.graph = self.graph.empty_like();
+        match sampled {
+            Ok(None) => Ok(None),
+            Ok(Some(_)) => self.lost(world).map(Some).ok_or(Undecided),
+            Err(_) => match self.search_from(self.cases(), world, FIRST_LOOK * 2) {
+                Ok((_, Analysis { lasso: Some(_), .. })) => {
+                    self.graph = self.graph.empty_like();
+                    Ok(self.lost(world))
+                }
+                Ok((_, it)) if !it.starves_timer && self.graph.cut_off.is_none() => Ok(None),
+                Ok(_) | Err(_) => Err(Undecided),
+            },
+        }
+    }
+
+    /// Returns the steps that lose the messages in flight, if that is the case at hand. On set links, these
+    /// are the messages whose delivery would have an effect.
+    fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
+        if fate == InFlightFate::Delivered {
+            return Vec::new();
+        }
+        let parts = &mut self.graph.parts;
+        let (scenario, delivered) = (parts.scenario, parts.begin(world, InFlightFate::Delivered));
+        let mut drops = Vec::new();
+        for (to, mail) in scenario.node_ids().zip(&world.mail) {
+            for letter in mail.letters() {
+                let number = parts.number_of_message(to, letter);
+                let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
+                let is_on_set = scenario.links == Links::Set;
+                if parts.mail(&delivered).contains(&number) || is_on_set && will_restart {
+                    let (from, message) = (letter.from, letter.message.clone());
+                    drops.push(Step::new(to, Act::Drop { from, message }));
+                }
+            }
+        }
+        drops
+    }
+
+    /// Proves that the messages which were delivered at once could have had no effect later. If that fails,
+    /// returns false and prepares a search that delivers them in every order.
+    pub(crate) fn flushed_soundly(&mut self) -> bool {
+        let parts = &mut self.graph.parts;
+        let flushed: Vec<u32> = parts.flushed().into_iter().map(|(_, letter)| letter).collect();
+        let is_sound = flushed.is_empty() || parts.stay_obsolete(&flushed).is_ok();
+        if !is_sound {
+            self.graph = self.graph.empty_like();
+            self.graph.parts.obsolete.are_flushed = false;
+        }
+        is_sound
+    }
+
+    /// Returns the nodes, messages and handler calls of the search.
     pub(crate) fn parts(&mut self) -> &mut NumberedParts<'a> {
         &mut self.graph.parts
     }
 
-    /// The nodes, by their numbers, of which it was asked whether all is well, and whether it is.
+    /// Returns each tuple of nodes in which the invariant was evaluated, with the result.
     pub(crate) fn judged(&self) -> impl Iterator<Item = (&[u32], bool)> {
         self.graph.judged.iter().map(|(nodes, is_well)| (&**nodes, *is_well))
     }
 
-    /// Whether all is well with the nodes of these numbers.
+    /// Whether the invariant holds of the nodes with these numbers.
     pub(crate) fn is_well(&self, nodes: &[u32]) -> bool {
         self.graph.wrong(nodes).is_ok()
     }
-
-    /// The run that does not recover and has the fewest steps, those before calm and one round of its loop
-    /// included.
-    fn way(&self, shape: &LoopSummary) -> Option<Lasso> {
-        let graph = &self.graph;
-        if let Some((world, sentence)) = &graph.panics {
-            return Some(self.way_to(*world, &[], Some(sentence.clone())));
-        }
-        let length = |world: u32| graph.length[world as usize].0 as usize;
-        let end = (0..graph.worlds.len() as u32).find(|&world| graph.is_end(world));
-        let round = shape.least(graph, |round| self.lasts(round));
-        match (end, round) {
-            (Some(end), Some(round)) if length(round[0]) + round.len() < length(end) => {
-                Some(self.way_to(round[0], &round, None))
-            }
-            (Some(end), _) => Some(self.way_to(end, &[], None)),
-            (None, Some(round)) => Some(self.way_to(round[0], &round, None)),
-            (None, None) => None,
-        }
-    }
-
-    /// The way to a world, and then round a loop.
-    fn way_to(&self, world: u32, round: &[u32], panicked: Option<String>) -> Lasso {
-        let mut worlds = vec![world];
-        loop {
-            match self.graph.from[worlds[worlds.len() - 1] as usize] {
-                From::World(before) => worlds.push(before),
-                From::Start(start) => {
-                    worlds.reverse();
-                    let again = (!round.is_empty()).then(|| worlds.len() - 1);
-                    worlds.extend(round.iter().skip(1));
-                    worlds.extend(round.first());
-                    return Lasso { start: start as usize, worlds, again, panicked };
-                }
-            }
-        }
-    }
-
-    /// Whether a loop on which only messages arrive can last: nobody waits for silence, and no letter is
-    /// left behind for ever.
-    fn lasts(&self, round: &[u32]) -> bool {
-        let parts = &self.graph.parts;
-        let key = |world: &u32| &self.graph.worlds[*world as usize];
-        let waits = |world: &u32| parts.is_waiting(key(world));
-        let count = |world: &u32, letter: u32| {
-            parts.mail(key(world)).iter().filter(|other| **other == letter).count()
-        };
-        // A letter that is among the mail all the time, and whose number never falls, never arrives.
-        let left_behind = |letter: &u32| {
-            let counts: Vec<usize> = round.iter().map(|world| count(world, *letter)).collect();
-            counts.iter().all(|count| *count > 0) && counts.iter().all(|count| *count == counts[0])
-        };
-        !round.iter().any(waits) && !parts.mail(key(&round[0])).iter().any(left_behind)
-    }
-
-    /// The run, told as steps from where calm begins: there its terms are as high as they really are.
-    fn lost_run(&mut self, way: &Lasso, shape: &LoopSummary, mut here: Key) -> LostRun {
-        let Graph { parts, worlds, .. } = &mut self.graph;
-        let (mut steps, mut again, mut hopeless) = (Vec::new(), None, None);
-        for (at, &world) in way.worlds.iter().enumerate() {
-            if !shape.open[world as usize] {
-                hopeless.get_or_insert(steps.len());
-            }
-            if way.again == Some(at) {
-                again = Some(steps.len());
-            }
-            let next = way.worlds.get(at + 1).map(|&next| &*worlds[next as usize]);
-            let mut ways = Vec::new();
-            parts.steps(&here, |taken, there| ways.push((taken, there)));
-            let mut leads_on = |(taken, there): &(WorldStep, Key)| match next {
-                Some(next) => {
-                    taken.panicked.is_none()
-                        && parts.normal(there).as_ref().unwrap_or(there) == next
-                }
-                None => taken.panicked.is_some(),
-            };
-            if let Some(place) = ways.iter().position(&mut leads_on) {
-                let (taken, there) = ways.swap_remove(place);
-                steps.extend(parts.step_of(&taken));
-                here = there;
-            }
-        }
-        // What comes round at the end may have come before the loop as well.
-        while let Some(first) = again
-            && first > 0
-            && steps[first - 1] == steps[steps.len() - 1]
-        {
-            steps.pop();
-            again = Some(first - 1);
-        }
-        let wrong = way.panicked.clone();
-        let wrong = wrong.or_else(|| self.graph.wrong(&here).err().map(|wrong| wrong.to_string()));
-        LostRun { steps, again, hopeless, wrong: wrong.unwrap_or_default() }
-    }
 }
 
-/// A shortest run that does not recover, if calm begins in this world. Where there are too many worlds to
-/// try all runs, it may be any that is drawn.
-pub(crate) fn lost(
-    scenario: &AnyScenario,
-    world: &AnyWorld,
-    calm: Calm,
-    well: &OfNodes<AnyProtocol, Held>,
-) -> Option<LostRun> {
-    let mut recovery = Recovery::new(scenario, calm, well);
-    let limit = &mut |worlds: usize| (worlds > MOST).then(String::new);
-    let searched = recovery.begin((0, 0), world, limit);
-    let searched = searched.and_then(|()| recovery.graph.expand(u32::MAX, limit));
-    if searched.is_err() || recovery.graph.parts.refuted.is_some() {
-        return drawn(scenario, world, calm, well);
-    }
-    let shape = LoopSummary::of(&recovery.graph);
-    let way = recovery.way(&shape)?;
-    let first = recovery.graph.parts.begin(world);
-    Some(recovery.lost_run(&way, &shape, first))
-}
-
-/// The same, where a few drawn runs show that there is one: for worlds at the end of a simulated storm.
-pub(crate) fn seems_lost<P: Protocol>(
-    scenario: &Scenario<P>,
-    world: &World<P>,
-    calm: Calm,
-    well: &Arc<OfNodes<P, Held>>,
-) -> Held {
-    let (scenario, world, well) = (scenario.system(), untyped_world(world), untyped_look(well));
-    let found = drawn(&scenario, &world, calm, &*well).is_some();
-    match found.then(|| lost(&scenario, &world, calm, &*well)).flatten() {
-        Some(lost) => broken(lost.to_string()),
-        None => Ok(()),
-    }
-}
-
-/// A drawn run that does not recover.
-fn drawn(
-    scenario: &AnyScenario,
-    world: &AnyWorld,
-    calm: Calm,
-    well: &OfNodes<AnyProtocol, Held>,
-) -> Option<LostRun> {
-    let mut graph = Graph::new(scenario, calm, well);
-    let first = graph.parts.begin(world);
-    (0..DRAWN).find_map(|run| {
-        let mut draws = stream(SEED, run, Purpose::Run);
-        let (mut here, mut steps, mut fired) = (first.clone(), Vec::new(), 0);
-        // The worlds in which a timer fired. A loop without one may only seem to be one, since nobody may
-        // wait that long.
-        let mut known: IndexMap<Key, usize, FxBuildHasher> = IndexMap::default();
-        while steps.len() < MOST {
-            let wrong = graph.wrong(&here).err()?.to_string();
-            let lost =
-                |steps, again| LostRun { steps, again, hopeless: None, wrong: wrong.clone() };
-            let actions = graph.parts.actions(&here);
-            if actions.is_empty() {
-                return Some(lost(steps, None));
-            }
-            let mut ways = Vec::new();
-            let action = actions[below(&mut draws, actions.len() as u64) as usize];
-            graph.parts.take(&here, action, |taken, next| ways.push((taken, next)));
-            let (taken, next) = ways.swap_remove(below(&mut draws, ways.len() as u64) as usize);
-            if taken.fires() {
-                let same = graph.parts.normal(&here).unwrap_or_else(|| here.clone());
-                let before = known.insert(same, steps.len());
-                if before.is_some() && graph.parts.refuted.is_none() {
-                    return Some(lost(steps, before));
-                }
-                fired += 1;
-                if fired > calm.timeouts {
-                    return None;
-                }
-            }
-            steps.extend(graph.parts.step_of(&taken));
-            if let Some(panicked) = taken.panicked {
-                return Some(LostRun { wrong: panicked, ..lost(steps, None) });
-            }
-            here = next;
-        }
-        None
-    })
-}
+/// Neither sampling nor a bounded search showed whether the system recovers.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Undecided;
 
 impl Situation {
-    /// The run that does not recover if calm begins here, and its violation, by the invariant of that name.
+    /// Returns the run that violates the named invariant if faults stop here.
     pub(crate) fn lost(
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
     ) -> Option<(Violation, LostRun)> {
-        let (name, calm, well) = self.recovers(scenario, name)?;
-        let lost = lost(scenario, &self.world, calm, well)?;
-        Some((Violation { invariant: name.to_string(), reason: lost.to_string() }, lost))
+        let lost = self.recovery(scenario, name?)?.lost(&self.world)?;
+        Some((Violation { invariant: name?.to_string(), reason: lost.to_string() }, lost))
     }
 
-    /// The violation, where a few drawn runs show that there is one.
+    /// Returns the violation if a few sampled schedules show that there is one.
     pub(crate) fn seems_lost(
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
     ) -> Option<Violation> {
-        let (_, calm, well) = self.recovers(scenario, name)?;
-        drawn(scenario, &self.world, calm, well)?;
-        self.lost(scenario, name).map(|(violation, _)| violation)
+        let lost = self.recovery(scenario, name?)?.seems_lost(&self.world).ok()??;
+        Some(Violation { invariant: name?.to_string(), reason: lost.to_string() })
     }
 
-    /// Whether no schedule recovers, if calm begins here.
+    /// Whether no schedule recovers if faults stop here and the messages in flight are delivered.
     pub(crate) fn is_hopeless(&self, scenario: &AnyScenario, name: &str) -> bool {
-        let Some((_, calm, well)) = self.recovers(scenario, Some(name)) else { return false };
-        let mut recovery = Recovery::new(scenario, calm, well);
-        let limit = &mut |worlds: usize| (worlds > MOST).then(String::new);
-        let searched = recovery.begin((0, 0), &self.world, limit);
-        let searched = searched.and_then(|()| recovery.graph.expand(u32::MAX, limit));
-        searched.is_ok() && LoopSummary::of(&recovery.graph).open.first() == Some(&false)
+        let Some(mut recovery) = self.recovery(scenario, name) else { return false };
+        let searched =
+            recovery.search_from(&[InFlightFate::Delivered], &self.world, FIRST_LOOK * 2);
+        searched.is_ok_and(|(_, analysis)| {
+            analysis.lasso.is_some() && analysis.summary.prospect(0) == Prospect::Hopeless
+        })
     }
 
-    /// What the invariant of that name asks, if it asks whether the system recovers.
-    fn recovers<'s>(
-        &self,
-        scenario: &'s AnyScenario,
-        name: Option<&str>,
-    ) -> Option<(&'s str, Calm, &'s OfNodes<AnyProtocol, Held>)> {
-        let held = scenario.find_invariant(name?).filter(|_| self.panicked.is_none())?;
-        match &held.scope {
-            Scope::Recovers(calm, well) => Some((held.name, *calm, &**well)),
+    /// Returns a search for the named invariant, if that is about recovery.
+    fn recovery<'s>(&self, scenario: &'s AnyScenario, name: &str) -> Option<Recovery<'s>> {
+        let invariant = scenario.find_invariant(name).filter(|_| self.panicked.is_none())?;
+        match &invariant.scope {
+            Scope::Recovers(rules, well) => Some(Recovery::new(scenario, *rules, &**well)),
             _ => None,
         }
     }

@@ -14,9 +14,13 @@ use crate::protocol::node::Occurrence;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::time::Delay;
-use crate::protocol::{ClientId, NodeId, Protocol, TermCounting, Terms};
-use crate::scenario::calm::Calm;
-use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value};
+use crate::protocol::{ClientId, NodeId, Protocol};
+use crate::scenario::calm::RecoveryRules;
+use crate::system::calm::obsolete::Obsolete;
+use crate::system::calm::terms::TermTables;
+use crate::system::untyped::{
+    AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, AnyWorld, Value,
+};
 
 /// A world: the numbers of its nodes, then how often each timer that is set was overtaken, then the
 /// numbers of the letters on their way, in a normal form.
@@ -27,13 +31,13 @@ const BEFORE_CALM: u32 = 1 << 16;
 
 /// Something on its way to a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct InFlight {
+pub(super) struct InFlight {
     to: NodeId,
-    what: Brings,
+    pub(super) what: Brings,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Brings {
+pub(super) enum Brings {
     Message {
         from: NodeId,
         message: Value,
@@ -87,11 +91,13 @@ pub(crate) struct CalmOutcome {
 
 /// A step from one world to another.
 pub(super) struct WorldStep {
-    node: usize,
+    pub(super) node: usize,
     /// The node as it was, by its number.
-    before: u32,
-    action: CalmAction,
-    choices: Vec<u32>,
+    pub(super) before: u32,
+    pub(super) action: CalmAction,
+    pub(super) choices: Vec<u32>,
+    /// The obsolete messages that are delivered right after it.
+    pub(super) flushed: Vec<u32>,
     pub(super) panicked: Option<String>,
 }
 
@@ -101,67 +107,49 @@ impl WorldStep {
     }
 }
 
-/// The terms of nodes or of letters, by number; `None` for those that nobody has asked for.
-type KnownTerms = Vec<Option<Box<[(TermCounting, u64)]>>>;
+/// What happens to the messages that are in flight when faults stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum InFlightFate {
+    Delivered,
+    Lost,
+}
+
+/// Something that a fair run cannot put off for ever.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Duty {
+    /// A delivery or a restart that is enabled at this node.
+    Action(usize, CalmAction),
+    /// A timer that is set at this node.
+    Timer(usize, Value),
+}
 
 pub(crate) struct NumberedParts<'a> {
     pub(super) scenario: &'a AnyScenario,
-    calm: Calm,
-    nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
-    letters: IndexSet<InFlight, FxBuildHasher>,
+    pub(super) rules: RecoveryRules,
+    pub(super) nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
+    pub(super) letters: IndexSet<InFlight, FxBuildHasher>,
     calls: IndexMap<(u32, CalmAction), Arc<[CalmOutcome]>, FxBuildHasher>,
-    node_terms: KnownTerms,
-    letter_terms: KnownTerms,
-    /// The same node or letter with its terms moved.
-    moved: IndexMap<(NumberedPart, Arc<TermChange>), u32, FxBuildHasher>,
-    /// Why terms are more than compared, if they are.
-    pub(crate) refuted: Option<String>,
+    pub(crate) terms: TermTables,
+    pub(super) obsolete: Obsolete,
     /// By node and letter: those that waited because their node deferred them.
     waiting: RefCell<IndexSet<(u32, u32), FxBuildHasher>>,
+    /// The nodes of the last starting state, with their numbers.
+    last_nodes: Vec<Option<(Shared<AnyNode>, u32)>>,
     out: AnyOutbox,
 }
 
-/// What becomes of terms, 0 aside.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum TermChange {
-    /// Those from the first number on begin behind the others, which are given by their places: 1, 2, …
-    Down(u64, Vec<u64>),
-    /// Those from that number on are one higher.
-    Up(u64),
-}
-
-impl TermChange {
-    fn of(&self, term: u64) -> u64 {
-        match self {
-            TermChange::Down(first, below) if term >= *first => {
-                term - first + below.len() as u64 + 1
-            }
-            TermChange::Down(_, below) => below.partition_point(|other| *other <= term) as u64,
-            TermChange::Up(first) => term + u64::from(term >= *first),
-        }
-    }
-}
-
-/// A node as it is, or a letter, by its number.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum NumberedPart {
-    Node(u32),
-    Letter(u32),
-}
-
 impl<'a> NumberedParts<'a> {
-    pub(super) fn new(scenario: &'a AnyScenario, calm: Calm) -> NumberedParts<'a> {
+    pub(super) fn new(scenario: &'a AnyScenario, rules: RecoveryRules) -> NumberedParts<'a> {
         NumberedParts {
             scenario,
-            calm,
+            rules,
             nodes: IndexSet::default(),
             letters: IndexSet::default(),
             calls: IndexMap::default(),
-            node_terms: Vec::new(),
-            letter_terms: Vec::new(),
-            moved: IndexMap::default(),
-            refuted: None,
+            terms: TermTables::default(),
+            obsolete: Obsolete::new(scenario.links),
             waiting: RefCell::default(),
+            last_nodes: vec![None; scenario.nodes],
             out: scenario.outbox(),
         }
     }
@@ -211,32 +199,64 @@ impl<'a> NumberedParts<'a> {
         self.calls.keys().copied().collect()
     }
 
-    /// Every node and letter that was asked for with other terms.
-    pub(crate) fn changes(&self) -> Vec<(NumberedPart, Arc<TermChange>)> {
-        self.moved.keys().cloned().collect()
-    }
-
-    /// The world as calm begins. What is on its way is lost, where losing is free.
-    pub(super) fn begin(&mut self, world: &AnyWorld) -> Key {
-        let places = world.nodes.iter().enumerate();
-        let mut key: Key =
-            places.map(|(at, node)| self.number_of_node(NodeId::at(at), node)).collect();
+    /// Returns the state in which recovery starts. Messages in flight that are lost are left out.
+    pub(super) fn begin(&mut self, world: &AnyWorld, fate: InFlightFate) -> Key {
+        let mut key = self.number_nodes(world);
         let timers: usize = (0..key.len()).map(|place| self.node(&key, place).timers.len()).sum();
         key.resize(key.len() + timers, BEFORE_CALM);
         let mut letters = Vec::new();
-        if !self.scenario.loses_freely() {
+        if fate == InFlightFate::Delivered {
             for (to, mail) in self.scenario.node_ids().zip(&world.mail) {
-                letters.extend(mail.letters().iter().map(|letter| {
-                    let (from, message) = (letter.from, letter.message.clone());
-                    InFlight { to, what: Brings::Message { from, message } }
-                }));
+                letters.extend(mail.letters().iter().map(|it| self.number_of_message(to, it)));
+            }
+            if self.scenario.links == Links::Set {
+                let sent = letters.clone();
+                letters.retain(|&letter| self.has_effect(&key, letter, &sent));
             }
         }
-        self.add_reports(world, &mut letters);
-        let numbers: Vec<u32> =
-            letters.into_iter().map(|letter| self.letters.insert_full(letter).0 as u32).collect();
-        self.post(&mut key, &numbers);
+        let mut reports = Vec::new();
+        self.add_reports(world, &mut reports);
+        letters.extend(reports.into_iter().map(|report| self.letters.insert_full(report).0 as u32));
+        self.post(&mut key, &letters);
         key
+    }
+
+    /// Returns the numbers of the nodes. Consecutive states share most nodes, which are not hashed again.
+    pub(super) fn number_nodes(&mut self, world: &AnyWorld) -> Key {
+        let mut numbers = Key::with_capacity(world.nodes.len());
+        for (at, node) in world.nodes.iter().enumerate() {
+            let number = match &self.last_nodes[at] {
+                Some((last, number)) if std::ptr::eq(&**last, &**node) => *number,
+                _ => {
+                    let number = self.number_of_node(NodeId::at(at), node);
+                    self.last_nodes[at] = Some((node.clone(), number));
+                    number
+                }
+            };
+            numbers.push(number);
+        }
+        numbers
+    }
+
+    /// Set links keep every message that was ever `sent`. As in TLA+, one counts as in flight if
+    /// delivering it would change its node or add a message.
+    fn has_effect(&mut self, key: &[u32], letter: u32, sent: &[u32]) -> bool {
+        let place = self.receiver(letter).index();
+        let node = key[place];
+        if !self.node(key, place).up || self.is_obsolete(node, letter) {
+            return false;
+        }
+        if self.defers(node, letter) {
+            self.waiting.borrow_mut().insert((node, letter));
+            return true;
+        }
+        self.outcomes(node, CalmAction::Arrives(letter)).iter().any(|outcome| {
+            let is_new = |reply: &u32| {
+                !sent.contains(reply)
+                    && !self.is_obsolete(key[self.receiver(*reply).index()], *reply)
+            };
+            outcome.node != node || outcome.panicked.is_some() || outcome.letters.iter().any(is_new)
+        })
     }
 
     /// What a perfect detector owes: its reports on nodes that are down.
@@ -256,7 +276,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Puts letters among those on their way. What is sent to a node that is down for good is lost.
-    fn post(&self, key: &mut Key, letters: &[u32]) {
+    pub(super) fn post(&self, key: &mut Key, letters: &[u32]) {
         let first = key.len() - self.mail(key).len();
         for &letter in letters {
             let to = self.letters[letter as usize].to;
@@ -300,11 +320,25 @@ impl<'a> NumberedParts<'a> {
         &key[self.scenario.nodes + timers..]
     }
 
-    /// Whether a timer is set, or a node is down that will run again.
-    pub(super) fn is_waiting(&self, key: &[u32]) -> bool {
-        let restarts = self.scenario.faults.restarts > 0;
-        let mut nodes = (0..self.scenario.nodes).map(|place| self.node(key, place));
-        nodes.any(|node| !node.timers.is_empty() || !node.up && restarts)
+    /// Returns what is pending in a state. A timer that the scenario holds back is not.
+    pub(super) fn duties(&self, key: &[u32]) -> Vec<Duty> {
+        let actions = self.pending(key).into_iter();
+        let mut duties: Vec<Duty> = actions.map(|(at, action)| Duty::Action(at, action)).collect();
+        for place in 0..self.scenario.nodes {
+            let timers = self.node(key, place).timers.iter().map(|(timer, _)| timer);
+            let running = timers.filter(|timer| !self.is_held_back(key, place, timer));
+            duties.extend(running.map(|timer| Duty::Timer(place, timer.clone())));
+        }
+        duties
+    }
+
+    /// Whether a step sets a timer again, so that its delay starts afresh.
+    pub(super) fn resets(&mut self, taken: &WorldStep, timer: &Value) -> bool {
+        let outcomes = self.outcomes(taken.before, taken.action);
+        outcomes.iter().filter(|outcome| outcome.choices == taken.choices).any(|outcome| {
+            let mut timers = self.node_of(outcome.node).1.timers.iter().zip(&outcome.kept);
+            timers.any(|((set, _), kept)| set == timer && kept.is_none())
+        })
     }
 
     /// Shows every step that can be taken, and the world behind it.
@@ -328,12 +362,14 @@ impl<'a> NumberedParts<'a> {
         mut show: impl FnMut(WorldStep, Key),
     ) {
         for outcome in &*self.outcomes(key[node], action) {
-            let next = match &outcome.panicked {
-                Some(_) => key.to_vec(),
-                None => self.behind(key, node, action, outcome),
-            };
+            let (mut next, mut flushed) = (Vec::new(), Vec::new());
+            if outcome.panicked.is_none() {
+                next = self.behind(key, node, action, outcome);
+                flushed = self
+                    .flush(&mut next, |to, letter| to == node || outcome.letters.contains(&letter));
+            }
             let (choices, panicked) = (outcome.choices.clone(), outcome.panicked.clone());
-            show(WorldStep { node, before: key[node], action, choices, panicked }, next);
+            show(WorldStep { node, before: key[node], action, choices, flushed, panicked }, next);
         }
     }
 
@@ -365,6 +401,12 @@ impl<'a> NumberedParts<'a> {
         let (place, protocol) = (to.index(), &self.scenario.protocol);
         let node = self.node(key, place);
         let arrives = match what {
+            // It waits for the restart.
+            Brings::Message { .. }
+                if !node.up && !self.rules.may_lose_while_down(self.scenario) =>
+            {
+                return None;
+            }
             _ if !node.up => false,
             Brings::Message { from, message } if node.defers(protocol, *to, *from, message) => {
                 self.waiting.borrow_mut().insert((key[place], letter));
@@ -403,7 +445,7 @@ impl<'a> NumberedParts<'a> {
             let comes_first = |(other, before, _): &(u32, Delay, _)| {
                 *age < BEFORE_CALM && other >= age && before.most < delay.least
             };
-            (oldest < u32::from(self.calm.overtaken) || overtaken(*age) == oldest)
+            (oldest < u32::from(self.rules.calm.overtaken) || overtaken(*age) == oldest)
                 && !all.iter().any(comes_first)
         };
         all.iter().filter(may_fire).map(|(.., action)| *action).collect()
@@ -436,7 +478,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Calls the handler, once for each answer to its choices.
-    fn call(&mut self, before: u32, action: CalmAction) -> Vec<CalmOutcome> {
+    pub(super) fn call(&mut self, before: u32, action: CalmAction) -> Vec<CalmOutcome> {
         let (me, node) = self.nodes[before as usize].clone();
         let (mut outcomes, mut script) = (Vec::new(), Vec::new());
         loop {
@@ -475,172 +517,6 @@ impl<'a> NumberedParts<'a> {
                 None => return outcomes,
             }
         }
-    }
-
-    /// The world that stands for all that differ from this one only by how high their terms are; `None` if
-    /// this one stands for itself. So does a world in which somebody counts on from 0: who is still at the
-    /// beginning is nowhere else.
-    pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
-        let first = key.len() - self.mail(key).len();
-        let nodes = key[..self.scenario.nodes].iter().map(|&node| NumberedPart::Node(node));
-        let parts = nodes.chain(key[first..].iter().map(|&letter| NumberedPart::Letter(letter)));
-        let mut least = u64::MAX;
-        for part in parts.clone() {
-            for &(counted, term) in self.terms(part) {
-                if counted == TermCounting::On {
-                    least = least.min(term);
-                }
-            }
-        }
-        if least == 0 || least == u64::MAX {
-            return None;
-        }
-        let mut below = Vec::new();
-        for part in parts.clone() {
-            let terms = self.terms(part).iter().map(|(_, term)| *term);
-            below.extend(terms.filter(|term| *term > 0 && *term < least));
-        }
-        below.sort_unstable();
-        below.dedup();
-        if least == below.len() as u64 + 1 {
-            return None;
-        }
-        let down = Arc::new(TermChange::Down(least, below));
-        let mut next = key[..first].to_vec();
-        let mut letters = Vec::new();
-        for (at, part) in parts.enumerate() {
-            let lower = self.moved(part, &down);
-            match part {
-                NumberedPart::Node(_) => next[at] = lower,
-                NumberedPart::Letter(_) => letters.push(lower),
-            }
-        }
-        self.post(&mut next, &letters);
-        Some(next)
-    }
-
-    fn terms(&mut self, part: NumberedPart) -> &[(TermCounting, u64)] {
-        let (known, number) = self.known_terms(part);
-        if !matches!(known.get(number), Some(Some(_))) {
-            let terms = self.terms_of(part);
-            let (known, number) = self.known_terms(part);
-            known.resize(known.len().max(number + 1), None);
-            known[number] = Some(terms);
-        }
-        let (known, number) = self.known_terms(part);
-        known[number].as_deref().expect("terms that are known")
-    }
-
-    fn known_terms(&mut self, part: NumberedPart) -> (&mut KnownTerms, usize) {
-        match part {
-            NumberedPart::Node(node) => (&mut self.node_terms, node as usize),
-            NumberedPart::Letter(letter) => (&mut self.letter_terms, letter as usize),
-        }
-    }
-
-    fn terms_of(&mut self, part: NumberedPart) -> Box<[(TermCounting, u64)]> {
-        // Who is down for good counts no more.
-        let is_up = match part {
-            NumberedPart::Node(node) => {
-                self.nodes[node as usize].1.up || self.scenario.faults.restarts > 0
-            }
-            NumberedPart::Letter(_) => true,
-        };
-        let mut terms = Vec::new();
-        self.see_terms(part, &mut |counted, term| {
-            terms.push((if is_up { counted } else { TermCounting::NoMore }, term));
-            term
-        });
-        terms.into()
-    }
-
-    /// The node or the letter with its terms moved.
-    pub(crate) fn moved(&mut self, part: NumberedPart, by: &Arc<TermChange>) -> u32 {
-        if let Some(known) = self.moved.get(&(part, Arc::clone(by))) {
-            return *known;
-        }
-        let moved = self.see_terms(part, &mut |_, term| if term == 0 { 0 } else { by.of(term) });
-        self.moved.insert((part, Arc::clone(by)), moved);
-        moved
-    }
-
-    /// Shows the terms of a node or a letter, and says which it is with what comes back.
-    fn see_terms(
-        &mut self,
-        part: NumberedPart,
-        see: &mut dyn FnMut(TermCounting, u64) -> u64,
-    ) -> u32 {
-        let protocol = &self.scenario.protocol;
-        match part {
-            NumberedPart::Node(number) => {
-                let (me, mut node) = self.nodes[number as usize].clone();
-                protocol.terms_in_state(&mut node.make_mut().state, &mut Terms(see));
-                self.nodes.insert_full((me, node)).0 as u32
-            }
-            NumberedPart::Letter(number) => {
-                let mut letter = self.letters[number as usize].clone();
-                if let Brings::Message { message, .. } = &mut letter.what {
-                    protocol.terms_in_message(message, &mut Terms(see));
-                }
-                self.letters.insert_full(letter).0 as u32
-            }
-        }
-    }
-
-    /// Calls a handler again with higher terms: the answer must be the same, with higher terms. So it is
-    /// for those from each number on from which they may be higher in a world that this one stands for.
-    fn check_terms(&mut self, before: u32, action: CalmAction, outcomes: &[CalmOutcome]) {
-        if let CalmAction::Lost(_) = action {
-            return;
-        }
-        let letter = action.letter().map(NumberedPart::Letter);
-        let mut terms = self.terms(NumberedPart::Node(before)).to_vec();
-        terms.extend(letter.iter().flat_map(|&letter| self.terms(letter).to_vec()));
-        terms.retain(|(_, term)| *term > 0);
-        let counted = terms.iter().filter(|(counted, _)| *counted == TermCounting::On);
-        let Some(least) = counted.map(|(_, term)| *term).min() else { return };
-        let mut from: Vec<u64> =
-            terms.into_iter().map(|(_, term)| term).filter(|term| *term <= least).collect();
-        from.sort_unstable();
-        from.dedup();
-        for first in from {
-            if self.refuted.is_none()
-                && !self.is_alike(before, action, outcomes, TermChange::Up(first))
-            {
-                let (me, node) = &self.nodes[before as usize];
-                let (node, state) = (me.index(), node.state.clone());
-                let step = WorldStep { node, before, action, choices: Vec::new(), panicked: None };
-                let step = self.step_of(&step).expect("something that a handler is called for");
-                let why = format!("`{step}` does otherwise in {state:?} if terms are higher");
-                self.refuted = Some(why);
-            }
-        }
-    }
-
-    /// Whether a handler answers the same where terms are moved, with its terms moved.
-    fn is_alike(
-        &mut self,
-        before: u32,
-        action: CalmAction,
-        outcomes: &[CalmOutcome],
-        by: TermChange,
-    ) -> bool {
-        let by = Arc::new(by);
-        let node = self.moved(NumberedPart::Node(before), &by);
-        let letter = action.letter().map(|letter| self.moved(NumberedPart::Letter(letter), &by));
-        let action = action.with_letter(|_| letter.expect("it is about one"));
-        let again = self.call(node, action);
-        let mut is_alike = again.len() == outcomes.len();
-        for (one, again) in outcomes.iter().zip(&again) {
-            let letters =
-                one.letters.iter().map(|&letter| self.moved(NumberedPart::Letter(letter), &by));
-            let letters: Vec<u32> = letters.collect();
-            let node = self.moved(NumberedPart::Node(one.node), &by);
-            is_alike &= (&one.choices, &one.kept) == (&again.choices, &again.kept)
-                && one.panicked.is_some() == again.panicked.is_some()
-                && (node, &letters) == (again.node, &again.letters);
-        }
-        is_alike
     }
 
     fn occurrence(&self, node: &AnyNode, action: CalmAction) -> Option<Occurrence<AnyProtocol>> {
@@ -682,27 +558,37 @@ impl<'a> NumberedParts<'a> {
         next
     }
 
-    /// The step as it stands in a trace; nothing where it only ends a letter's way.
-    pub(super) fn step_of(&self, taken: &WorldStep) -> Option<Step<AnyProtocol>> {
-        let letter = |letter: u32| self.letters[letter as usize].what.clone();
-        let act = match taken.action {
-            CalmAction::Arrives(number) => match letter(number) {
-                Brings::Message { from, message } => Act::Deliver { from, message },
-                Brings::Report { client, input } => Act::Input { client, input },
+    /// Returns a step as a trace has it, followed by the deliveries that it flushed.
+    pub(super) fn steps_of(&self, taken: &WorldStep) -> impl Iterator<Item = AnyStep> {
+        let step = self.step_of(taken.before, taken.action);
+        let step = step.map(|step| Step { choices: taken.choices.clone(), ..step });
+        step.into_iter().chain(self.deliveries(&taken.flushed))
+    }
+
+    /// Returns the steps that deliver these messages.
+    pub(super) fn deliveries(&self, letters: &[u32]) -> impl Iterator<Item = AnyStep> {
+        letters.iter().map(|&letter| Step::new(self.receiver(letter), self.arrival(letter)))
+    }
+
+    fn arrival(&self, letter: u32) -> Act<AnyProtocol> {
+        match self.letters[letter as usize].what.clone() {
+            Brings::Message { from, message } => Act::Deliver { from, message },
+            Brings::Report { client, input } => Act::Input { client, input },
+        }
+    }
+
+    /// Returns an action of the node with this number as a step. Withdrawing a report is no step.
+    pub(super) fn step_of(&self, node: u32, action: CalmAction) -> Option<AnyStep> {
+        let (me, node) = self.node_of(node);
+        let act = match action {
+            CalmAction::Arrives(letter) => self.arrival(letter),
+            CalmAction::Lost(letter) => match self.letters[letter as usize].what.clone() {
+                Brings::Message { from, message } => Act::Drop { from, message },
+                Brings::Report { .. } => return None,
             },
-            CalmAction::Lost(number) => match letter(number) {
-                // Where losing is free, it is no step.
-                Brings::Message { from, message } if !self.scenario.loses_freely() => {
-                    Act::Drop { from, message }
-                }
-                Brings::Message { .. } | Brings::Report { .. } => return None,
-            },
-            CalmAction::Fires(place) => {
-                let (_, node) = &self.nodes[taken.before as usize];
-                Act::Timeout(node.timers[place as usize].0.clone())
-            }
+            CalmAction::Fires(place) => Act::Timeout(node.timers[place as usize].0.clone()),
             CalmAction::Restarts => Act::Restart,
         };
-        Some(Step { node: NodeId::at(taken.node), act, choices: taken.choices.clone() })
+        Some(Step::new(*me, act))
     }
 }

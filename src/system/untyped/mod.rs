@@ -23,9 +23,7 @@ mod value;
 
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
 pub(crate) use saved_values::{Files, Of, ValueRole};
-pub(crate) use scenario::{
-    ConvertSteps, typed_steps, untyped_look, untyped_nodes, untyped_steps, untyped_world,
-};
+pub(crate) use scenario::{ConvertSteps, typed_steps, untyped_look, untyped_nodes, untyped_steps};
 pub(crate) use value::SavedValue;
 pub use value::{AnyState, Value};
 

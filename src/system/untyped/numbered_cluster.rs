@@ -51,6 +51,9 @@ pub(crate) trait Cluster {
         said: &mut StepOutput,
     ) -> StepResult;
 
+    /// Returns the nodes as they are, with these messages in flight: receiver, sender and slot.
+    fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> super::AnyWorld;
+
     /// The invariant that the last look found broken, if it is one that is looked for.
     fn violation(&mut self) -> Option<Violation>;
 

@@ -17,12 +17,12 @@ use crate::system::checks::Checks;
 use crate::system::monitors::{Audience, Shown};
 use crate::system::situation::{Look, first_watches, violations_of};
 use crate::system::untested::Unmoved;
-use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{
     AnyRequest, Cluster, ClusterEvent, Clusters, HandlerOutput, Hashes, Journal, Listener,
     RecordLevel, Since, StepOutput, StepResult,
 };
-use crate::system::untyped::scenario::untyped_steps;
+use crate::system::untyped::scenario::{untyped_steps, untyped_world};
+use crate::system::untyped::{AnyScenario, AnyWorld};
 
 /// Begins clusters of a scenario, with its values and functions.
 pub(super) struct TypedClusters<P: Protocol>(pub(super) Scenario<P>);
@@ -109,14 +109,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             shown: Shown::default(),
             heard: true,
             held: true,
-            look: Look {
-                quiet: false,
-                settling: false,
-                calm: false,
-                changed: None,
-                same: false,
-                heard: true,
-            },
+            look: Look { quiet: false, settling: false, changed: None, same: false, heard: true },
             moved: false,
             under_way: None,
             act: None,
@@ -404,8 +397,8 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         self.say(me, said);
         match quiet {
             Some(quiet) => {
-                let (settling, calm, same) = (false, false, false);
-                let look = Look { quiet, settling, calm, changed, same, heard: true };
+                let (settling, same) = (false, false);
+                let look = Look { quiet, settling, changed, same, heard: true };
                 self.judge(look, said)
             }
             None => {
@@ -429,7 +422,17 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             // Whoever looks at mail has to look again: it has changed.
             Since::Mail => (None, !self.keeps_mail),
         };
-        self.judge(Look { quiet, settling, calm: settling, changed, same, heard: true }, said)
+        self.judge(Look { quiet, settling, changed, same, heard: true }, said)
+    }
+
+    fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> AnyWorld {
+        let mail = self.scenario.node_ids().map(|_| Arc::default()).collect();
+        let mut world = World::<P> { nodes: self.world.nodes.clone(), mail };
+        for &(to, from, slot) in in_flight {
+            let mailbox = Arc::make_mut(&mut world.mail[to.index()]);
+            mailbox.put(self.scenario.links, from, self.mail.at(slot).clone());
+        }
+        untyped_world(&world)
     }
 
     fn violation(&mut self) -> Option<Violation> {

@@ -88,7 +88,7 @@ fn are_adjacent<S: StateMachine>(
 /// Left to themselves the servers elect a leader, and it brings to an end what was begun. It must commit an
 /// entry of its own term for that ([`Options::noop`](super::super::Options)).
 pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::recovers(
+    Invariant::recovers_despite_loss(
         "changes-end",
         "Left to themselves, the servers that run come to have a leader that can commit, and no \
          change of members is left half done.",

@@ -12,9 +12,8 @@ use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::values::Values;
 use crate::protocol::NodeId;
 use crate::system::calm::Recovery;
-use crate::system::calm::numbered::{
-    CalmAction, CalmOutcome, NumberedPart, NumberedParts, TermChange,
-};
+use crate::system::calm::numbered::{CalmAction, CalmOutcome, NumberedParts};
+use crate::system::calm::terms::{NumberedPart, TermChange};
 
 /// What was asked once it was calm.
 #[derive(Clone)]
@@ -133,7 +132,7 @@ impl ByAllNames<'_, '_> {
     fn ask_all(&mut self) -> Result<(), String> {
         let calls = self.parts.calls().into_iter();
         let calls = calls.map(|(node, what)| CalmQuestion::Handler(node, what));
-        let changes = self.parts.changes().into_iter();
+        let changes = self.parts.terms.changes().into_iter();
         let changes = changes.map(|(part, change)| CalmQuestion::OtherTerms(part, change));
         let mut left: Vec<CalmQuestion> = calls.chain(changes).collect();
         while !left.is_empty() {
@@ -177,7 +176,17 @@ impl ByAllNames<'_, '_> {
                 return Err("one node alone defers a message once it is calm".to_string());
             }
         }
-        match &self.parts.refuted {
+        for (node, letter) in self.parts.flushed() {
+            let ignores =
+                |it: &mut Self, by| it.parts.is_flushed(it.node(node, by), it.letter(letter, by));
+            if self.by_all(ignores).contains(&false) {
+                return Err("one node alone ignores a message after faults stop".to_string());
+            }
+        }
+        match &self.parts.terms.refuted {
+            None if self.parts.terms.merged_wrongly() => {
+                Err("one node alone counts on from the term 0".to_string())
+            }
             Some(why) => Err(format!("terms are more than compared: {why}")),
             None => Ok(()),
         }

@@ -1,0 +1,81 @@
+//! Samples a few schedules after faults stop, where there are too many to try all.
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+
+use crate::random::{Purpose, below, stream};
+use crate::system::calm::graph::Graph;
+use crate::system::calm::lasso::LostRun;
+use crate::system::calm::numbered::Key;
+
+/// How many schedules are sampled.
+const SAMPLES: u64 = 4;
+/// The seed of all samples, so that a verdict can be repeated.
+const SEED: u64 = 0xca1a;
+
+/// What sampled schedules show, from the least serious to the most.
+pub(super) enum Sample {
+    Recovers,
+    /// One was followed to its limit without recovering.
+    CutOff,
+    Fails(LostRun),
+}
+
+/// Samples schedules from a state, and returns the most serious result.
+pub(super) fn sample(graph: &mut Graph<'_>, first: &Key) -> Sample {
+    let mut result = Sample::Recovers;
+    for run in 0..SAMPLES {
+        let mut sampled = sample_one(graph, first, run);
+        if graph.parts.terms.take_back() {
+            sampled = sample_one(graph, first, run);
+        }
+        match sampled {
+            Sample::Recovers => {}
+            Sample::CutOff => result = Sample::CutOff,
+            Sample::Fails(_) => return sampled,
+        }
+    }
+    result
+}
+
+fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
+    // Simulated clusters are larger than explored ones, so the limits apply to each node.
+    let (calm, nodes) = (graph.parts.rules.calm, graph.parts.scenario.nodes);
+    let most_steps = calm.steps() as usize * nodes;
+    let most_timeouts = usize::from(calm.timeouts) * nodes;
+    let mut draws = stream(SEED, run, Purpose::Run);
+    let (mut here, mut steps, mut timeouts) = (first.clone(), Vec::new(), 0);
+    // The states in which a timer fired. A loop without one may be unfair.
+    let mut known: IndexMap<Key, usize, FxBuildHasher> = IndexMap::default();
+    loop {
+        let Err(wrong) = graph.wrong(&here) else { return Sample::Recovers };
+        if steps.len() >= most_steps || timeouts > most_timeouts {
+            return Sample::CutOff;
+        }
+        let fails = |steps, again, wrong: String| {
+            let (dropped, hopeless, has_way_out) = (0, None, false);
+            Sample::Fails(LostRun { steps, dropped, again, hopeless, has_way_out, wrong })
+        };
+        let actions = graph.parts.actions(&here);
+        if actions.is_empty() {
+            return fails(steps, None, wrong.to_string());
+        }
+        let mut outcomes = Vec::new();
+        let action = actions[below(&mut draws, actions.len() as u64) as usize];
+        graph.parts.take(&here, action, |taken, next| outcomes.push((taken, next)));
+        let (taken, next) = outcomes.swap_remove(below(&mut draws, outcomes.len() as u64) as usize);
+        if taken.fires() {
+            let normal = graph.parts.normal(&here).unwrap_or_else(|| here.clone());
+            let before = known.insert(normal, steps.len());
+            if before.is_some() && graph.parts.terms.refuted.is_none() {
+                return fails(steps, before, wrong.to_string());
+            }
+            timeouts += 1;
+        }
+        steps.extend(graph.parts.steps_of(&taken));
+        if let Some(panicked) = taken.panicked {
+            return fails(steps, None, panicked);
+        }
+        here = next;
+    }
+}

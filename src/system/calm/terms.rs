@@ -1,0 +1,314 @@
+//! Merges states that differ only in how high their terms are, so that a run whose terms grow for ever is
+//! recognised as a loop. Every handler call is repeated with higher terms to check that this is sound.
+
+use std::sync::Arc;
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+
+use crate::protocol::{Protocol, TermCounting, Terms};
+use crate::system::calm::numbered::{Brings, CalmAction, CalmOutcome, Key, NumberedParts};
+
+/// The terms of nodes or of messages, by number; `None` for those that were not needed yet.
+type KnownTerms = Vec<Option<Box<[(TermCounting, u64)]>>>;
+
+/// What is known about the terms of a protocol.
+#[derive(Default)]
+pub(crate) struct TermTables {
+    of_nodes: KnownTerms,
+    of_letters: KnownTerms,
+    /// The same node or message with its terms changed.
+    moved: IndexMap<(NumberedPart, Arc<TermChange>), u32, FxBuildHasher>,
+    zero: ZeroTerm,
+    /// Evidence that the protocol does more with terms than compare them and count on from them.
+    pub(crate) refuted: Option<String>,
+}
+
+/// What a current term of 0 stands for. The search assumes "no term" until a handler counts on from 0.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum ZeroTerm {
+    /// No term. Nothing depends on that yet.
+    #[default]
+    Absent,
+    /// No term, and states were merged under that assumption.
+    Assumed,
+    /// The first term, although states were merged as if it were none: the search must start again.
+    Misjudged,
+    /// The first term.
+    First,
+    /// The first term, which has kept some state from being merged.
+    Pinned,
+}
+
+impl TermTables {
+    /// Whether states were merged that must be distinguished.
+    pub(crate) fn merged_wrongly(&self) -> bool {
+        self.zero == ZeroTerm::Misjudged
+    }
+
+    /// Returns whether states were merged wrongly. If so, the caller must discard them.
+    pub(super) fn take_back(&mut self) -> bool {
+        let was_wrong = self.merged_wrongly();
+        if was_wrong {
+            self.zero = ZeroTerm::First;
+        }
+        was_wrong
+    }
+
+    /// Notes that 0 is a term like any other.
+    fn zero_is_first(&mut self) {
+        self.zero = match self.zero {
+            ZeroTerm::Absent => ZeroTerm::First,
+            ZeroTerm::Assumed => ZeroTerm::Misjudged,
+            known => known,
+        };
+    }
+
+    /// Notes that the invariant distinguishes two states that were merged.
+    pub(super) fn invariant_differs(&mut self) {
+        if matches!(self.zero, ZeroTerm::Assumed | ZeroTerm::Misjudged) {
+            return self.zero_is_first();
+        }
+        self.refuted
+            .get_or_insert_with(|| "whether all is well depends on how high they are".into());
+    }
+
+    /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
+    pub(super) fn advice(&self) -> &'static str {
+        let shows_terms = self.of_nodes.iter().flatten().any(|terms| !terms.is_empty());
+        match self.zero {
+            ZeroTerm::Pinned => {
+                "; a current term of 0 kept states with higher terms from being merged, because a \
+                 handler counts on from 0: where 0 means none, do not pass it to Terms::current"
+            }
+            _ if shows_terms => "",
+            _ => "; if terms or counters grow for ever, name them in Protocol::terms_in_state",
+        }
+    }
+
+    /// Returns every node and message that was needed with other terms.
+    pub(crate) fn changes(&self) -> Vec<(NumberedPart, Arc<TermChange>)> {
+        self.moved.keys().cloned().collect()
+    }
+}
+
+/// What becomes of terms, 0 aside.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum TermChange {
+    /// Those from the first number on begin behind the others, which are given by their places: 1, 2, …
+    Down(u64, Vec<u64>),
+    /// Those from that number on are one higher.
+    Up(u64),
+}
+
+impl TermChange {
+    fn of(&self, term: u64) -> u64 {
+        match self {
+            TermChange::Down(first, below) if term >= *first => {
+                term - first + below.len() as u64 + 1
+            }
+            TermChange::Down(_, below) => below.partition_point(|other| *other <= term) as u64,
+            TermChange::Up(first) => term + u64::from(term >= *first),
+        }
+    }
+}
+
+/// A node as it is, or a letter, by its number.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum NumberedPart {
+    Node(u32),
+    Letter(u32),
+}
+
+impl NumberedParts<'_> {
+    /// Returns the state that represents all that differ from this one only in how high their terms are, or
+    /// `None` if that is this one.
+    pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
+        let down = self.lowering(key)?;
+        let (nodes, first) = (self.scenario.nodes, key.len() - self.mail(key).len());
+        let mut next = key[..first].to_vec();
+        for node in &mut next[..nodes] {
+            *node = self.moved(NumberedPart::Node(*node), &down);
+        }
+        let letters = key[first..].iter().map(|&it| self.moved(NumberedPart::Letter(it), &down));
+        let letters: Vec<u32> = letters.collect();
+        self.post(&mut next, &letters);
+        Some(next)
+    }
+
+    /// Returns the change that takes a state to its [`normal`](Self::normal) form, if it needs one.
+    pub(super) fn lowering(&mut self, key: &[u32]) -> Option<Arc<TermChange>> {
+        let first = key.len() - self.mail(key).len();
+        let nodes = key[..self.scenario.nodes].iter().map(|&node| NumberedPart::Node(node));
+        let parts = nodes.chain(key[first..].iter().map(|&letter| NumberedPart::Letter(letter)));
+        let (mut least, mut has_zero) = (u64::MAX, false);
+        for part in parts.clone() {
+            for &(counted, term) in self.terms_in(part) {
+                match (counted, term) {
+                    (TermCounting::On, 0) => has_zero = true,
+                    (TermCounting::On, _) => least = least.min(term),
+                    (TermCounting::NoMore, _) => {}
+                }
+            }
+        }
+        if least == 1 || least == u64::MAX {
+            return None;
+        }
+        let mut below = Vec::new();
+        for part in parts {
+            let terms = self.terms_in(part).iter().map(|(_, term)| *term);
+            below.extend(terms.filter(|term| *term > 0 && *term < least));
+        }
+        below.sort_unstable();
+        below.dedup();
+        if least == below.len() as u64 + 1 {
+            return None;
+        }
+        match self.terms.zero {
+            _ if !has_zero => {}
+            ZeroTerm::Absent | ZeroTerm::Assumed => self.terms.zero = ZeroTerm::Assumed,
+            ZeroTerm::Misjudged => return None,
+            ZeroTerm::First | ZeroTerm::Pinned => {
+                self.terms.zero = ZeroTerm::Pinned;
+                return None;
+            }
+        }
+        Some(Arc::new(TermChange::Down(least, below)))
+    }
+
+    /// Calls a handler again with higher terms: the answer must be the same, with higher terms. Terms are
+    /// raised from each number on from which they may be higher in a state that this one represents.
+    pub(super) fn check_terms(
+        &mut self,
+        before: u32,
+        action: CalmAction,
+        outcomes: &[CalmOutcome],
+    ) {
+        if let CalmAction::Lost(_) = action {
+            return;
+        }
+        let letter = action.letter().map(NumberedPart::Letter);
+        let mut terms = self.terms_in(NumberedPart::Node(before)).to_vec();
+        terms.extend(letter.iter().flat_map(|&letter| self.terms_in(letter).to_vec()));
+        let has_zero = terms.contains(&(TermCounting::On, 0));
+        terms.retain(|(_, term)| *term > 0);
+        let counted = terms.iter().filter(|(counted, _)| *counted == TermCounting::On);
+        let least = counted.map(|(_, term)| *term).min();
+        let mut from: Vec<u64> = terms.into_iter().map(|(_, term)| term).collect();
+        from.retain(|term| least.is_none_or(|least| *term <= least));
+        from.sort_unstable();
+        from.dedup();
+        if has_zero && matches!(self.terms.zero, ZeroTerm::Absent | ZeroTerm::Assumed) {
+            // A handler that makes 1 from 0 does so however high the other terms are.
+            let mut firsts = [1].iter().chain(from.iter().filter(|first| **first > 1));
+            if firsts.all(|first| self.is_alike(before, action, outcomes, TermChange::Up(*first))) {
+                return;
+            }
+            self.terms.zero_is_first();
+        }
+        for first in from.into_iter().filter(|_| least.is_some()) {
+            if self.terms.refuted.is_none()
+                && !self.is_alike(before, action, outcomes, TermChange::Up(first))
+            {
+                let state = &self.node_of(before).1.state;
+                let step = self.step_of(before, action).expect("a handler was called for it");
+                let why = format!("`{step}` does otherwise in {state:?} if terms are higher");
+                self.terms.refuted = Some(why);
+            }
+        }
+    }
+
+    fn terms_in(&mut self, part: NumberedPart) -> &[(TermCounting, u64)] {
+        let (known, number) = self.known_terms(part);
+        if !matches!(known.get(number), Some(Some(_))) {
+            let terms = self.terms_of(part);
+            let (known, number) = self.known_terms(part);
+            known.resize(known.len().max(number + 1), None);
+            known[number] = Some(terms);
+        }
+        let (known, number) = self.known_terms(part);
+        known[number].as_deref().expect("terms that are known")
+    }
+
+    fn known_terms(&mut self, part: NumberedPart) -> (&mut KnownTerms, usize) {
+        match part {
+            NumberedPart::Node(node) => (&mut self.terms.of_nodes, node as usize),
+            NumberedPart::Letter(letter) => (&mut self.terms.of_letters, letter as usize),
+        }
+    }
+
+    fn terms_of(&mut self, part: NumberedPart) -> Box<[(TermCounting, u64)]> {
+        // Who is down for good counts no more.
+        let is_up = match part {
+            NumberedPart::Node(node) => {
+                self.nodes[node as usize].1.up || self.scenario.faults.restarts > 0
+            }
+            NumberedPart::Letter(_) => true,
+        };
+        let mut terms = Vec::new();
+        self.see_terms(part, &mut |counted, term| {
+            terms.push((if is_up { counted } else { TermCounting::NoMore }, term));
+            term
+        });
+        terms.into()
+    }
+
+    /// The node or the letter with its terms moved.
+    pub(crate) fn moved(&mut self, part: NumberedPart, by: &Arc<TermChange>) -> u32 {
+        if let Some(known) = self.terms.moved.get(&(part, Arc::clone(by))) {
+            return *known;
+        }
+        let moved = self.see_terms(part, &mut |_, term| if term == 0 { 0 } else { by.of(term) });
+        self.terms.moved.insert((part, Arc::clone(by)), moved);
+        moved
+    }
+
+    /// Shows the terms of a node or a letter, and says which it is with what comes back.
+    fn see_terms(
+        &mut self,
+        part: NumberedPart,
+        see: &mut dyn FnMut(TermCounting, u64) -> u64,
+    ) -> u32 {
+        let protocol = &self.scenario.protocol;
+        match part {
+            NumberedPart::Node(number) => {
+                let (me, mut node) = self.nodes[number as usize].clone();
+                protocol.terms_in_state(&mut node.make_mut().state, &mut Terms(see));
+                self.nodes.insert_full((me, node)).0 as u32
+            }
+            NumberedPart::Letter(number) => {
+                let mut letter = self.letters[number as usize].clone();
+                if let Brings::Message { message, .. } = &mut letter.what {
+                    protocol.terms_in_message(message, &mut Terms(see));
+                }
+                self.letters.insert_full(letter).0 as u32
+            }
+        }
+    }
+
+    /// Whether a handler answers the same where terms are moved, with its terms moved.
+    fn is_alike(
+        &mut self,
+        before: u32,
+        action: CalmAction,
+        outcomes: &[CalmOutcome],
+        by: TermChange,
+    ) -> bool {
+        let by = Arc::new(by);
+        let node = self.moved(NumberedPart::Node(before), &by);
+        let letter = action.letter().map(|letter| self.moved(NumberedPart::Letter(letter), &by));
+        let action = action.with_letter(|_| letter.expect("it is about one"));
+        let again = self.call(node, action);
+        let mut is_alike = again.len() == outcomes.len();
+        for (one, again) in outcomes.iter().zip(&again) {
+            let letters =
+                one.letters.iter().map(|&letter| self.moved(NumberedPart::Letter(letter), &by));
+            let letters: Vec<u32> = letters.collect();
+            let node = self.moved(NumberedPart::Node(one.node), &by);
+            is_alike &= (&one.choices, &one.kept) == (&again.choices, &again.kept)
+                && one.panicked.is_some() == again.panicked.is_some()
+                && (node, &letters) == (again.node, &again.letters);
+        }
+        is_alike
+    }
+}

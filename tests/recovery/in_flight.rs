@@ -1,0 +1,343 @@
+//! What becomes of the messages that are in flight when faults stop, and of terms that are 0.
+
+use std::collections::BTreeSet;
+
+use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::Replay;
+use splitbrain::explore::{Limits, explore};
+use splitbrain::settings::Firing;
+use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::{
+    Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
+    Terms, Undisturbed, Units, Verdict, data,
+};
+
+use super::protocols::{Commit, FIRST, Party};
+use super::{CRASH, recovers, said, when};
+
+/// The two phases of Paxos without values. Acceptors come first, and proposers start at once.
+#[data(Saved)]
+struct Duel {
+    acceptors: u8,
+    /// Whether a proposer also has a retry timer, which each attempt sets again.
+    timer: bool,
+}
+
+#[data(Copy, Saved)]
+enum Call {
+    Prepare,
+    Promise,
+    Accept,
+    Accepted,
+    Refused,
+}
+
+#[data(Default)]
+struct Peer {
+    /// An acceptor's promise, or a proposer's attempt: a round and its proposer.
+    ballot: (u32, u8),
+    accepting: bool,
+    votes: BTreeSet<NodeId>,
+    done: bool,
+}
+
+impl Duel {
+    fn ask(&self, peer: &mut Peer, call: Call, out: &mut Outbox<Self>) {
+        (peer.accepting, peer.votes) = (call == Call::Accept, BTreeSet::new());
+        (0..self.acceptors).for_each(|to| out.send(NodeId(to), (call, peer.ballot)));
+    }
+
+    fn retry(&self, peer: &mut Peer, out: &mut Outbox<Self>) {
+        peer.ballot = (peer.ballot.0 + 1, out.me().0);
+        self.ask(peer, Call::Prepare, out);
+        if self.timer {
+            out.set_timer((), 100.ms()..400.ms());
+        }
+    }
+}
+
+impl Protocol for Duel {
+    type State = Peer;
+    type Message = (Call, (u32, u8));
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Peer {
+        let mut peer = Peer::default();
+        if out.me().0 >= self.acceptors {
+            self.retry(&mut peer, out);
+        }
+        peer
+    }
+
+    fn on_timeout(&self, peer: &mut Peer, (): (), out: &mut Outbox<Self>) {
+        self.retry(peer, out);
+    }
+
+    fn on_message(
+        &self,
+        peer: &mut Peer,
+        from: NodeId,
+        (call, ballot): Self::Message,
+        out: &mut Outbox<Self>,
+    ) {
+        match call {
+            Call::Prepare | Call::Accept if ballot < peer.ballot => {
+                out.send(from, (Call::Refused, ballot))
+            }
+            Call::Prepare | Call::Accept => {
+                peer.ballot = ballot;
+                out.send(
+                    from,
+                    (if call == Call::Accept { Call::Accepted } else { Call::Promise }, ballot),
+                );
+            }
+            _ if self.ignores(out.me(), peer, from, &(call, ballot)) || ballot != peer.ballot => {}
+            Call::Refused => self.retry(peer, out),
+            Call::Promise | Call::Accepted => {
+                peer.votes.insert(from);
+                if 2 * peer.votes.len() > usize::from(self.acceptors) {
+                    match peer.accepting {
+                        true => peer.done = true,
+                        false => self.ask(peer, Call::Accept, out),
+                    }
+                }
+                if peer.done {
+                    out.cancel_timer(());
+                }
+            }
+        }
+    }
+
+    fn ignores(&self, me: NodeId, peer: &Peer, _: NodeId, (call, ballot): &Self::Message) -> bool {
+        let is_late = *ballot == peer.ballot && peer.accepting && *call == Call::Promise;
+        me.0 >= self.acceptors && (peer.done || *ballot < peer.ballot || is_late)
+    }
+
+    fn terms_in_state(&self, peer: &mut Peer, terms: &mut Terms<'_>) {
+        terms.current(&mut peer.ballot.0);
+    }
+
+    fn terms_in_message(&self, (_, ballot): &mut Self::Message, terms: &mut Terms<'_>) {
+        terms.current(&mut ballot.0);
+    }
+}
+
+fn has_finished(_: &Duel, nodes: &Nodes<Duel>) -> Held {
+    when(nodes.iter().any(|node| node.state.done), "no proposer has finished")
+}
+
+fn chosen() -> Invariant<Duel> {
+    Invariant::recovers("chosen", "A proposer finishes.", Calm::default(), has_finished)
+}
+
+fn chosen_despite_loss() -> Invariant<Duel> {
+    Invariant::recovers_despite_loss(
+        "chosen",
+        "A proposer finishes.",
+        Calm::default(),
+        has_finished,
+    )
+}
+
+fn proposers(acceptors: u8, proposers: usize, timer: bool) -> Scenario<Duel> {
+    Scenario::new("duel", Duel { acceptors, timer }, usize::from(acceptors) + proposers)
+        .timer("retries", |()| true, Firing::Times(0))
+        .node_boundary("the first round", |_, _, node| node.state.ballot.0 <= 1)
+}
+
+#[test]
+fn duelling_proposers_livelock_without_any_fault() {
+    let cases = [(3, Links::Unordered, true), (3, Links::Fifo, false), (1, Links::Set, true)];
+    for (acceptors, links, timer) in cases {
+        let scenario = proposers(acceptors, 2, timer).links(links).invariant(chosen());
+        let checked = scenario.explore();
+        let file = checked.assert_violates("chosen");
+        assert!(file.reason.starts_with("after faults stop, a run can loop"), "{}", file.reason);
+        let story = checked.story().expect("a counterexample").steps_in_words().join("\n");
+        assert!(story.contains("and again from step"), "{story}");
+        assert!(!story.contains("timeout") && !story.contains("drop"), "{story}");
+    }
+}
+
+#[test]
+fn a_lone_proposer_recovers_unless_the_scenario_loses_too_much() {
+    let lone = |drops| proposers(3, 1, false).faults(Faults { drops, ..Faults::NONE });
+    let covered = |scenario: Scenario<Duel>| scenario.explore().verdict.to_string();
+    let verdict = covered(lone(0).invariant(chosen()));
+    assert!(verdict.starts_with("holds") && verdict.ends_with("in flight delivered"), "{verdict}");
+    let verdict = covered(lone(1).invariant(chosen()));
+    assert!(verdict.starts_with("holds") && verdict.ends_with("budget of drops"), "{verdict}");
+    let verdict = covered(proposers(3, 1, true).invariant(chosen_despite_loss()));
+    assert!(verdict.starts_with("holds") && verdict.ends_with("or all lost"), "{verdict}");
+
+    let losses = [
+        (lone(2).invariant(chosen()), 2),
+        (lone(0).invariant(chosen_despite_loss()), 3),
+        (lone(0).links(Links::Set).invariant(chosen()), 3),
+    ];
+    for (scenario, losses) in losses {
+        let checked = scenario.explore();
+        checked.assert_violates("chosen");
+        let story = checked.story().expect("a counterexample").steps_in_words();
+        let drops = story.iter().filter(|step| step.contains(": drop "));
+        assert_eq!(drops.count(), losses, "{story:#?}");
+    }
+}
+
+#[test]
+fn a_file_replays_with_the_loss_under_which_it_was_found() {
+    let lossy = proposers(3, 1, false).invariant(chosen_despite_loss());
+    let file = lossy.explore().assert_violates("chosen").clone();
+    let reliable = proposers(3, 1, false).invariant(chosen());
+    let reproduces = |reason: &str| {
+        let file = Counterexample { reason: reason.to_string(), ..file.clone() };
+        matches!(file.replay(&reliable), Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation))
+    };
+    assert!(reproduces(&file.reason));
+    assert!(
+        reproduces("once calm, a run ends: no proposer has finished"),
+        "as earlier releases wrote it"
+    );
+    assert!(!reproduces("after faults stop, a run ends: no proposer has finished"));
+}
+
+/// Two nodes pass a growing number back and forth for ever. A third stays at term 0.
+#[data(Saved)]
+struct PingPong {
+    /// Whether the number is declared as a term.
+    declared: bool,
+    /// Whether the third node is asked for the term after its own, which makes 0 a real term.
+    counts_from_zero: bool,
+}
+
+impl Protocol for PingPong {
+    type State = u32;
+    type Message = u32;
+    type Timer = Nothing;
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        if out.me().0 == 0 {
+            out.send(NodeId(1), 5);
+        }
+        if out.me().0 == 2 { 0 } else { 5 }
+    }
+
+    fn on_message(&self, term: &mut u32, from: NodeId, seen: u32, out: &mut Outbox<Self>) {
+        if out.me().0 == 2 {
+            return out.send(from, *term + 1);
+        }
+        // The answer of the third node stands in for the other player's.
+        *term = seen.max(*term) + 1;
+        let third = self.counts_from_zero && out.me().0 == 1 && from.0 == 0;
+        out.send(NodeId(if third { 2 } else { 1 - out.me().0 }), *term);
+    }
+
+    fn terms_in_state(&self, term: &mut u32, terms: &mut Terms<'_>) {
+        self.terms_in_message(term, terms);
+    }
+
+    fn terms_in_message(&self, term: &mut u32, terms: &mut Terms<'_>) {
+        if self.declared {
+            terms.current(term);
+        }
+    }
+}
+
+fn ping_pong(declared: bool, counts_from_zero: bool) -> Scenario<PingPong> {
+    let scenario = Scenario::new("ping-pong", PingPong { declared, counts_from_zero }, 3);
+    let scenario = scenario.node_boundary("terms up to 6", |_, _, node| node.state <= 6);
+    recovers(scenario, |_, _| when(false, "it goes on"))
+}
+
+#[test]
+fn a_term_of_zero_hides_no_loop_and_every_search_ends() {
+    let found = said(&ping_pong(true, false));
+    assert_eq!(found, "behind 0: after faults stop, a run loops for ever (2 steps): it goes on");
+    let pinned = said(&ping_pong(true, true));
+    assert!(pinned.contains("after 3000 steps") && pinned.contains("term of 0"), "{pinned}");
+    let undeclared = said(&ping_pong(false, false));
+    assert!(undeclared.ends_with("name them in Protocol::terms_in_state"), "{undeclared}");
+}
+
+#[test]
+fn a_simulation_delivers_the_messages_in_flight() {
+    let short = Storm::default().lasts(20.ms(), 1.s());
+    let lone = proposers(3, 1, false).storm(short).invariant(chosen());
+    lone.simulate(200, 1).assert_holds();
+    let endless = |declared| {
+        let scenario =
+            Scenario::new("ping-pong", PingPong { declared, counts_from_zero: false }, 3);
+        let scenario = scenario.storm(Storm::default().lasts(20.ms(), 1.s()));
+        recovers(scenario, |_, _| when(false, "it goes on")).simulate(2, 1)
+    };
+    endless(true).assert_violates("well");
+    let verdict = endless(false).verdict;
+    assert!(matches!(verdict, Verdict::Inconclusive { .. }), "{verdict}");
+}
+
+#[test]
+fn a_simulation_leaves_nodes_down_if_the_scenario_has_no_restarts() {
+    let commit = |faults| {
+        let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
+        let scenario = Scenario::new("commit", Commit, 3).links(Links::Fifo).faults(faults);
+        let scenario = scenario
+            .may_crash([FIRST])
+            .storm(Storm::default().lasts(200.ms(), 1.s()).kinds(crashes));
+        recovers(scenario, |_, nodes| {
+            when(nodes.iter().all(|node| node.state != Party::Prepared), "it blocks")
+        })
+    };
+    commit(super::AND_BACK).simulate(2_000, 1).assert_holds();
+    commit(CRASH).simulate(2_000, 1).assert_violates("well");
+}
+
+/// Node 1 claims to ignore the message `false`, but panics on it once it has received `true`. Node 0 sends
+/// both when its timer fires.
+#[data]
+struct Relapse;
+
+impl Protocol for Relapse {
+    type State = bool;
+    type Message = bool;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me().0 == 0 {
+            out.send(NodeId(1), false);
+            out.set_timer((), 1.s());
+        }
+        false
+    }
+
+    fn on_timeout(&self, _: &mut bool, (): (), out: &mut Outbox<Self>) {
+        out.send(NodeId(1), false);
+        out.send(NodeId(1), true);
+    }
+
+    fn on_message(&self, has_true: &mut bool, from: NodeId, message: bool, out: &mut Outbox<Self>) {
+        assert!(message || !*has_true);
+        if message && out.me().0 == 1 {
+            out.send(from, true);
+        }
+        *has_true |= message;
+    }
+
+    fn ignores(&self, _: NodeId, has_true: &bool, _: NodeId, message: &bool) -> bool {
+        !message && !has_true
+    }
+}
+
+#[test]
+fn a_claim_about_obsolete_messages_is_checked_during_recovery_too() {
+    let scenario =
+        Scenario::new("relapse", Relapse, 2).timer("timeouts", |()| true, Firing::Times(0));
+    let scenario = recovers(scenario, |_, nodes| when(nodes[0].state, "it waits"));
+    let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("it is valid");
+    assert!(matches!(explored.verdict, Verdict::Violated { .. }), "{}", explored.verdict);
+}
