@@ -376,7 +376,7 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
             let printed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let printed = report(model, &request, &printed);
             // Whether a run recovers is told by exact states alone.
-            if exact.verdict.to_string().contains("; once calm: ") {
+            if exact.verdict.to_string().contains("; after faults stop: ") {
                 assert_eq!((printed.verdict.exit_code(), &printed.goals), (3, &exact.goals));
             } else {
                 assert_eq!(essence(&printed), essence(&exact), "{name}");

@@ -35,7 +35,7 @@ fn a_minority_blocks_and_so_does_a_majority_that_cannot_tell_which_attempt_is_th
         assert!(report.exhausted, "{name} is explored to the end");
         let told: Vec<_> =
             report.found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
-        let reason = format!("once calm, a run goes round for ever {reason}");
+        let reason = format!("after faults stop, a run loops for ever {reason}");
         assert_eq!(told, [("outcome-known", steps, &*reason)]);
     }
 }

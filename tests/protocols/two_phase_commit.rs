@@ -26,7 +26,7 @@ fn whether_the_coordinator_comes_back_decides_whether_everybody_is_told() {
         found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
     assert_eq!(
         told,
-        [("outcome-known", 3, "once calm, a run goes round for ever (4 steps): n1 is in doubt")]
+        [("outcome-known", 3, "after faults stop, a run loops for ever (4 steps): n1 is in doubt")]
     );
     let returns = common::scenario(&TwoPhaseCommitModel, "crash", None, &[]);
     common::holds(&returns, &common::up_to(300_000));

@@ -316,7 +316,7 @@ fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
     browser.until("!view.remarks.length");
     browser.go(" ", 2);
     browser
-        .until("$('sheet').innerText.includes('it is calm') && !view.steps.at(-1).broken.length");
+        .until("$('sheet').innerText.includes('faults stop') && !view.steps.at(-1).broken.length");
     let end = "$('sheet').innerText.includes('and again from step 4')
                && view.steps.at(-1).broken[0][0] === 'recovers'";
     browser.go("End", 8);
