@@ -174,6 +174,7 @@ pub mod engine {
     pub use crate::scenario::budget::Ledger;
     pub use crate::system::replay::{Detour, Replay, follow_all, replay, walk};
     pub use crate::system::situation::Situation;
+    pub use splitbrain_invariants::interrupt::Interrupt;
 }
 
 // Names that stood here in the first release.

@@ -1,7 +1,14 @@
 //! Watching an engine at work, and ending it.
 
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
 use crate::protocol::time::Span;
 use crate::simulate::Books;
+
+/// How long an engine may go on after a limit was reached, to record and render what it has found.
+pub(crate) const GRACE: Duration = Duration::from_millis(700);
 
 /// How far an engine has come.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,6 +77,22 @@ pub trait Observer {
     /// Called now and then. Some sentence ends the work, as its reason: "out of time".
     fn look(&mut self, progress: &Progress<'_>) -> Option<String>;
 
+    /// Returns the condition that ends work between two calls of [`look`](Observer::look): in the middle of
+    /// a simulated run, a replay or a monitor. It should fire once a limit has been exceeded for `grace`.
+    /// Engines ask for a grace period where they are saving a result.
+    ///
+    /// The default never fires. An interrupted run is discarded, along with every run after it.
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        let _ = grace;
+        Interrupt::default()
+    }
+
+    /// Called before each [`look`](Observer::look) of the search that checks an
+    /// [`Invariant::recovers`](crate::Invariant::recovers), with the number of its states so far.
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        let _ = (invariant, states);
+    }
+
     /// Called at once when something was found, before it is made shorter: `run 3 breaks `safety``.
     fn found(&mut self, what: &str) {
         let _ = what;
@@ -106,6 +129,14 @@ pub(crate) struct LooksOnly<'a>(pub(crate) &'a mut dyn Observer);
 impl Observer for LooksOnly<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         self.0.look(progress)
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        self.0.interrupt(grace)
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.0.recovering(invariant, states);
     }
 
     fn found(&mut self, what: &str) {

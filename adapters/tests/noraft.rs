@@ -1,6 +1,6 @@
 //! noraft 0.4.0 elects leaders that lack committed entries, and 0.7.1 does not.
 
-use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::testing::{Recheck, assert_fixed_with, assert_reproduces};
 use splitbrain_adapters::Bounds;
 use splitbrain_adapters::noraft::{v0_4_0, v0_7_1};
 
@@ -27,7 +27,11 @@ fn the_new_version_holds_where_the_old_one_breaks() {
 #[test]
 fn a_saved_counterexample_tells_the_versions_apart() {
     assert_reproduces(FOUND, &[v0_4_0::adapter::explored(Bounds::SMALL)]);
-    assert_fixed(FOUND, &[v0_7_1::adapter::explored(Bounds::SMALL)]);
+    assert_fixed_with(
+        FOUND,
+        &[v0_7_1::adapter::explored(Bounds::SMALL)],
+        Recheck::QUICK.accept_sample(),
+    );
 }
 
 #[test]

@@ -2,14 +2,16 @@
 //! memory is up, or when the user says so.
 
 use std::io::IsTerminal;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use rustix::time::{ClockId, clock_gettime};
+use splitbrain::engine::Interrupt;
 use splitbrain::explore::estimate;
 use splitbrain::simulate::Books;
+use splitbrain::testing::Cutoff;
 use splitbrain::testing::memory::{allowed, resident};
 use splitbrain::{DiskUse, Observer, Progress};
 
@@ -79,14 +81,42 @@ pub fn processor() -> f64 {
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
 
-/// Watches one engine at work.
-pub(crate) struct Watch {
-    began: Clock,
-    looked: Option<Clock>,
+/// The limits on one piece of work.
+#[derive(Clone, Copy)]
+struct Allowance {
     time: Option<Duration>,
     memory: Option<u64>,
     /// Whether the limit of memory is ours, and not the user's.
     by_default: bool,
+}
+
+impl Allowance {
+    fn limit(&self, elapsed: Duration) -> Option<String> {
+        if interrupted() {
+            return Some("interrupted by Ctrl-C or a signal to end".to_string());
+        }
+        if let Some(time) = self.time.filter(|time| elapsed >= *time) {
+            return Some(format!("out of time (--time {})", time_in_words(time)));
+        }
+        let limit = self.memory?;
+        resident().filter(|resident| *resident >= limit).map(|_| {
+            let limit = bytes_in_words(limit);
+            match self.by_default {
+                true => format!("out of memory (--memory {limit}, by default)"),
+                false => format!("out of memory (--memory {limit})"),
+            }
+        })
+    }
+}
+
+/// Watches one engine at work.
+pub(crate) struct Watch {
+    began: Clock,
+    looked: Option<Clock>,
+    allowance: Allowance,
+    cutoff: Arc<Cutoff>,
+    /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
+    recovery: (String, Option<usize>),
     display: Display,
     /// How long the work takes, if it is asked to take that long; and how long it took before.
     enough: Option<Duration>,
@@ -134,13 +164,17 @@ impl Watch {
             (true, false) => Display::Lines { title: title.to_string(), last: now },
         };
         let (time, memory) = (ends.time, memory_limit(ends));
-        let by_default = ends.memory.is_none();
+        let allowance = Allowance { time, memory, by_default: ends.memory.is_none() };
+        // Inside runs and monitors, memory is watched for growth. A limit that is exceeded from the start
+        // ends the work at its first look.
+        let room = memory.filter(|limit| resident().is_some_and(|taken| taken < *limit));
+        let inside = Allowance { memory: room, ..allowance };
         Ok(Watch {
             began: now,
             looked: None,
-            time,
-            memory,
-            by_default,
+            allowance,
+            cutoff: Cutoff::new(move || inside.limit(now.elapsed())),
+            recovery: (String::new(), None),
             display,
             enough: None,
             before: Duration::ZERO,
@@ -201,24 +235,7 @@ impl Watch {
         self.looked = Some(now);
         let elapsed = now.duration_since(self.began);
         self.show(|| words(elapsed), now);
-        self.limit(elapsed)
-    }
-
-    fn limit(&self, elapsed: Duration) -> Option<String> {
-        if interrupted() {
-            return Some("interrupted by Ctrl-C or a signal to end".to_string());
-        }
-        if let Some(time) = self.time.filter(|time| elapsed >= *time) {
-            return Some(format!("out of time (--time {})", time_in_words(time)));
-        }
-        let limit = self.memory?;
-        resident().filter(|resident| *resident >= limit).map(|_| {
-            let limit = bytes_in_words(limit);
-            match self.by_default {
-                true => format!("out of memory (--memory {limit}, by default)"),
-                false => format!("out of memory (--memory {limit})"),
-            }
-        })
+        self.allowance.limit(elapsed)
     }
 
     fn show(&mut self, words: impl FnOnce() -> String, now: Clock) {
@@ -253,7 +270,22 @@ impl Observer for Watch {
             return Some("its books cannot be kept (--campaign)".to_string());
         }
         let (before, resumed) = (self.before, self.resumed);
-        self.look_with(|elapsed| in_words(progress, before + elapsed, resumed))
+        let (invariant, states) = std::mem::take(&mut self.recovery);
+        let stop = self.look_with(|elapsed| match states {
+            Some(states) => recovery_in_words(&invariant, states, before + elapsed),
+            None => in_words(progress, before + elapsed, resumed),
+        });
+        self.recovery.0 = invariant;
+        stop
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        self.cutoff.interrupt(grace)
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        invariant.clone_into(&mut self.recovery.0);
+        self.recovery.1 = Some(states);
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
@@ -334,6 +366,12 @@ fn guess(states: usize, levels: &[usize], deepest: Option<u32>, rate: u64) -> St
         }
         None => String::new(),
     }
+}
+
+fn recovery_in_words(invariant: &str, states: usize, elapsed: Duration) -> String {
+    let memory = resident().map_or(String::new(), |bytes| format!(", {}", bytes_in_words(bytes)));
+    let (states, seconds) = (of(states as u64, "state"), elapsed.as_secs());
+    format!("search done; checking recovery (`{invariant}`), {states}{memory}, {seconds} s")
 }
 
 /// So many states of a search were `resumed` from a checkpoint, and took none of this time.
@@ -430,6 +468,31 @@ mod tests {
         // What was overtaken is no longer said.
         assert!(!said(&levels, 900_000_000).contains("perhaps"));
         assert!(!said(&[], 0).contains("perhaps"));
+    }
+
+    #[test]
+    fn the_recovery_search_is_shown_as_a_phase_of_its_own() {
+        let mut watch = Watch::new("raft", &Ends::default(), false).expect("no limits");
+        let line = ProgressBar::hidden();
+        watch.display = Display::Live(line.clone());
+        let progress = Progress::Exploring {
+            states: 9_000,
+            transitions: 0,
+            depth: 0,
+            frontier: 0,
+            levels: &[0],
+            deepest: None,
+        };
+        watch.recovering("has-leader", 1_234);
+        watch.look(&progress);
+        let shown = line.message();
+        assert!(
+            shown.starts_with("search done; checking recovery (`has-leader`), 1,234 states"),
+            "{shown}"
+        );
+        watch.looked = None;
+        watch.look(&progress);
+        assert!(line.message().starts_with("9,000 states"), "{}", line.message());
     }
 
     #[test]

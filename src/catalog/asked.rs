@@ -8,12 +8,12 @@ use crate::conformance::{Covering, Followed, Log, Oversight, covering, followed,
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{Story, tell};
 use crate::explore::Limits;
-use crate::observer::Observer;
+use crate::observer::{Observer, Undisturbed};
 use crate::play::Play;
 use crate::report::found::{Short, short_run, short_trace};
 use crate::report::{
-    CounterexampleReport, ExploreReport, FailureReport, ReplayReport, ShrinkReport, SimulateReport,
-    SystemReport,
+    CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
+    SimulateReport, SystemReport,
 };
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin};
@@ -70,6 +70,21 @@ impl dyn AnyModel + '_ {
     ) -> Result<Books, Error> {
         shards::append(&requested(self, request)?, campaign, shard, digests)
             .map_err(Error::Scenario)
+    }
+
+    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
+    ///
+    /// # Errors
+    /// The file is not a valid counterexample of this model.
+    pub fn recheck(
+        &self,
+        text: &str,
+        place: &str,
+        without_bug: bool,
+        effort: &Recheck,
+        observer: &mut dyn Observer,
+    ) -> Result<ReplayReport, Error> {
+        recheck(self, (text, place), without_bug, effort, observer)
     }
 
     /// A scenario to step through by hand.
@@ -262,6 +277,16 @@ pub(super) fn replay(
     place: &str,
     without_bug: bool,
 ) -> Result<ReplayReport, Error> {
+    recheck(model, (text, place), without_bug, &Recheck::QUICK, &mut Undisturbed)
+}
+
+fn recheck(
+    model: &dyn AnyModel,
+    (text, place): (&str, &str),
+    without_bug: bool,
+    effort: &Recheck,
+    observer: &mut dyn Observer,
+) -> Result<ReplayReport, Error> {
     let (file, mut scenario) = restored(model, text, place)?;
     if without_bug {
         scenario = self::without_bug(model, &file, place)?;
@@ -269,7 +294,9 @@ pub(super) fn replay(
             file.can_be_in(&scenario, place)?;
         }
     }
-    Ok(ReplayReport::new(&file, &scenario))
+    let declared = rebuilt(model, &file, place, scenario.bug.as_deref())?;
+    let declared = AnyScenario { protocol: scenario.protocol.clone(), ..declared };
+    Ok(ReplayReport::new(&file, &scenario, &declared, effort, observer))
 }
 
 pub(super) fn shrink(
@@ -295,7 +322,7 @@ pub(super) fn shrink(
         short_trace((&scenario, &file.steps, sought), origin.as_ref(), by, effort, observer)
     };
     let Short { scenario, file, before, tries, stages } = short.map_err(Error::NothingToShrink)?;
-    let counterexample = CounterexampleReport::new(&scenario, &file);
+    let counterexample = CounterexampleReport::new(&scenario, &file, observer);
     Ok(ShrinkReport { before, tries, stages, counterexample })
 }
 

@@ -6,6 +6,7 @@
 //!   what the other is held to.
 //! - `recovery` is the search behind these: whether the system recovers from all that they reached.
 //! - `transition_search` is the search of plain transition systems, over states alone.
+//! - `interrupted` ends a search that is stuck in slow handlers or monitors.
 //! - `ways` goes on behind a violation, to others of the same invariant.
 //! - `order` puts the steps of what was found into the order that is easiest to follow.
 //! - [`coverage`] is what an exploration covered: by kind of message, timer, input and fault; and what
@@ -15,6 +16,7 @@
 pub mod coverage;
 mod estimate;
 mod findings;
+mod interrupted;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;
@@ -69,16 +71,31 @@ pub fn explore<P: Protocol>(
     limits.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
     scenario.nodes_called(&limits.alike)?;
     let system = scenario.system();
+    let search = |observer: &mut dyn Observer| by_best_search(&system, limits, observer);
+    // A checkpoint, or another worker, needs the search to end between two batches.
+    let explored = match limits.needs_keys() {
+        true => search(observer),
+        false => interrupted::or_interrupted(observer, search),
+    };
+    Ok(explored?.map_steps(typed_steps))
+}
+
+/// Runs the fastest search that suits the scenario and the limits.
+fn by_best_search(
+    system: &AnyScenario,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<Exploration, String> {
     if !limits.plain
         && !limits.needs_keys()
         && limits.alike.is_empty()
-        && transition_search::suits(&system, limits)
-        && let Ok(explored) = by_waypoints::<TransitionStates<'_>>(&system, limits, observer)
+        && transition_search::suits(system, limits)
+        && let Ok(explored) = by_waypoints::<TransitionStates<'_>>(system, limits, observer)
     {
-        return Ok(explored.map_steps(typed_steps));
+        return Ok(explored);
     }
     let search = if limits.needs_keys() { packed::large::explore } else { by_numbers };
-    Ok(search(&system, limits, observer)?.map_steps(typed_steps))
+    search(system, limits, observer)
 }
 
 /// The packed search, which says so if it could not ask whether nodes are alike.

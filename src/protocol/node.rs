@@ -5,6 +5,8 @@ use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
+use splitbrain_invariants::interrupt;
+
 use crate::protocol::time::Delay;
 use crate::protocol::{NodeId, Outbox, Protocol};
 
@@ -284,8 +286,10 @@ pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
 }
 
 /// Does something that calls code of the system, and turns its panic into a sentence. Any other panic
-/// goes on.
+/// goes on, and so does an interrupt. Every search and replay passes through here, so this is where they
+/// are interrupted.
 pub(crate) fn caught<T>(calls: impl FnOnce() -> T) -> Result<T, Panicked> {
+    interrupt::poll();
     hush();
     let outer = IN_SYSTEM.get();
     panic::catch_unwind(AssertUnwindSafe(calls)).map_err(|panic| sentence_of(panic, outer))
@@ -333,7 +337,7 @@ fn hush() {
 }
 
 fn sentence_of(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
-    if !IN_SYSTEM.replace(outer) {
+    if !IN_SYSTEM.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }
     let sentence = payload

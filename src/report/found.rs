@@ -2,10 +2,10 @@
 
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
-use crate::observer::Observer;
+use crate::observer::{GRACE, Observer};
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
-use crate::simulate::{Failure, Rerun};
+use crate::simulate::{Failure, Later, Rerun};
 use crate::system::answer::blaming;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -83,7 +83,8 @@ pub(crate) fn short_run(
 }
 
 /// The counterexample of a failing run, made short with that effort, if any is given: its steps, or
-/// the run itself where it makes no progress. There is none where a handler is no function.
+/// the run itself where it makes no progress. There is none if a handler is not deterministic, or if
+/// the run was not recorded.
 pub(crate) fn of_failure(
     scenario: &AnyScenario,
     failure: &Failure,
@@ -105,7 +106,7 @@ pub(crate) fn of_failure(
             short_trace(what, Some(&origin), by.clone(), effort, observer).ok()
         }
     });
-    let mut short = short.or_else(|| as_found(scenario, failure, by))?;
+    let mut short = short.or_else(|| as_found(scenario, failure, by, observer))?;
     if let Some(reason) = blaming(&violation.reason, &short.file.reason) {
         short.file.reason = reason;
     }
@@ -113,12 +114,23 @@ pub(crate) fn of_failure(
 }
 
 /// The counterexample of a failing run as it was found.
-fn as_found(scenario: &AnyScenario, failure: &Failure, by: FoundBy) -> Option<Short> {
+fn as_found(
+    scenario: &AnyScenario,
+    failure: &Failure,
+    by: FoundBy,
+    observer: &dyn Observer,
+) -> Option<Short> {
     let (violation, minimality) = (failure.violation.clone(), Minimality::AsFound);
     let file = if failure.stalls {
         let (streams, goal) = ((failure.seed, failure.run), &violation.invariant);
-        let (mut rerun, _) = Rerun::failing(scenario, &failure.plan, streams, goal)?;
-        rerun.later = rerun.later(scenario, goal);
+        let repeated = observer.interrupt(GRACE).run(|| {
+            let (rerun, _) = Rerun::failing(scenario, &failure.plan, streams, goal)?;
+            Some(Rerun { later: rerun.later(scenario, goal), ..rerun })
+        });
+        let rerun = repeated.unwrap_or_else(|_| {
+            let (plan, steps) = (failure.plan.clone(), failure.trace.len() as u64);
+            Some(Rerun { seed: failure.seed, run: failure.run, plan, steps, later: Later::Unknown })
+        })?;
         Counterexample::of_run(scenario, rerun, violation, by, minimality)
     } else {
         Counterexample::new(scenario, failure.trace.clone(), violation, by, minimality)

@@ -1,25 +1,48 @@
 //! What the engines found, as plain data: printed by command lines, written as JSON.
 
 pub(crate) mod found;
+pub(crate) mod recheck;
+mod replayed_file;
+
+pub use recheck::Recheck;
+pub use replayed_file::{ReplayOutcome, ReplayReport};
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::Story;
+use crate::explain::{Ending, Story};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, Found, Searched};
-use crate::observer::Observer;
+use crate::observer::{GRACE, Observer, Undisturbed};
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
 use crate::scenario::Scenario;
-use crate::shrink::{Effort, Minimality, Stage, Standing};
+use crate::shrink::{Effort, Minimality, Stage};
 use crate::simulate::{Campaign, Failure, Guided, Kept, Later, Measured, Simulation, Tally};
-use crate::system::replay::Replay;
-use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyScenario, untyped_steps};
-use crate::verdict::Verdict;
+use crate::verdict::{Evidence, Verdict};
+
+/// Returns the verdict of an exploration as users get it: vacuous if there was nothing to check.
+pub(crate) fn explored_verdict(scenario: &AnyScenario, explored: &Exploration) -> Verdict {
+    verdict_of(scenario, &explored.evidence, false)
+}
+
+/// The same for a simulation, which also checks the progress goal.
+pub(crate) fn simulated_verdict(scenario: &AnyScenario, simulated: &Simulation) -> Verdict {
+    verdict_of(scenario, &simulated.evidence, scenario.storm.progress.is_some())
+}
+
+fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, checks_progress: bool) -> Verdict {
+    let mut evidence = evidence.clone();
+    let has_checks = checks_progress || scenario.invariants.len() + scenario.goals.len() > 0;
+    if !has_checks && evidence.unreached.is_empty() {
+        let nothing = "anything to check, for it has no invariant and no goal";
+        evidence.unreached.push(nothing.to_string());
+    }
+    evidence.verdict().in_names(scenario)
+}
 
 /// The system that was checked, in words.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -154,11 +177,11 @@ impl ExploreReport {
         let owned = |name: &&'static str| (*name).to_string();
         let mut counterexample = |found: &Found| {
             let (restored, file) = of_found(scenario, explored, found, observer);
-            CounterexampleReport::new(&restored, &file)
+            CounterexampleReport::new(&restored, &file, observer)
         };
         ExploreReport {
             system: SystemReport::of(scenario),
-            verdict: explored.verdict.in_names(scenario),
+            verdict: explored_verdict(scenario, explored),
             states: explored.states,
             transitions: explored.transitions,
             depth: explored.depth(),
@@ -257,7 +280,7 @@ pub struct FailureReport {
     pub tries: u64,
     /// What each stage of shrinking left: its name, nodes and steps.
     pub stages: Vec<Stage>,
-    /// Its counterexample; none where a handler is no function, so that nothing replays.
+    /// Its counterexample; none if a handler is not deterministic, or if recording the run was interrupted.
     pub counterexample: Option<CounterexampleReport>,
 }
 
@@ -289,7 +312,7 @@ impl SimulateReport {
         };
         SimulateReport {
             system: SystemReport::of(scenario).only(campaign.only.as_deref()),
-            verdict: simulated.verdict.in_names(scenario),
+            verdict: simulated_verdict(scenario, simulated),
             seed: campaign.seed,
             runs: simulated.runs,
             plans: campaign.plans.in_words(),
@@ -353,7 +376,8 @@ fn failure_report(
     };
     if let Some(found) = of_failure(scenario, failure, effort, observer) {
         (report.tries, report.stages) = (found.tries, found.stages);
-        report.counterexample = Some(CounterexampleReport::new(&found.scenario, &found.file));
+        report.counterexample =
+            Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
     }
     report
 }
@@ -391,10 +415,21 @@ pub struct CounterexampleReport {
 impl CounterexampleReport {
     /// The report of a counterexample in the scenario it runs in.
     pub fn of<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> CounterexampleReport {
-        CounterexampleReport::new(&scenario.saved_system(), &file.untyped())
+        CounterexampleReport::new(&scenario.saved_system(), &file.untyped(), &Undisturbed)
     }
 
-    pub(crate) fn new(scenario: &AnyScenario, file: &Counterexample) -> CounterexampleReport {
+    pub(crate) fn new(
+        scenario: &AnyScenario,
+        file: &Counterexample,
+        observer: &dyn Observer,
+    ) -> CounterexampleReport {
+        let rendered =
+            observer.interrupt(GRACE).run(|| (file.hint(scenario), file.story(scenario)));
+        let (hint, story) = rendered.unwrap_or_else(|why| {
+            let hint =
+                format!("its steps are not shown ({why}); `explain` shows them from the file");
+            (Some(hint), unrendered(scenario, file))
+        });
         CounterexampleReport {
             invariant: file.invariant.clone(),
             reason: scenario.in_names(&file.reason),
@@ -404,10 +439,32 @@ impl CounterexampleReport {
             found_by: file.found_by.clone(),
             plan: file.run.as_ref().map(|run| run.plan.to_string()),
             later: file.run.as_ref().map(|run| run.later),
-            hint: file.hint(scenario),
+            hint,
             file: file.text(),
-            story: file.story(scenario),
+            story,
         }
+    }
+}
+
+/// Returns a story that leaves out every step, without replaying the file.
+fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> Story {
+    Story {
+        model: scenario.model.clone(),
+        scenario: scenario.name.clone(),
+        bug: scenario.bug.clone(),
+        nodes: scenario.node_ids().map(|node| scenario.node_name(node)).collect(),
+        prefix: None,
+        left_out: file.length(),
+        down: Vec::new(),
+        greetings: vec![Vec::new(); scenario.nodes],
+        steps: Vec::new(),
+        remarks: Vec::new(),
+        ending: Ending::Breaks {
+            step: 0,
+            invariant: file.invariant.clone(),
+            sentence: scenario.sentence_of(&file.invariant).unwrap_or_default().to_string(),
+            reason: scenario.in_names(&file.reason),
+        },
     }
 }
 
@@ -422,101 +479,4 @@ pub struct ShrinkReport {
     pub stages: Vec<Stage>,
     /// What is left.
     pub counterexample: CounterexampleReport,
-}
-
-/// What became of a saved counterexample.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct ReplayReport {
-    /// The model.
-    pub model: String,
-    /// The scenario.
-    pub scenario: String,
-    /// The bug it was replayed with, if any.
-    pub bug: Option<String>,
-    /// The invariant the file says it breaks; of a file that breaks nothing, what it breaks all the same.
-    pub invariant: String,
-    /// How many steps it takes.
-    pub steps: usize,
-    /// Whether it is a run that is made again, and not a list of steps.
-    #[serde(skip_serializing_if = "is_false")]
-    pub of_run: bool,
-    /// What became of it.
-    #[serde(flatten)]
-    pub outcome: ReplayOutcome,
-    /// Whether the violation is still there, where its steps went another way.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub standing: Option<Standing>,
-}
-
-/// What became of a saved counterexample.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[serde(tag = "outcome", rename_all = "snake_case")]
-pub enum ReplayOutcome {
-    /// It breaks its invariant.
-    Breaks {
-        /// Behind how many steps.
-        after: usize,
-        /// Why.
-        reason: String,
-        /// Whether that is exactly as recorded: behind the last step, for the recorded reason.
-        as_recorded: bool,
-    },
-    /// Every step happened, and the invariant holds all the way: it is fixed.
-    RanToEnd,
-    /// A step could not happen: the system went another way.
-    WentAnotherWay {
-        /// The step, from 1.
-        at: usize,
-        /// The step in words.
-        step: String,
-        /// Why it could not happen.
-        why: String,
-        /// What could have happened there.
-        enabled: Vec<String>,
-    },
-}
-
-impl ReplayReport {
-    /// Replays a file in a scenario.
-    pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
-        ReplayReport::new(&file.untyped(), &scenario.system())
-    }
-
-    pub(crate) fn new(file: &Counterexample, scenario: &AnyScenario) -> ReplayReport {
-        let replay = file.replay(scenario);
-        let standing = match &replay {
-            Replay::WentAnotherWay(detour) => file.standing(scenario, detour),
-            Replay::Breaks { .. } | Replay::RanToEnd => None,
-        };
-        let invariant = match &replay {
-            Replay::Breaks { violation, .. } => &violation.invariant,
-            Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
-        };
-        let invariant = invariant.clone();
-        let starts = starts_in(&file.steps);
-        let outcome = match replay {
-            Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
-                after: steps.saturating_sub(starts),
-                as_recorded: file.is_as_recorded(steps, &violation),
-                reason: scenario.in_names(&violation.reason),
-            },
-            Replay::RanToEnd => ReplayOutcome::RanToEnd,
-            Replay::WentAnotherWay(detour) => ReplayOutcome::WentAnotherWay {
-                at: (detour.at + 1).saturating_sub(starts),
-                step: detour.step.to_string(),
-                why: detour.why,
-                enabled: detour.enabled.iter().map(ToString::to_string).collect(),
-            },
-        };
-        ReplayReport {
-            model: file.model.clone(),
-            scenario: file.scenario.clone(),
-            bug: scenario.bug.clone(),
-            invariant,
-            steps: file.steps_taken(),
-            of_run: file.run.is_some(),
-            outcome,
-            standing,
-        }
-    }
 }

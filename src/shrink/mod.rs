@@ -13,12 +13,12 @@
 //! - `system` makes the cluster and the fault plan smaller;
 //! - `search` looks for anything shorter, exhaustively;
 //! - `run` is for runs that fail to make progress, of which no step is to blame;
-//! - `standing` says what a trace is still worth whose steps no longer fit.
+//! - `standing` says which schedules to search for a violation that a saved trace no longer shows.
 
 mod fit;
 mod run;
 mod shorter;
-mod standing;
+pub(crate) mod standing;
 mod steps;
 mod system;
 mod windows;
@@ -27,10 +27,12 @@ pub use run::ShrunkRun;
 pub use standing::Standing;
 pub(crate) use standing::standing;
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::explore::order::steadiest;
-use crate::observer::{Observer, Progress};
+use crate::observer::{GRACE, Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
 use crate::scenario::Scenario;
@@ -56,7 +58,7 @@ pub enum Minimality {
     /// as the effort went; a shorter trace may exist. Of a run, its plan was made simpler as far as
     /// the effort went; a simpler one may exist.
     LocallyMinimal,
-    /// It is as it was found.
+    /// Nothing is known: it was not shrunk, or shrinking was interrupted.
     AsFound,
 }
 
@@ -163,7 +165,8 @@ fn shrink_trace(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk, String> {
-    let violation = match replay(scenario, trace, Some(invariant)) {
+    let replayed = observer.interrupt(GRACE).run(|| replay(scenario, trace, Some(invariant)));
+    let violation = match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
         Replay::Breaks { violation, .. } => violation,
         Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
         Replay::WentAnotherWay(detour) => {
@@ -176,16 +179,19 @@ fn shrink_trace(
         }
     };
     let mut work = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
-    work.keep_first_failure();
-    work.stage("found");
-    work.fewer_nodes();
-    work.stage("scenario");
-    if let Some(origin) = origin.filter(|_| work.scenario.nodes == scenario.nodes) {
-        system::simpler_plan(&mut work, origin);
-        work.stage("fault plan");
-    }
-    let minimality = work.shorten();
-    work.put_in_order();
+    let minimality = work.until_interrupted(|work| {
+        work.keep_first_failure();
+        work.stage("found");
+        work.fewer_nodes();
+        work.stage("scenario");
+        if let Some(origin) = origin.filter(|_| work.scenario.nodes == scenario.nodes) {
+            system::simpler_plan(work, origin);
+            work.stage("fault plan");
+        }
+        let minimality = work.shorten();
+        work.put_in_order();
+        minimality
+    });
     let trace_before = trace.len();
     Ok(Shrunk {
         // What it was restricted to on the way is taken back.
@@ -238,6 +244,21 @@ impl<'a, F: Failing> Shrinker<'a, F> {
         let (scenario, texts, stages) = (scenario.clone(), Texts::new(), Vec::new());
         let (tries, stopped) = (0, false);
         Shrinker { scenario, failing, violation, texts, tries, effort, observer, stopped, stages }
+    }
+
+    /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer
+    /// ends them. `failing` only ever changes to a candidate that was seen to fail, so it stays valid.
+    fn until_interrupted(&mut self, stages: impl FnOnce(&mut Self) -> Minimality) -> Minimality {
+        let interrupt = self.observer.interrupt(Duration::ZERO);
+        match interrupt.run(|| stages(self)) {
+            Ok(minimality) if !self.stopped || minimality != Minimality::LocallyMinimal => {
+                minimality
+            }
+            Ok(_) | Err(_) => {
+                self.stage("interrupted");
+                Minimality::AsFound
+            }
+        }
     }
 
     /// Whether the effort is spent or the observer has ended it.

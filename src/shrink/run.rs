@@ -7,7 +7,7 @@
 
 use proptest::strategy::ValueTree;
 
-use crate::observer::Observer;
+use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::protocol::time::Span;
 use crate::scenario::Scenario;
@@ -44,26 +44,36 @@ pub(super) fn shrink(
     observer: &mut dyn Observer,
 ) -> Result<ShrunkRun, String> {
     let Origin { seed, run, plan } = origin;
-    let Some((run, violation)) = Rerun::failing(scenario, plan, (*seed, *run), invariant) else {
+    let again = || Rerun::failing(scenario, plan, (*seed, *run), invariant);
+    let again = observer.interrupt(GRACE).run(again);
+    let Some((run, violation)) = again.map_err(|why| format!("its run was interrupted: {why}"))?
+    else {
         return Err(format!("run {run} of seed {seed} does not break `{invariant}`"));
     };
     let most = effort.tries / 100;
     let (before, runs) = (run.steps as usize, effort.runs.min(most / 4));
     let effort = Effort { tries: most, runs, ..effort };
     let mut work = Shrinker::new(scenario, run, violation, effort, observer);
-    work.stage("found");
-    work.failing.later = work.failing.later(scenario, invariant);
-    work.fewer_nodes();
-    work.stage("scenario");
-    work.effort.tries = work.tries.saturating_add(most);
-    work.simplify();
-    work.failing.later = work.failing.later(&work.scenario, invariant);
-    work.stage("fault plan");
+    let minimality = work.until_interrupted(|work| {
+        work.stage("found");
+        work.failing.later = work.failing.later(scenario, invariant);
+        work.fewer_nodes();
+        work.stage("scenario");
+        work.effort.tries = work.tries.saturating_add(most);
+        work.simplify();
+        work.failing.later = work.failing.later(&work.scenario, invariant);
+        work.stage("fault plan");
+        Minimality::LocallyMinimal
+    });
+    // Only `Stuck` is checked again for each simpler run.
+    if minimality == Minimality::AsFound && work.failing.later != Later::Stuck {
+        work.failing.later = Later::Unknown;
+    }
     Ok(ShrunkRun {
         scenario: work.scenario,
         run: work.failing,
         violation: work.violation,
-        minimality: Minimality::LocallyMinimal,
+        minimality,
         before,
         tries: work.tries,
         stages: work.stages,

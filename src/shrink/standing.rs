@@ -1,90 +1,132 @@
-//! What a saved trace still says when its steps no longer fit the protocol.
+//! The schedules in which to look for a violation that a saved trace no longer shows.
 
 use serde::Serialize;
 
-use crate::explore::{Limits, explore};
-use crate::observer::Undisturbed;
 use crate::random::{Purpose, below, stream};
-use crate::scenario::invariant::NO_PANIC;
+use crate::scenario::To;
+use crate::scenario::budget::{Faults, Ledger};
+use crate::scenario::invariant::Violation;
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
-use crate::system::replay::drawn_step;
+use crate::system::replay::{drawn_step, replay_watching, unwatched};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
-/// The most states that are searched.
-const STATES: usize = 20_000;
-/// How many runs are drawn where there are more.
-const RUNS: u64 = 1_000;
-
-/// Whether the violation of a trace that went another way is still there. Runs are looked at that
-/// are no longer than the trace and spend no more than it did (inputs, timeouts, faults and ticks), nor
-/// more than the scenario allows.
+/// What came of looking again for the violation of a saved counterexample. See
+/// [`Recheck`](crate::report::Recheck).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
-    /// One of them breaks the same invariant.
+    /// Another run violates the same invariant.
     StillBreaks {
         /// How many steps it takes.
         steps: usize,
         /// Why the invariant does not hold then.
         reason: String,
     },
-    /// None of them does: all were searched.
+    /// Exhaustive searches found no violation, neither in the whole scenario nor within bounds that
+    /// contain the saved trace.
     Fixed {
-        /// How many states that were.
+        /// How many states they covered.
         states: u64,
     },
-    /// There are too many to search them all, and none does of those that were drawn close to the
-    /// trace.
+    /// No search could rule the violation out, and no sampled run shows it. This is not a proof.
     FixedAsDrawn {
-        /// How many were drawn.
+        /// How many runs were sampled.
         runs: u64,
     },
-    /// The trace does not say how it comes to the step that cannot happen. So it is no run of this
-    /// protocol, with or without the mistake.
+    /// Nothing in the trace leads to the step that cannot happen. So it is not a run of this protocol,
+    /// with or without the bug.
     Stale,
 }
 
-/// The standing of a trace whose step `parted`, from 0, cannot happen.
-pub(crate) fn standing(
-    scenario: &AnyScenario,
-    steps: &[AnyStep],
-    parted: usize,
-    invariant: &str,
-) -> Standing {
-    let mut bounded = within_budget_of(scenario, steps);
-    bounded.depth = Some((steps.len() - starts_in(steps)) as u32);
-    // What the scenario itself rules out is no run of it.
-    bounded.timers.extend(scenario.timers.iter().cloned());
-    bounded.boundary.clone_from(&scenario.boundary);
-    bounded.invariants.retain(|one| one.name == invariant);
-    if invariant != NO_PANIC {
-        bounded.goals.clear();
-    }
-    let only = Some(invariant.to_string());
-    let limits = Limits { states: Some(STATES), only, ..Limits::default() };
-    let explored = explore(&bounded, &limits, &mut Undisturbed).ok();
-    let found = explored
-        .as_ref()
-        .and_then(|explored| explored.found.iter().find(|found| found.invariant == invariant));
-    if let Some(found) = found {
-        return Standing::StillBreaks {
-            steps: found.trace.len(),
-            reason: scenario.in_names(&found.reason),
+/// Returns whether a search of the scenario could contain the trace: the trace fits its budgets, client
+/// scripts, prefix, depth and state constraint.
+pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let steps = &trace[starts_in(trace)..];
+    let mut ledger = Ledger::open(scenario);
+    let mut ticks = vec![0; scenario.nodes];
+    let mut affordable = |step: &AnyStep| {
+        let allowed = match &step.act {
+            AnyAct::Input { client, input } => {
+                let given = ledger.lanes.get(usize::from(client.0));
+                let next = given.and_then(|given| scenario.next_input(*client, *given));
+                next.is_some_and(|(to, next)| next == input && to.admits(step.node))
+            }
+            AnyAct::Tick => ticks.get_mut(step.node.index()).is_some_and(|ticks| {
+                *ticks += 1;
+                *ticks <= scenario.clocks.until
+            }),
+            _ => true,
         };
-    }
-    if !is_led_to(steps, parted) {
-        return Standing::Stale;
-    }
-    match explored {
-        Some(explored) if explored.exhausted => Standing::Fixed { states: explored.states as u64 },
-        Some(_) | None => drawn(&bounded, steps, invariant),
-    }
+        let Ok(after) = ledger.after(scenario, step) else { return false };
+        if let Some(after) = after {
+            ledger = after;
+        }
+        allowed
+    };
+    let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, prefix)| prefix);
+    scenario.waypoints.is_empty()
+        && trace.starts_with(prefix)
+        && scenario.depth.is_none_or(|depth| steps.len() <= depth as usize)
+        && steps.iter().all(&mut affordable)
+        && stays_within_boundary(scenario, trace)
 }
 
-/// Whether who brings a step about has done anything before: sent the message, set the timer.
-fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
+/// Returns whether the trace, as far as it still replays, takes no step from beyond the state constraint.
+fn stays_within_boundary(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let (mut was_within, mut stays) = (true, true);
+    if scenario.boundary.is_some() {
+        replay_watching(&unwatched(scenario), trace, None, &mut |_, here| {
+            stays &= was_within;
+            was_within = here.panicked.is_some() || scenario.includes(&here.world);
+        });
+    }
+    stays
+}
+
+/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent, and no limit on
+/// depth: after a refactoring, the same bug may take more steps.
+pub(crate) fn around(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
+    let mut bounded = within_budget_of(scenario, trace);
+    // A simulated client may have sent an input to another node than the client script does.
+    let mut given = vec![0; bounded.lanes.len()];
+    for step in trace {
+        if let AnyAct::Input { client, .. } = step.act {
+            let client = usize::from(client.0);
+            let (to, _) = &mut bounded.lanes[client].inputs[given[client]];
+            given[client] += 1;
+            if !to.admits(step.node) {
+                *to = To::Any;
+            }
+        }
+    }
+    // The scenario's own rules still apply, unless they would exclude the trace.
+    for rule in &scenario.timers {
+        bounded.timers.push(rule.clone());
+        if !contains(&bounded, trace) {
+            bounded.timers.pop();
+        }
+    }
+    if stays_within_boundary(scenario, trace) {
+        bounded.boundary.clone_from(&scenario.boundary);
+    }
+    // What happens after faults stop depends on which kinds of fault there are.
+    if scenario.has_invariant_on("recovers") || scenario.has_invariant_on("settles") {
+        let (spent, allowed) = (bounded.faults, scenario.faults);
+        bounded.faults = Faults {
+            crashes: spent.crashes.max(allowed.crashes.min(1)),
+            restarts: spent.restarts.max(allowed.restarts.min(1)),
+            wipes: spent.wipes.max(allowed.wipes.min(1)),
+            drops: spent.drops.max(allowed.drops.min(1)),
+            duplicates: spent.duplicates.max(allowed.duplicates.min(1)),
+        };
+    }
+    bounded
+}
+
+/// Returns whether the node that causes a step did anything before it, such as send the message.
+pub(crate) fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
     let by = match &steps[at].act {
         AnyAct::Deliver { from, .. }
         | AnyAct::Drop { from, .. }
@@ -94,45 +136,54 @@ fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
     steps[..at].iter().any(|step| step.node == by)
 }
 
-/// Follows the trace as well as it goes, again and again, with a step of another kind here and there.
-fn drawn(scenario: &AnyScenario, steps: &[AnyStep], invariant: &str) -> Standing {
+/// Samples `runs` walks that follow the trace as well as they can, with random steps in between and after
+/// it. Returns the first that violates the invariant, with its steps.
+pub(crate) fn walk_near(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: &str,
+    runs: u64,
+) -> Option<(Vec<AnyStep>, Violation)> {
     let mut texts = Texts::new();
-    for run in 0..RUNS {
+    for run in 0..runs {
         let mut draws = stream(0, run, Purpose::Run);
         let mut following = Following::new(scenario, Rewriting::MostAlike, &mut texts);
-        let mut here = Start::of_trace(scenario, steps).here;
-        let begun = starts_in(steps);
-        let mut rest = steps[begun..].iter();
-        for taken in begun + 1..=steps.len() {
+        let Start { mut here, steps: mut taken, .. } = Start::of_trace(scenario, steps);
+        let mut rest = steps[starts_in(steps)..].iter();
+        for _ in 0..steps.len() + steps.len() / 4 {
             let follows = below(&mut draws, 8) > 0;
             let next = match follows {
                 true => rest.find_map(|step| fitting(scenario, &here, step, &mut following)),
                 false => None,
             };
-            let node = match next {
-                Some(step) => {
+            let step = match next {
+                Some(mut step) => {
                     here.take(scenario, &step, &mut following.out);
-                    step.node
+                    step.choices = following.out.choices.taken();
+                    step
                 }
                 None => match drawn_step(scenario, &here, &mut draws, &mut following.out) {
                     Some((step, after)) => {
                         here = after;
-                        step.node
+                        step
                     }
                     None => break,
                 },
             };
-            let found = here.violation(scenario, Some(node), Some(invariant));
+            let found = here.violation(scenario, Some(step.node), Some(invariant));
+            taken.push(step);
             if let Some(found) = found.or_else(|| here.seems_lost(scenario, Some(invariant))) {
-                return Standing::StillBreaks {
-                    steps: taken,
-                    reason: scenario.in_names(&found.reason),
-                };
+                return Some((taken, found));
             }
             if here.panicked.is_some() {
                 break;
             }
         }
     }
-    Standing::FixedAsDrawn { runs: RUNS }
+    None
+}
+
+/// Only the unused `Counterexample::standing` refers to this. Delete the two together.
+pub(crate) fn standing(_: &AnyScenario, _: &[AnyStep], _: usize, _: &str) -> Standing {
+    unreachable!("`report::recheck` judges saved counterexamples")
 }

@@ -26,9 +26,10 @@ impl<P: Saved> Scenario<P> {
     /// can happen next happens to both. It returns how often there were such two.
     ///
     /// # Panics
-    /// When the two do not do the same: it names the fields in which they differ.
+    /// When the two do not do the same: it names the fields in which they differ. Also when `walks` is 0.
     #[track_caller]
     pub fn assert_keys(&self, walks: u64, seed: u64) -> usize {
+        assert!(walks > 0, "{}: no keys are compared in 0 walks", self.name);
         let scenario = &self.saved_system();
         let mut first = First::default();
         let compared = (0..walks).map(|walk| first.walk(scenario, (seed, walk)));
@@ -200,6 +201,12 @@ mod tests {
     #[test]
     fn what_a_key_leaves_out_may_differ_if_it_changes_nothing() {
         assert!(street(true).assert_keys(20, 1) > 0, "lamps differ");
+    }
+
+    #[test]
+    #[should_panic(expected = "no keys are compared in 0 walks")]
+    fn zero_walks_are_no_check() {
+        street(false).assert_keys(0, 1);
     }
 
     #[test]

@@ -1,9 +1,12 @@
-//! The watch over a check in `cargo test`: it shows that work goes on, and ends it before memory is
-//! full. Nothing else in the library knows a clock or a terminal.
+//! The watch over a check in `cargo test`: it shows that work goes on, and ends it at its time limit or
+//! before memory is full. Nothing else in the library knows a clock or a terminal.
 
 use std::io::{IsTerminal, Write};
-use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
 use crate::testing::memory;
@@ -21,10 +24,61 @@ const SENTENCES_APART: Duration = Duration::from_secs(30);
 /// A counterexample is made shorter for as long as that.
 const SHRINKS_FOR: Duration = Duration::from_secs(60);
 
+/// A [`Cutoff`] evaluates its limits this often.
+const CHECKS_APART: Duration = Duration::from_millis(50);
+
+/// Turns limits that are costly to evaluate into the interrupts of an [`Observer`]. The command line uses
+/// it too.
+pub struct Cutoff {
+    exceeded: Box<dyn Fn() -> Option<String> + Send + Sync>,
+    began: Stopwatch,
+    /// When the limits are next evaluated, in milliseconds since `began`.
+    next_check: AtomicU64,
+    /// When a limit was first seen to be exceeded. All grace periods start then.
+    since: Mutex<Option<Duration>>,
+}
+
+impl Cutoff {
+    /// `exceeded` returns the reason to stop, if there is one.
+    pub fn new(exceeded: impl Fn() -> Option<String> + Send + Sync + 'static) -> Arc<Cutoff> {
+        let (next_check, since) = (AtomicU64::new(0), Mutex::new(None));
+        Arc::new(Cutoff {
+            exceeded: Box::new(exceeded),
+            began: Stopwatch::now(),
+            next_check,
+            since,
+        })
+    }
+
+    /// Returns an interrupt that fires once a limit has been exceeded for `grace`.
+    pub fn interrupt(self: &Arc<Self>, grace: Duration) -> Interrupt {
+        let cutoff = Arc::clone(self);
+        Interrupt::when(move || cutoff.reason(cutoff.began.elapsed(), grace))
+    }
+
+    fn reason(&self, now: Duration, grace: Duration) -> Option<String> {
+        if (now.as_millis() as u64) < self.next_check.load(Ordering::Relaxed) {
+            return None;
+        }
+        let mut since = self.since.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(reason) = (self.exceeded)() else {
+            // Memory may have been freed.
+            *since = None;
+            self.next_check.store((now + CHECKS_APART).as_millis() as u64, Ordering::Relaxed);
+            return None;
+        };
+        (now.saturating_sub(*since.get_or_insert(now)) >= grace).then_some(reason)
+    }
+}
+
 /// Watches a check.
 pub(super) struct CheckWatch {
     name: String,
     began: Stopwatch,
+    time_limit: Duration,
+    cutoff: Arc<Cutoff>,
+    /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
+    recovery: (String, Option<usize>),
     looked: Stopwatch,
     /// When a sentence was last due.
     spoke: Stopwatch,
@@ -40,11 +94,19 @@ pub(super) struct CheckWatch {
 impl CheckWatch {
     /// A watch over a check of that name.
     pub(super) fn over(name: &str) -> CheckWatch {
+        CheckWatch::within(name, Duration::MAX)
+    }
+
+    /// The same, with a time limit.
+    pub(super) fn within(name: &str, time_limit: Duration) -> CheckWatch {
         let now = Stopwatch::now();
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
         CheckWatch {
             name: name.to_string(),
             began: now,
+            time_limit,
+            cutoff: Cutoff::new(move || out_of_time(now, time_limit).or_else(out_of_memory)),
+            recovery: (String::new(), None),
             looked: now,
             spoke: now,
             shrinks: None,
@@ -83,7 +145,20 @@ impl Observer for CheckWatch {
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        self.look_with(|| in_words(progress))
+        let (invariant, states) = std::mem::take(&mut self.recovery);
+        let stop =
+            self.look_with(|| in_words(progress, states.map(|states| (&*invariant, states))));
+        self.recovery.0 = invariant;
+        stop
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        self.cutoff.interrupt(grace)
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        invariant.clone_into(&mut self.recovery.0);
+        self.recovery.1 = Some(states);
     }
 }
 
@@ -95,6 +170,9 @@ impl CheckWatch {
 
     fn look_with(&mut self, words: impl FnOnce() -> String) -> Option<String> {
         let now = Stopwatch::now();
+        if now.duration_since(self.began) >= self.time_limit {
+            return out_of_time(self.began, self.time_limit);
+        }
         if now.duration_since(self.looked) < LOOKS_APART {
             return None;
         }
@@ -104,12 +182,20 @@ impl CheckWatch {
             self.gave_up = true;
             return Some("it was made shorter for long enough".to_string());
         }
-        let (taken, allowed) = (memory::resident()?, CheckWatch::allowed()?);
-        (taken >= allowed).then(|| {
-            let mebibytes = allowed >> 20;
-            format!("out of memory: {mebibytes} MiB, three quarters of what was free, are taken")
-        })
+        out_of_memory()
     }
+}
+
+fn out_of_time(began: Stopwatch, limit: Duration) -> Option<String> {
+    (began.elapsed() >= limit).then(|| format!("out of time: the limit is {limit:?}"))
+}
+
+fn out_of_memory() -> Option<String> {
+    let (taken, allowed) = (memory::resident()?, CheckWatch::allowed()?);
+    (taken >= allowed).then(|| {
+        let mebibytes = allowed >> 20;
+        format!("out of memory: {mebibytes} MiB, three quarters of what was free, are taken")
+    })
 }
 
 impl Drop for CheckWatch {
@@ -120,7 +206,11 @@ impl Drop for CheckWatch {
     }
 }
 
-fn in_words(progress: &Progress<'_>) -> String {
+/// `recovery` is the invariant and the number of states of the recovery search, if that is running.
+fn in_words(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String {
+    if let Some((invariant, states)) = recovery {
+        return format!("checking recovery (`{invariant}`), {}", many(states, "state"));
+    }
     match progress {
         Progress::Exploring { states, frontier, depth, .. } => {
             format!("{}, {frontier} of them waiting, depth {depth}", many(states, "state"))
@@ -150,9 +240,28 @@ mod tests {
             levels: &[0],
             deepest: None,
         };
-        assert_eq!(in_words(&exploring), "7 states, 3 of them waiting, depth 2");
+        assert_eq!(in_words(&exploring, None), "7 states, 3 of them waiting, depth 2");
+        assert_eq!(in_words(&exploring, Some(("led", 5))), "checking recovery (`led`), 5 states");
+        let mut watch = CheckWatch::over("a check");
+        watch.recovering("led", 5);
+        assert_eq!(watch.recovery, ("led".to_string(), Some(5)));
+        watch.look(&exploring);
+        assert_eq!(watch.recovery.1, None, "the next look may belong to another search");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        assert_eq!(in_words(&shrinking), "being made shorter for up to 60 s, 40 steps so far");
+        assert_eq!(
+            in_words(&shrinking, None),
+            "being made shorter for up to 60 s, 40 steps so far"
+        );
+    }
+
+    #[test]
+    fn a_grace_period_starts_when_a_limit_is_first_seen_exceeded() {
+        let cutoff = Cutoff::new(|| Some("late".to_string()));
+        let fires = |now, grace| {
+            cutoff.reason(Duration::from_millis(now), Duration::from_millis(grace)).is_some()
+        };
+        assert!(!fires(5_000, 700) && fires(5_000, 0));
+        assert!(!fires(5_699, 700) && fires(5_700, 700));
     }
 
     #[test]

@@ -15,6 +15,7 @@ mod faults;
 #[cfg(unix)]
 mod files;
 mod guidance;
+mod interrupts;
 mod liars;
 mod measures;
 mod mishaps;
@@ -24,6 +25,7 @@ mod noting;
 mod offering;
 mod plans;
 mod puppet;
+mod regressions;
 mod replays;
 mod settling;
 mod shrinking;

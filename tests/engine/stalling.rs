@@ -12,7 +12,7 @@ use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Later, Plan, Plans, Preset, Rerun, Storm,
     plan_under, simulate,
 };
-use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Clocks, Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Replay, Scenario,
     Undisturbed, Units, Verdict, Violation,
@@ -205,7 +205,12 @@ fn a_campaign_saves_it_and_it_is_replayed_by_being_made_again() {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), &text).expect("a file");
     assert_reproduces(folder.path(), &[scenario]);
-    assert_fixed(folder.path(), &[callers(3, true)]);
+    // No search can prove that a run makes progress in time.
+    let effort = Recheck::default().runs(50);
+    let unproved = || assert_fixed_with(folder.path(), &[callers(3, true)], effort);
+    let message = std::panic::catch_unwind(unproved).expect_err("it is only a sample");
+    assert!(message.downcast::<String>().expect("a text").contains("in 150 sampled runs"));
+    assert_fixed_with(folder.path(), &[callers(3, true)], effort.accept_sample());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! More of them: `PROPTEST_CASES=100000 cargo test --release random_protocols`.
 
 mod embedding;
+mod refactoring;
 pub mod table;
 
 use std::collections::BTreeMap;

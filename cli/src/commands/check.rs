@@ -1,6 +1,7 @@
 //! `check`: all scenarios of a model by the engines they are made for, or one bug by both.
 
 use serde_json::{Value, json};
+use splitbrain::Evidence;
 use splitbrain::catalog::{AnyModel, BugInfo, Engine};
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
@@ -137,6 +138,10 @@ impl Tally {
     fn report(mut self, session: &mut Session<'_>, deeper: u64) -> Result<u8, Problem> {
         if self.unbegun > 0 {
             self.code = exit::graver(self.code, exit::INCONCLUSIVE);
+        }
+        if self.values.is_empty() && self.unbegun == 0 {
+            let unreached = vec!["anything to check".to_string()];
+            self.code = Evidence { unreached, ..Evidence::default() }.verdict().exit_code();
         }
         if session.json {
             session.say_json(&json!({

@@ -1,12 +1,12 @@
 //! `replay`: whether saved counterexamples still break.
 
 use serde_json::{Value, json};
-use splitbrain::report::{ReplayOutcome, ReplayReport};
-use splitbrain::shrink::Standing;
+use splitbrain::report::{Recheck, ReplayReport};
 
-use crate::arguments::Replay;
+use crate::arguments::{Ends, Replay};
 use crate::files::{name_of, text_of};
 use crate::print::{self, Page};
+use crate::progress::{Watch, interrupted};
 use crate::session::{Problem, Session, exit};
 
 /// Replays files; one that cannot be read does not keep the others from being replayed.
@@ -14,14 +14,12 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, P
     let mut code = exit::HOLDS;
     let mut values: Vec<Value> = Vec::new();
     for (place, file) in replay.files.iter().enumerate() {
-        if session.unheard {
+        if session.unheard || interrupted() {
             code = exit::graver(code, exit::INCONCLUSIVE);
             break;
         }
-        let told = text_of(file).and_then(|(path, text)| {
-            let model = session.catalog.model_of(&text, &path)?;
-            Ok((model.replay(&text, &path, replay.without_bug)?, path))
-        });
+        let told = text_of(file)
+            .and_then(|(path, text)| Ok((replayed(session, replay, &text, &path)?, path)));
         match told {
             Ok((report, path)) => {
                 let its = code_of(&report);
@@ -52,22 +50,20 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, P
     Ok(code)
 }
 
+fn replayed(
+    session: &Session<'_>,
+    replay: &Replay,
+    text: &str,
+    path: &str,
+) -> Result<ReplayReport, Problem> {
+    let (effort, ends) = (Recheck::default(), &Ends::default());
+    let model = session.catalog.model_of(text, path)?;
+    let mut watch = Watch::new(path, ends, session.progress)?;
+    Ok(model.recheck(text, path, replay.without_bug, &effort, &mut watch)?)
+}
+
 fn code_of(report: &ReplayReport) -> u8 {
-    match (&report.outcome, &report.standing) {
-        (ReplayOutcome::Breaks { .. }, _) | (_, Some(Standing::StillBreaks { .. })) => {
-            exit::VIOLATED
-        }
-        (ReplayOutcome::RanToEnd, _) if report.invariant.is_empty() => exit::HOLDS,
-        // The mistake is still there, and the file does not show it.
-        (ReplayOutcome::RanToEnd, _)
-        | (_, Some(Standing::Fixed { .. } | Standing::FixedAsDrawn { .. }))
-            if report.bug.is_some() || report.steps == 0 =>
-        {
-            exit::INCONCLUSIVE
-        }
-        (ReplayOutcome::RanToEnd, _)
-        | (_, Some(Standing::Fixed { .. } | Standing::FixedAsDrawn { .. })) => exit::HOLDS,
-        // Of a run that ends in another way nothing is known.
-        (ReplayOutcome::WentAnotherWay { .. }, Some(Standing::Stale) | None) => exit::INCONCLUSIVE,
-    }
+    // A file whose known bug does not show is no success. A saved run has no violation to show.
+    let bug = report.bug.as_deref().filter(|_| !report.invariant.is_empty());
+    crate::session::code_of(&report.result, bug)
 }

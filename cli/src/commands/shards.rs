@@ -138,6 +138,10 @@ impl Observer for Writer<'_> {
         }
     }
 
+    fn interrupt(&self, grace: std::time::Duration) -> splitbrain::engine::Interrupt {
+        self.watch.interrupt(grace)
+    }
+
     fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
         let began = self.clock.seconds();
         if last || began >= self.due {

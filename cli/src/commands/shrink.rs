@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 use splitbrain::catalog::Error;
 use splitbrain::counterexample::write_whole;
-use splitbrain::shrink::Effort;
+use splitbrain::shrink::{Effort, Minimality};
+use splitbrain::{Evidence, Omission};
 
 use super::Answer;
 use crate::arguments::Shrink;
@@ -13,7 +14,7 @@ use crate::files::{is_standard, text_of};
 use crate::print::command::Command;
 use crate::print::{self, Page};
 use crate::progress::Watch;
-use crate::session::{Problem, Session, exit};
+use crate::session::{Problem, Session};
 
 /// Shrinks a file, and saves the short one beside it or where it is asked for.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, Problem> {
@@ -38,20 +39,27 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
         other => Problem::from(other),
     })?;
     drop(watch);
+    let mut evidence = Evidence::default();
+    if report.counterexample.minimality == Minimality::AsFound {
+        let why = "shrinking was interrupted; this is the shortest counterexample so far";
+        session.remark(why);
+        evidence.omitted.push(Omission::Stopped(why.to_string()));
+    }
+    let code = evidence.verdict().exit_code();
     if let Some(path) = &path {
         write_whole(path, &report.counterexample.file)?;
     } else if !session.json {
         // Whoever reads it wants the file, and nothing else.
         session.say(&report.counterexample.file)?;
-        return Ok(exit::HOLDS);
+        return Ok(code);
     }
     let path = path.map(|path| path.display().to_string());
     let mut page = Page::new(session.colour);
     print::shrink::shrunk(&mut page, &report, path.as_deref(), session.program);
     let mut value = serde_json::to_value(&report)?;
     value["saved"] = json!(path);
-    value["exit_code"] = json!(exit::HOLDS);
-    Answer { page, value, code: exit::HOLDS, unsaved: None }.print(session)
+    value["exit_code"] = json!(code);
+    Answer { page, value, code, unsaved: None }.print(session)
 }
 
 /// `one.json` becomes `one.shrunk.json`.

@@ -46,6 +46,10 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
 
 /// What happens in it.
 pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
+    // Rendering was interrupted, and the hint says so.
+    if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
+        return;
+    }
     page.gap();
     let text = match page.colour {
         true => counterexample.story.to_coloured_text(),

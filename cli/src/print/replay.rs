@@ -1,5 +1,6 @@
 //! What became of a saved counterexample.
 
+use splitbrain::Verdict;
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Standing;
 
@@ -31,16 +32,12 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
             page.row("behind", &format!("all of {}", of(recorded, "step")));
         }
         ReplayOutcome::RanToEnd => {
-            no_longer(page, path, report);
-            match report.of_run {
-                true => {
-                    page.row("met", &format!("{}, when its run was made again", report.invariant))
-                }
-                false => {
-                    page.row("held", &format!("{} all the way", report.invariant));
-                    page.row("behind", &format!("all of {}", of(recorded, "step")));
-                }
-            }
+            rechecked(page, path, report);
+            let replayed = match report.of_run {
+                true => format!("its run meets {} when it is repeated", report.invariant),
+                false => format!("all of {}, without a violation", of(recorded, "step")),
+            };
+            page.row("replayed", &replayed);
         }
         ReplayOutcome::WentAnotherWay { at, step, why, enabled } => {
             if report.of_run {
@@ -49,7 +46,7 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
                 page.row("why", why);
                 return in_what(page, report);
             }
-            parted(page, path, report);
+            rechecked(page, path, report);
             page.row("parted at", &format!("step {at} of {recorded}: {step}"));
             page.row("why", why);
             let mut label = "possible";
@@ -65,62 +62,49 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
     in_what(page, report);
 }
 
-/// What a file is worth whose steps no longer fit.
-fn parted(page: &mut Page, path: &str, report: &ReplayReport) {
-    let (invariant, recorded) = (&report.invariant, of(report.steps as u64, "step"));
-    let held = |page: &mut Page, searched: String| {
-        no_longer(page, path, report);
-        page.row("held", &format!("{invariant}, in {searched}"));
+/// Prints what looking for the violation again found.
+fn rechecked(page: &mut Page, path: &str, report: &ReplayReport) {
+    let invariant = &report.invariant;
+    let unsure = |page: &mut Page, what: &str| {
+        page.headline(Mood::Unsure, &format!("? {path}: {what}"));
     };
-    match &report.standing {
-        Some(Standing::StillBreaks { steps, reason }) => {
-            let how = "still breaks its invariant, in another way";
-            page.headline(Mood::Bad, &format!("✗ {path}: {how}"));
+    match (&report.result, &report.bug) {
+        _ if invariant.is_empty() => unsure(page, "cannot happen any more"),
+        (Verdict::Violated { reason, .. }, _) => {
+            page.headline(
+                Mood::Bad,
+                &format!("✗ {path}: still breaks its invariant, in another way"),
+            );
             page.row("broken", &format!("{invariant}: {reason}"));
-            page.row(
-                "behind",
-                &format!("{}; find it again to save them", of(*steps as u64, "step")),
-            );
+            if let Some(Standing::StillBreaks { steps, .. }) = report.standing {
+                let steps = of(steps as u64, "step");
+                page.row("behind", &format!("{steps}; find it again to save them"));
+            }
         }
-        Some(Standing::Fixed { states }) => held(
-            page,
-            format!(
-                "every run of up to {recorded} that spends no more than this ({})",
-                of(*states, "state")
-            ),
-        ),
-        Some(Standing::FixedAsDrawn { runs }) => {
-            held(
-                page,
-                format!("{} drawn close to it; there are too many to search all", of(*runs, "run")),
-            );
+        (Verdict::Inconclusive { why, .. }, _) if report.standing == Some(Standing::Stale) => {
+            unsure(page, "says nothing any more");
+            page.row("so", why);
         }
-        None if invariant.is_empty() => {
-            page.headline(Mood::Unsure, &format!("? {path}: cannot happen any more"));
+        (_, Some(bug)) => {
+            unsure(page, "does not show its bug any more");
+            page.row("so", &format!("{bug} is still there: find it again, or fix the file"));
         }
-        Some(Standing::Stale) | None => {
-            page.headline(Mood::Unsure, &format!("? {path}: says nothing any more"));
-            page.row(
-                "so",
-                "find the violation again, or remove the file: nothing in it leads to this step",
-            );
-        }
-    }
-}
-
-/// That the invariant holds is good news where the mistake is gone.
-fn no_longer(page: &mut Page, path: &str, report: &ReplayReport) {
-    match &report.bug {
-        _ if report.steps == 0 => {
-            page.headline(Mood::Unsure, &format!("? {path}: says nothing, for it has no steps"));
-        }
-        Some(bug) => {
-            let how = "does not show its bug any more";
-            page.headline(Mood::Unsure, &format!("? {path}: {how}"));
-            page.row("so", &format!("{bug} is still there: find it again, or mend the file"));
-        }
-        None => {
+        (Verdict::Holds { covered }, None) => {
             page.headline(Mood::Good, &format!("✓ {path}: no longer breaks its invariant"));
+            page.row("held", &format!("{invariant}, {covered}"));
+        }
+        (Verdict::Inconclusive { why, covered }, None) => {
+            unsure(page, "not shown to be fixed");
+            page.row("because", why);
+            page.row("covered", covered);
+            if matches!(report.standing, Some(Standing::FixedAsDrawn { .. })) {
+                let search = if report.of_run { "" } else { ", and --states searches further" };
+                page.row("so", &format!("--accept-sample accepts a sample{search}"));
+            }
+        }
+        (vacuous @ Verdict::Vacuous { .. }, None) => {
+            unsure(page, "not shown to be fixed");
+            page.row("because", &vacuous.to_string());
         }
     }
 }

@@ -201,6 +201,29 @@ fn limits_end_with_what_was_covered() {
     }
 }
 
+#[cfg(unix)]
+#[test]
+fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (plan, campaign) = (folder.path().join("plan.toml"), folder.path().join("campaign.json"));
+    std::fs::write(&plan, "stormy = \"100000s\"\n").expect("a plan");
+    let simulate = format!("simulate raft --json --plan {}", plan.display());
+    let limited = format!("{simulate} --time 100ms --campaign {}", campaign.display());
+    // The second resumes a campaign without runs.
+    let mut outputs = vec![output(&limited), output(&limited)];
+    let signalled = format!("{simulate} --campaign {}.2", campaign.display());
+    let child = splitbrain(&signalled).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+    let child = child.expect("it runs");
+    std::thread::sleep(Duration::from_millis(700));
+    let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
+    assert!(sent.expect("kill runs").success());
+    outputs.push(child.wait_with_output().expect("it ends"));
+    for ended in outputs {
+        let report: serde_json::Value = serde_json::from_slice(&ended.stdout).expect("JSON");
+        assert_eq!((ended.status.code(), &report["runs"]), (Some(3), &0.into()), "{report}");
+    }
+}
+
 #[test]
 fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -514,6 +514,38 @@ fn a_sound_file_whose_trace_goes_another_way_is_answered_not_refused() {
 }
 
 #[test]
+fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample() {
+    let folder = with_found();
+    let without_bug = format!("replay DIR/{GRANTS} --without-bug");
+    for (flags, code, words) in [
+        ("", 0, "exhaustively within the whole scenario"),
+    ] {
+        let answered = answer(folder.path(), &format!("{without_bug} {flags}"));
+        assert_eq!(answered.code, code, "{flags}: {}{}", answered.out, answered.err);
+        assert!(answered.out.contains(words), "{flags}: {}", answered.out);
+    }
+    // Without its last step the trace runs to its end, and the bug is still there.
+    let path = folder.path().join(GRANTS);
+    let text = std::fs::read_to_string(&path).expect("the file");
+    let mut file: serde_json::Value = serde_json::from_str(&text).expect("JSON");
+    file["steps"].as_array_mut().expect("steps").pop();
+    std::fs::write(&path, file.to_string()).expect("a file");
+    let answered = answer(folder.path(), &format!("replay DIR/{GRANTS}"));
+    assert_eq!(answered.code, 1, "{}", answered.out);
+    assert!(
+        answered.out.contains("still breaks its invariant, in another way"),
+        "{}",
+        answered.out
+    );
+}
+
+#[test]
+fn checking_an_empty_catalog_is_vacuous() {
+    let (code, out, _) = super::answer("toy", &splitbrain::catalog::Catalog::new(), "check --all");
+    assert_eq!(code, 4, "{out}");
+}
+
+#[test]
 fn a_dash_is_standard_output() {
     let folder = with_found();
     let plain = answer(folder.path(), &format!("explain DIR/{GRANTS}"));

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::protocol::time::Span;
 use crate::scenario::invariant::DETERMINISTIC;
@@ -162,7 +163,8 @@ impl SoFar {
     }
 
     /// Goes on from where these books end. The first run and those that failed are made again, to
-    /// see whether they are what they were.
+    /// see whether they are what they were. Returns the reason if that was interrupted: no run may be
+    /// added then.
     ///
     /// # Errors
     /// A sentence when they are not of such a campaign.
@@ -172,7 +174,8 @@ impl SoFar {
         (ready, storms): (&PreparedScenario<'_>, &Storms),
         campaign: &Campaign,
         kinds: &mut Kinds<'_>,
-    ) -> Result<(), String> {
+        interrupt: &Interrupt,
+    ) -> Result<Option<String>, String> {
         self.take(books, campaign)?;
         let scenario = ready.scenario;
         let names = |goals: Vec<&str>| goals.join(", ");
@@ -196,17 +199,23 @@ impl SoFar {
                  changed since; name another file"
             )
         };
-        if books.runs > 0 && again(campaign.first).digest != self.first_digest {
-            return Err(changed(campaign.first));
-        }
-        for kept in books.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
-            if again(kept.run).violation != Some(kept.violation()) {
-                return Err(changed(kept.run));
+        let compared = interrupt.run(|| {
+            if books.runs > 0 && again(campaign.first).digest != self.first_digest {
+                return Err(changed(campaign.first));
             }
-        }
+            for kept in books.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
+                if again(kept.run).violation != Some(kept.violation()) {
+                    return Err(changed(kept.run));
+                }
+            }
+            Ok(())
+        });
         self.books.goals.clone_from(&books.goals);
         kinds.go_on(&books.kept);
-        Ok(())
+        match compared {
+            Ok(unchanged) => unchanged.map(|()| None),
+            Err(why) => Ok(Some(why)),
+        }
     }
 
     /// Takes over what the books say but their goals, whose names are the scenario's.

@@ -1,8 +1,10 @@
 //! How the runs of a campaign are chosen, and the loop that makes them: one for those that are drawn
 //! blindly and those that are guided.
 
+use std::time::Duration;
+
 use crate::observer::{Observer, Progress};
-use crate::scenario::invariant::Violation;
+use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::books::SoFar;
 use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::{BATCH, Campaign, Failure, Simulation, Source, Until, run_batch};
@@ -53,6 +55,8 @@ pub(in crate::simulate) struct Blindly<'a> {
     pub(in crate::simulate) first: u64,
     /// Receives the fingerprint of each run, in order.
     pub(in crate::simulate) on_digest: &'a mut dyn FnMut(u64),
+    /// Receives the first failing run of each kind.
+    pub(in crate::simulate) on_failure: &'a mut dyn FnMut(u64, &Violation),
 }
 
 impl<'a> Choosing for Blindly<'a> {
@@ -74,8 +78,9 @@ impl<'a> Choosing for Blindly<'a> {
         (self.on_digest)(outcome.digest);
     }
 
-    // It is made again by its number, when all is over.
-    fn failed(&mut self, _: &&'a Storms, _: u64, _: &Violation) {}
+    fn failed(&mut self, _: &&'a Storms, run: u64, violation: &Violation) {
+        (self.on_failure)(run, violation);
+    }
 
     fn shown(&self) -> Option<u64> {
         None
@@ -92,7 +97,7 @@ impl SoFar {
         kinds: &mut Kinds,
         observer: &mut dyn Observer,
     ) -> Option<String> {
-        let mut stopped = None;
+        let (mut stopped, interrupt) = (None, observer.interrupt(Duration::ZERO));
         while stopped.is_none() && !campaign.is_over(&self.books) {
             // Gone on with, it may have had enough already.
             if campaign.until == Until::Enough && self.books.runs > 0 && observer.enough() {
@@ -107,7 +112,9 @@ impl SoFar {
                 }
             };
             let lasted = self.books.virtual_micros;
-            for (run, outcome, heard) in run_batch::<C>(ready, &source, campaign, (first, many)) {
+            let (finished, interrupted) =
+                run_batch::<C>(ready, &source, campaign, (first, many), &interrupt);
+            for (run, outcome, heard) in finished {
                 self.add(&outcome);
                 if let Some(violation) = &outcome.violation
                     && kinds.note(run, violation, 1)
@@ -125,7 +132,8 @@ impl SoFar {
             if campaign.is_over(&self.books) {
                 break;
             }
-            stopped = observer.look(&self.progress(campaign, choosing.shown()));
+            stopped =
+                interrupted.or_else(|| observer.look(&self.progress(campaign, choosing.shown())));
             if self.books.virtual_micros == lasted && campaign.until != Until::Runs {
                 stopped.get_or_insert(format!(
                     "no virtual time passes in {}",
@@ -151,11 +159,20 @@ impl SoFar {
         let alike = kinds.kept.iter().map(|kept| kept.alike);
         let mut failures =
             failures.into_iter().zip(alike).map(|(failure, alike)| Failure { alike, ..failure });
-        let (failure, others) = (failures.next(), failures.collect());
+        let (failure, others) = (failures.next(), failures.collect::<Vec<_>>());
         let broken = failure.as_ref().map(|failure| &failure.violation);
         let evidence = self.judge(scenario, campaign, broken, stopped);
         let books = &mut self.books;
         let mut untested = untested(scenario, &books.unmoved, books.came_to_rest);
+        for failure in failure.iter().chain(&others) {
+            if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {
+                untested.push(format!(
+                    "a limit was reached before the steps of run {} were recorded; repeat that run \
+                     to get a counterexample",
+                    failure.run
+                ));
+            }
+        }
         if let Some(boundary) = scenario.boundary.as_ref().filter(|_| books.at_boundary > 0) {
             untested.push(format!(
                 "{} of {} ended at the boundary: {}",

@@ -18,8 +18,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
+use std::time::Duration;
 
-use crate::observer::Observer;
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
 use crate::protocol::time::Span;
@@ -29,7 +32,7 @@ use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::books::{Books, SoFar, chained};
 use crate::simulate::campaign::choosing::{Blindly, Choosing};
 use crate::simulate::campaign::guide::{Guidance, Guided};
-use crate::simulate::campaign::kinds::{Kept, Kinds};
+use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::twice::twice;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::preset::Plans;
@@ -193,7 +196,7 @@ pub struct Failure<P: Protocol = AnyProtocol> {
     pub plan: Plan,
     /// The invariant that does not hold, and why.
     pub violation: Violation,
-    /// Every step up to there, as `World` takes them.
+    /// Every step up to there, as `World` takes them. Empty if recording them was interrupted.
     pub trace: Vec<Step<P>>,
     /// Whether replaying the steps breaks the invariant.
     pub replays: bool,
@@ -253,14 +256,22 @@ pub(in crate::simulate) fn simulate(
     }
     let mut so_far = SoFar::none(scenario);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
+    let mut stopped = None;
     if let Some(books) = &campaign.from {
-        so_far.go_on(books, (&ready, &storms), campaign, &mut kinds)?;
+        let interrupt = observer.interrupt(Duration::ZERO);
+        stopped = so_far.go_on(books, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
     }
-    let mut blindly = Blindly { storms: &storms, first: campaign.first, on_digest: &mut |_| {} };
-    let stopped = so_far.make(&ready, campaign, &mut blindly, &mut kinds, observer);
-    let failure =
-        |kept: &Kept| record_failure(&ready, &storms, campaign, kept.run, &kept.violation());
-    let failures = kinds.kept.iter().map(failure).collect();
+    // Failures are recorded as they are found: at a time limit it would be too late.
+    let (mut failures, interrupt) = (Vec::new(), observer.interrupt(GRACE));
+    let on_failure = &mut |run, violation: &Violation| {
+        failures.push(record_failure(&ready, &storms, campaign, (run, violation), &interrupt));
+    };
+    kinds.kept.iter().for_each(|kept| on_failure(kept.run, &kept.violation()));
+    if stopped.is_none() {
+        let (first, on_digest) = (campaign.first, &mut |_| {});
+        let mut blindly = Blindly { storms: &storms, first, on_digest, on_failure };
+        stopped = so_far.make(&ready, campaign, &mut blindly, &mut kinds, observer);
+    }
     Ok(so_far.close(scenario, campaign, failures, &kinds, stopped))
 }
 
@@ -320,14 +331,21 @@ pub(in crate::simulate) fn one(
     (planned, outcome)
 }
 
+/// A run's number, its outcome, and what its listener heard.
+type FinishedRun<H> = (u64, Outcome, H);
+
 /// Makes the runs `first..first + many`, on as many threads as asked, and returns them in order, each
 /// with what its listener heard. Those behind a failing one are left out where that ends the campaign.
+///
+/// If a run is interrupted, returns only the runs before it, and the reason. The result is therefore
+/// always a prefix of the uninterrupted result.
 pub(in crate::simulate) fn run_batch<C: Choosing>(
     ready: &PreparedScenario<'_>,
     source: &C::Source,
     campaign: &Campaign,
     (first, many): (u64, u64),
-) -> Vec<(u64, Outcome, C::Heard)> {
+    interrupt: &Interrupt,
+) -> (Vec<FinishedRun<C::Heard>>, Option<String>) {
     let taken = AtomicUsize::new(0);
     let end = AtomicU64::new(first + many);
     let work = || {
@@ -338,17 +356,18 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
                 return done;
             }
             let mut heard = C::begins(ready.scenario.nodes);
-            let outcome = match campaign.twice {
+            let outcome = interrupt.run(|| match campaign.twice {
                 true => twice(ready, source, campaign, run, C::listener(&mut heard)),
                 false => one(ready, source, campaign, run, C::listener(&mut heard)).1,
-            };
-            if outcome.violation.is_some() && !campaign.keep_going {
+            });
+            let ends = |outcome: &Outcome| outcome.violation.is_some() && !campaign.keep_going;
+            if outcome.as_ref().map_or(true, ends) {
                 end.fetch_min(run + 1, Ordering::Relaxed);
             }
             done.push((run, outcome, heard));
         }
     };
-    let mut outcomes: Vec<(u64, Outcome, C::Heard)> = if campaign.threads <= 1 {
+    let mut outcomes: Vec<(u64, Result<Outcome, String>, C::Heard)> = if campaign.threads <= 1 {
         work()
     } else {
         thread::scope(|scope| {
@@ -357,18 +376,41 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
         })
     };
     outcomes.sort_unstable_by_key(|(run, ..)| *run);
-    outcomes
+    let mut finished = Vec::new();
+    for (run, outcome, heard) in outcomes {
+        match outcome {
+            Ok(outcome) => finished.push((run, outcome, heard)),
+            Err(why) => return (finished, Some(why)),
+        }
+    }
+    (finished, None)
 }
 
-/// Makes a failing run again, recorded, and follows its record strictly on `World`.
+/// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and its
+/// seed and number are the witness.
 pub(in crate::simulate) fn record_failure(
     ready: &PreparedScenario<'_>,
     source: &impl Source,
     campaign: &Campaign,
-    run: u64,
+    (run, failed): (u64, &Violation),
+    interrupt: &Interrupt,
+) -> Failure {
+    let planned = source.planned(campaign, run);
+    interrupt.run(|| recorded(ready, planned.clone(), campaign, failed)).unwrap_or_else(|_| {
+        let (Planned { seed, run, plan }, violation) = (planned, failed.clone());
+        let (trace, replays, stalls) = (Vec::new(), false, false);
+        Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
+    })
+}
+
+/// Makes a failing run again, recorded, and follows its record strictly on `World`.
+fn recorded(
+    ready: &PreparedScenario<'_>,
+    Planned { seed, run, plan }: Planned,
+    campaign: &Campaign,
     failed: &Violation,
 ) -> Failure {
-    let (scenario, Planned { seed, run, plan }) = (ready.scenario, source.planned(campaign, run));
+    let scenario = ready.scenario;
     let (outcome, journal) =
         ready.recorded(&plan, (seed, run), campaign.only.as_deref(), RecordLevel::All, None);
     let mut trace = journal.steps;
@@ -508,6 +550,9 @@ impl SoFar {
             if seen == 0 {
                 missing.push(format!("a quiet world, where `{}` is checked", held.name));
             }
+        }
+        if books.runs == 0 {
+            missing.push("a single run".to_string());
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if books.cut_short > 0 {

@@ -40,7 +40,7 @@ pub enum Later {
     Stuck,
     /// It makes progress: it was but slow.
     Slow,
-    /// It ends otherwise: a handler panics, or it takes too many steps.
+    /// It ends otherwise: a handler panics, it takes too many steps, or it is interrupted.
     Unknown,
 }
 
@@ -59,6 +59,9 @@ impl Later {
 const PATIENCE: u64 = 10;
 
 impl Rerun {
+    /// How many random streams [`Rerun::still_failing`] tries.
+    pub(crate) const REPETITIONS: u64 = 100;
+
     /// The run with that plan, if it fails to make that progress. What would become of it later is
     /// left open.
     pub(crate) fn failing(
@@ -118,7 +121,8 @@ impl Rerun {
         scenario: &AnyScenario,
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
-        (0..100).find_map(|run| Rerun::failing(scenario, &self.plan, (self.seed, run), goal))
+        (0..Rerun::REPETITIONS)
+            .find_map(|run| Rerun::failing(scenario, &self.plan, (self.seed, run), goal))
     }
 
     /// Makes it again, and notes how many steps it takes, and the last.

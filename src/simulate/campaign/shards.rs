@@ -5,6 +5,10 @@
 //! the fingerprint of each. The kept failures are the first kinds of the whole campaign, which a shard
 //! cannot know, so it keeps every kind.
 
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::books::{Books, SoFar, chained};
@@ -24,9 +28,13 @@ pub(crate) fn run(
     let (ready, storms) = prepare(scenario, shard)?;
     let (mut so_far, mut kinds) = (SoFar::none(scenario), Kinds::none(scenario, usize::MAX));
     if let Some(books) = &shard.from {
-        so_far.go_on(books, (&ready, &storms), shard, &mut kinds)?;
+        let interrupt = observer.interrupt(Duration::ZERO);
+        if let Some(why) = so_far.go_on(books, (&ready, &storms), shard, &mut kinds, &interrupt)? {
+            return Ok((so_far.books(&kinds), Some(why)));
+        }
     }
-    let mut blindly = Blindly { storms: &storms, first: shard.first, on_digest };
+    let mut blindly =
+        Blindly { storms: &storms, first: shard.first, on_digest, on_failure: &mut |_, _| {} };
     let stopped = so_far.make(&ready, shard, &mut blindly, &mut kinds, observer);
     Ok((so_far.books(&kinds), stopped))
 }
@@ -48,7 +56,8 @@ pub(crate) fn append(
     // The machine that made the shard may have run other code.
     let range = Campaign { first: campaign.first + all.books.runs, ..campaign.clone() };
     let mut part = SoFar::none(scenario);
-    part.go_on(shard, (&ready, &storms), &range, &mut Kinds::none(scenario, usize::MAX))?;
+    let its_kinds = &mut Kinds::none(scenario, usize::MAX);
+    part.go_on(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default())?;
     let chain = |start| digests.iter().copied().fold(start, chained);
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
         return Err("the fingerprints of its runs do not fit its books".to_string());

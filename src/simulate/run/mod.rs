@@ -27,6 +27,8 @@ pub(crate) mod wires;
 
 use std::collections::BTreeMap;
 
+use splitbrain_invariants::interrupt;
+
 use crate::protocol::mail::Deferred;
 use crate::protocol::node::{Panicked, caught};
 use crate::protocol::time::Span;
@@ -238,6 +240,7 @@ impl<'a> Run<'a> {
                 self.judge_progress(healed);
                 break;
             };
+            interrupt::poll();
             self.now = at;
             self.come(number, due);
             if self.outcome.tally.steps >= self.scenario.storm.steps {

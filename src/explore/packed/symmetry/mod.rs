@@ -158,6 +158,10 @@ impl Observer for Asks<'_> {
         }
     }
 
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.observer.recovering(invariant, states);
+    }
+
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
         self.observer.wants_checkpoint(level_ended)
     }

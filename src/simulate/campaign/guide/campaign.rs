@@ -2,8 +2,9 @@
 //! taken in in order, so that it is the same for any number of threads.
 
 use rand::rand_core::Rng;
+use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::Observer;
+use crate::observer::{GRACE, Observer};
 use crate::random::{Purpose, chance, stream};
 use crate::scenario::invariant::Violation;
 use crate::simulate::campaign::books::SoFar;
@@ -44,6 +45,7 @@ pub(in crate::simulate) fn simulate(
         corpus: Corpus::default(),
         guided: Guided::default(),
         failures: Vec::new(),
+        interrupt: observer.interrupt(GRACE),
     };
     let mut so_far = SoFar::none(scenario);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
@@ -72,6 +74,8 @@ struct ByRarity<'a> {
     guided: Guided,
     /// The first of each kind, recorded while it is known what they were made of.
     failures: Vec<Failure>,
+    /// Ends the recording of a failure.
+    interrupt: Interrupt,
 }
 
 impl Choosing for ByRarity<'_> {
@@ -118,7 +122,8 @@ impl Choosing for ByRarity<'_> {
     }
 
     fn failed(&mut self, from: &Generation, run: u64, violation: &Violation) {
-        let failure = record_failure(self.ready, from, self.campaign, run, violation);
+        let failure =
+            record_failure(self.ready, from, self.campaign, (run, violation), &self.interrupt);
         self.failures.push(failure);
     }
 

@@ -1,0 +1,76 @@
+//! Ending a search that does not return to its observer in time.
+//!
+//! A search consults its observer between batches of states, where it can stop with all its findings. If
+//! slow handlers or monitors hold up a batch for the whole grace period, the search is abandoned.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::explore::Exploration;
+use crate::observer::{DiskUse, GRACE, Observer, Progress};
+use crate::verdict::{Evidence, Omission};
+use crate::words::many;
+
+/// Runs a search. If the observer's interrupt ends it, the result has the counts that it last reported.
+pub(super) fn or_interrupted(
+    observer: &mut dyn Observer,
+    search: impl FnOnce(&mut dyn Observer) -> Result<Exploration, String>,
+) -> Result<Exploration, String> {
+    let (overdue, stopping) = (observer.interrupt(GRACE), Arc::new(AtomicBool::new(false)));
+    let (states, transitions, recovering) = (0, 0, false);
+    let mut last =
+        LastProgress { observer, stopping: Arc::clone(&stopping), states, transitions, recovering };
+    // A search that has been told to stop is writing its report, which is worth waiting for.
+    let interrupt =
+        Interrupt::when(move || (!stopping.load(Ordering::Relaxed)).then(|| overdue.reason())?);
+    interrupt.run(|| search(&mut last)).unwrap_or_else(|why| {
+        let LastProgress { states, transitions, .. } = last;
+        let covered = format!("at least {}", many(states, "state"));
+        let omitted = vec![Omission::Stopped(why)];
+        let evidence = Evidence { omitted, covered, ..Evidence::default() };
+        Ok(Exploration { states, transitions, ..Exploration::of_evidence(evidence) })
+    })
+}
+
+/// Forwards to an observer, and remembers how far the main search has come.
+struct LastProgress<'a> {
+    observer: &'a mut dyn Observer,
+    /// Whether the observer's last answer was to stop.
+    stopping: Arc<AtomicBool>,
+    states: usize,
+    transitions: u64,
+    /// Whether the next look belongs to the recovery search.
+    recovering: bool,
+}
+
+impl Observer for LastProgress<'_> {
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        if !std::mem::take(&mut self.recovering)
+            && let Progress::Exploring { states, transitions, .. } = *progress
+        {
+            (self.states, self.transitions) = (states, transitions);
+        }
+        let stop = self.observer.look(progress);
+        self.stopping.store(stop.is_some(), Ordering::Relaxed);
+        stop
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.recovering = true;
+        self.observer.recovering(invariant, states);
+    }
+
+    fn found(&mut self, what: &str) {
+        self.observer.found(what);
+    }
+
+    fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
+        self.observer.wants_checkpoint(level_ended)
+    }
+
+    fn stored(&mut self, how: DiskUse, states: usize) {
+        self.observer.stored(how, states);
+    }
+}

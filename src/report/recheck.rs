@@ -1,0 +1,411 @@
+//! Deciding whether the violation of a saved counterexample is gone.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::Duration;
+
+use crate::counterexample::{Counterexample, FoundBy};
+use crate::explore::{Exploration, Limits, explore};
+use crate::observer::{LooksOnly, Observer};
+use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::shrink::Standing;
+use crate::shrink::standing::{around, contains, is_led_to, walk_near};
+use crate::simulate::{Campaign, Rerun, simulate};
+use crate::system::replay::{Replay, replay};
+use crate::system::starts::starts_in;
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::verdict::{Evidence, Omission};
+use crate::words::many;
+
+/// A simulation makes this many times the runs that first found the violation,
+const RUNS_FACTOR: u64 = 20;
+/// but by default no fewer and no more than these.
+const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
+/// The most walks that are sampled near the saved trace.
+const MOST_WALKS: u64 = 1_000;
+
+/// How hard to look for a violation that its saved counterexample no longer shows.
+///
+/// Any violation of the same invariant counts. It is looked for in this order:
+///
+/// 1. The whole scenario is searched.
+/// 2. The saved trace may lie outside that search: it may have other nodes, or more requests, timeouts or
+///    faults. Then, or if the first search did not end, every schedule is searched that spends no more of
+///    these than the trace did.
+/// 3. If a search did not end, random walks near the trace are sampled.
+/// 4. If a simulation found the violation, the scenario is simulated with the same seed, for 20 times
+///    the runs that it took then: at least 1,000 and at most 100,000.
+///
+/// The violation is fixed only if the searches end. Otherwise the result is a sample, and inconclusive
+/// unless you [accept](Recheck::accept_sample) it. A stalled run has no steps to search, so it can only be
+/// sampled: its plan is repeated with 100 other random streams, followed by step 4.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[must_use]
+pub struct Recheck {
+    states: usize,
+    runs: Option<u64>,
+    accepts_sample: bool,
+}
+
+impl Default for Recheck {
+    /// Searches of up to a million states. A sample is not accepted.
+    fn default() -> Recheck {
+        Recheck { states: 1_000_000, runs: None, accepts_sample: false }
+    }
+}
+
+impl Recheck {
+    /// Searches of up to 20,000 states, and samples of 200 runs.
+    pub const QUICK: Recheck = Recheck { states: 20_000, runs: Some(200), accepts_sample: false };
+
+    /// Sets the number of states at which a search gives up.
+    pub fn states(self, states: usize) -> Recheck {
+        Recheck { states, ..self }
+    }
+
+    /// Sets the number of runs in a sample, which is at least one.
+    pub fn runs(self, runs: u64) -> Recheck {
+        Recheck { runs: Some(runs.max(1)), ..self }
+    }
+
+    /// Counts the violation as fixed if a search does not end and no sampled run shows it. A sample can
+    /// miss a bug that is still there.
+    pub fn accept_sample(self) -> Recheck {
+        Recheck { accepts_sample: true, ..self }
+    }
+}
+
+/// Judges a file, given its replay in `restored`: the scenario with the file's cluster and links.
+/// `declared` is the same scenario and protocol as the user declares them.
+///
+/// If the evidence has a violation, its `covered` says where that was found.
+pub(crate) fn recheck(
+    file: &Counterexample,
+    replay: &Replay,
+    (restored, declared): (&AnyScenario, &AnyScenario),
+    effort: &Recheck,
+    observer: &mut dyn Observer,
+) -> (Option<Standing>, Evidence) {
+    let unchecked =
+        |why| Evidence { omitted: vec![Omission::Unchecked(why)], ..Evidence::default() };
+    let mut stale = None;
+    match replay {
+        Replay::Breaks { violation, .. } => {
+            return (None, Evidence { violation: Some(violation.clone()), ..Evidence::default() });
+        }
+        Replay::RanToEnd if file.breaks_nothing() => {
+            return (None, Evidence { covered: "as saved".to_string(), ..Evidence::default() });
+        }
+        Replay::RanToEnd => {}
+        Replay::WentAnotherWay(detour) => {
+            let (step, why) = (format!("step {} ({})", detour.at + 1, detour.step), &detour.why);
+            if file.run.is_some() {
+                return (None, unchecked(format!("does not come to `{}`: {why}", file.invariant)));
+            } else if file.breaks_nothing() {
+                return (None, unchecked(format!("{step} cannot happen any more: {why}")));
+            } else if !is_led_to(&file.steps, detour.at) {
+                stale = Some(format!(
+                    "the file says nothing any more: {step} cannot happen, and nothing before leads \
+                     to it; find the violation again, or remove the file"
+                ));
+            }
+        }
+    }
+    let (restored, declared) = (&watching(restored, file), &watching(declared, file));
+    let interrupt = observer.interrupt(Duration::ZERO);
+    let mut hunt = Hunt::new(file, (restored, declared), effort, observer);
+    let end = interrupt.run(|| match &file.run {
+        Some(run) => hunt.after_stalled_run(run),
+        None => hunt.after_trace(),
+    });
+    let end = end.unwrap_or_else(|why| Break(HuntEnd::Blocked(Omission::Stopped(why))));
+    match (end, stale) {
+        (Break(HuntEnd::Found { violation, .. }), Some(why)) if !hunt.is_near_trace => {
+            let Violation { invariant, reason } = violation;
+            let why = format!("{why}. The scenario still violates `{invariant}`: {reason}");
+            (Some(Standing::Stale), unchecked(why))
+        }
+        (Break(HuntEnd::Found { violation, steps, place }), _) => {
+            let reason = declared.in_names(&violation.reason);
+            let standing = Standing::StillBreaks { steps, reason: reason.clone() };
+            let violation = Some(Violation { reason, ..violation });
+            (Some(standing), Evidence { violation, covered: place, ..Evidence::default() })
+        }
+        (Break(HuntEnd::Blocked(omission)), _) => {
+            let (omitted, covered) = (vec![omission], hunt.covered());
+            (None, Evidence { omitted, covered, ..Evidence::default() })
+        }
+        (Continue(()), Some(why)) if hunt.unproved.is_some() => {
+            (Some(Standing::Stale), unchecked(why))
+        }
+        (Continue(()), _) => hunt.conclude(),
+    }
+}
+
+/// Returns the scenario with only the file's invariant.
+fn watching(scenario: &AnyScenario, file: &Counterexample) -> AnyScenario {
+    let mut scenario = scenario.clone();
+    // Other invariants and goals may look at the lengths of timers, which depends on the invariants.
+    scenario.lengths_told = scenario.outbox().keeps_lengths;
+    scenario.invariants.retain(|invariant| invariant.name == file.invariant);
+    scenario
+}
+
+/// Why looking for a violation ended early.
+enum HuntEnd {
+    /// It is still there. `place` is a clause that says in which run.
+    Found { violation: Violation, steps: usize, place: String },
+    /// Something prevented an answer, and accepting a sample would not help.
+    Blocked(Omission),
+}
+
+/// What has been done so far to find a violation again.
+struct Hunt<'a> {
+    file: &'a Counterexample,
+    restored: &'a AnyScenario,
+    declared: &'a AnyScenario,
+    effort: &'a Recheck,
+    observer: &'a mut dyn Observer,
+    /// Whether the current stage stays within what the trace spent.
+    is_near_trace: bool,
+    /// The states of the searches that ended, and what they covered.
+    states: u64,
+    proved: Vec<&'static str>,
+    /// Why the searches are no proof.
+    unproved: Option<String>,
+    /// The runs and walks that were sampled.
+    sampled: u64,
+    /// What the simulations left out.
+    omitted: Vec<Omission>,
+    /// The goals that no complete search or simulation of the scenario reached, once there was one.
+    unreached: Option<Vec<String>>,
+}
+
+impl<'a> Hunt<'a> {
+    fn new(
+        file: &'a Counterexample,
+        (restored, declared): (&'a AnyScenario, &'a AnyScenario),
+        effort: &'a Recheck,
+        observer: &'a mut dyn Observer,
+    ) -> Hunt<'a> {
+        Hunt {
+            file,
+            restored,
+            declared,
+            effort,
+            observer,
+            is_near_trace: false,
+            states: 0,
+            proved: Vec::new(),
+            unproved: None,
+            sampled: 0,
+            omitted: Vec::new(),
+            unreached: None,
+        }
+    }
+
+    fn after_trace(&mut self) -> ControlFlow<HuntEnd> {
+        let Hunt { file, restored, declared, .. } = *self;
+        let trace = &file.steps;
+        if let Some(whole) = self.search(declared, "the whole scenario")? {
+            self.reached_all_but(whole.evidence.unreached);
+        }
+        let same_cluster = (declared.nodes, declared.links) == (restored.nodes, restored.links);
+        if self.unproved.is_some() || !same_cluster || !contains(declared, trace) {
+            self.is_near_trace = true;
+            let mut bounded = around(restored, trace);
+            if file.invariant != NO_PANIC {
+                bounded.goals.clear();
+            }
+            self.search(&bounded, "the trace's own budget")?;
+            if !contains(&bounded, trace) {
+                self.unproved.get_or_insert("no search could contain the trace".to_string());
+            }
+            if self.unproved.is_some() {
+                let walks = self.runs().min(MOST_WALKS);
+                if let Some((steps, _)) = walk_near(&bounded, trace, &file.invariant, walks) {
+                    self.confirm(&steps)?;
+                    let why = "a walk violates the invariant only within the trace's own budget";
+                    return Break(HuntEnd::Blocked(Omission::Unchecked(why.to_string())));
+                }
+                self.sampled += walks;
+            }
+            self.is_near_trace = false;
+        }
+        match file.found_by {
+            FoundBy::Simulate { seed, .. } => self.simulate(seed),
+            // The scenario may not be made for simulation, which ignores its budgets.
+            FoundBy::Explore | FoundBy::Hand => Continue(()),
+        }
+    }
+
+    fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<HuntEnd> {
+        let goal = &self.file.invariant;
+        self.unproved = Some("a search cannot check progress within a time".to_string());
+        // Any change to the protocol may have shifted the random numbers that the stall depended on.
+        if let Some((run, violation)) = run.still_failing(self.restored, goal) {
+            let place = format!("its plan still fails `{goal}` with the draws of run {}", run.run);
+            return Break(HuntEnd::Found { violation, steps: run.steps as usize, place });
+        }
+        self.sampled += Rerun::REPETITIONS;
+        self.simulate(match self.file.found_by {
+            FoundBy::Simulate { seed, .. } => seed,
+            FoundBy::Explore | FoundBy::Hand => run.seed,
+        })
+    }
+
+    /// Searches a scenario, and returns the search if it was exhaustive.
+    fn search(
+        &mut self,
+        scenario: &AnyScenario,
+        what: &'static str,
+    ) -> ControlFlow<HuntEnd, Option<Exploration>> {
+        let invariant = &self.file.invariant;
+        let (states, only) = (Some(self.effort.states), Some(invariant.clone()));
+        let limits = Limits { states, only, ..Limits::default() };
+        let explored = match explore(scenario, &limits, self.observer) {
+            Ok(explored) => explored,
+            Err(why) => {
+                self.unproved.get_or_insert(format!("{what} cannot be searched ({why})"));
+                return Continue(None);
+            }
+        };
+        if let Some(found) = explored.found.iter().find(|found| found.invariant == *invariant) {
+            // Within another budget, other things may happen after faults stop.
+            let recovery = ["recovers", "settles"].iter().any(|it| scenario.has_invariant_on(it));
+            if self.is_near_trace && recovery {
+                self.confirm(&found.trace)?;
+                let why = format!("the invariant is violated only within {what}");
+                self.unproved.get_or_insert(why);
+                return Continue(None);
+            }
+            let violation =
+                Violation { invariant: invariant.clone(), reason: found.reason.clone() };
+            return Break(found_in(&found.trace, violation));
+        }
+        if let Some(other) = explored.found.first() {
+            return Break(masked_by(&other.invariant, &other.reason));
+        }
+        self.check_interrupt()?;
+        if let Some(omission) = explored.evidence.omitted.first() {
+            self.unproved.get_or_insert(format!("the search of {what} is incomplete ({omission})"));
+            return Continue(None);
+        }
+        self.states += explored.states as u64;
+        self.proved.push(what);
+        Continue(Some(explored))
+    }
+
+    /// Ends the hunt if these steps violate the invariant outside the trace's own budget too.
+    fn confirm(&self, steps: &[AnyStep]) -> ControlFlow<HuntEnd> {
+        match replay(self.restored, steps, Some(&self.file.invariant)) {
+            Replay::Breaks { steps: taken, violation } => {
+                Break(found_in(&steps[..taken], violation))
+            }
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => Continue(()),
+        }
+    }
+
+    /// Simulates the declared scenario, and the file's cluster unless that is only a smaller one.
+    fn simulate(&mut self, seed: u64) -> ControlFlow<HuntEnd> {
+        let (declared, restored, invariant) = (self.declared, self.restored, &self.file.invariant);
+        let differs = restored.nodes > declared.nodes || restored.links != declared.links;
+        let campaign = Campaign {
+            threads: std::thread::available_parallelism().map_or(1, usize::from),
+            only: Some(invariant.clone()),
+            twice: invariant == DETERMINISTIC,
+            ..Campaign::new(self.runs(), seed)
+        };
+        for scenario in std::iter::once(declared).chain(differs.then_some(restored)) {
+            let simulated = match simulate(scenario, &campaign, &mut LooksOnly(self.observer)) {
+                Ok(simulated) => simulated,
+                Err(why) => return Break(HuntEnd::Blocked(Omission::Unchecked(why))),
+            };
+            if let Some(failure) = simulated.failure {
+                let (violation, run) = (failure.violation, failure.run);
+                if violation.invariant != *invariant {
+                    return Break(masked_by(&violation.invariant, &violation.reason));
+                }
+                let place = format!("run {run} of seed {seed} still breaks `{invariant}`");
+                return Break(HuntEnd::Found { violation, steps: failure.trace.len(), place });
+            }
+            self.sampled += simulated.runs;
+            for omission in simulated.evidence.omitted {
+                match omission {
+                    Omission::Stopped(_) => return Break(HuntEnd::Blocked(omission)),
+                    _ => self.omitted.push(omission),
+                }
+            }
+            self.reached_all_but(simulated.evidence.unreached);
+        }
+        Continue(())
+    }
+
+    /// Ends the hunt at a limit on time or memory, or a signal. Only the limit on states leads to a sample.
+    fn check_interrupt(&self) -> ControlFlow<HuntEnd> {
+        match self.observer.interrupt(Duration::ZERO).reason() {
+            Some(why) => Break(HuntEnd::Blocked(Omission::Stopped(why))),
+            None => Continue(()),
+        }
+    }
+
+    fn reached_all_but(&mut self, mut unreached: Vec<String>) {
+        if let Some(before) = &self.unreached {
+            unreached.retain(|goal| before.contains(goal));
+        }
+        self.unreached = Some(unreached);
+    }
+
+    /// Returns the number of runs in a sample.
+    fn runs(&self) -> u64 {
+        let needed = match self.file.found_by {
+            FoundBy::Simulate { run, .. } => run.saturating_add(1),
+            FoundBy::Explore | FoundBy::Hand => 0,
+        };
+        let (least, most) = DEFAULT_RUNS;
+        self.effort.runs.unwrap_or(needed.saturating_mul(RUNS_FACTOR).clamp(least, most))
+    }
+
+    fn covered(&self) -> String {
+        let mut parts = Vec::new();
+        if !self.proved.is_empty() {
+            let (what, states) = (self.proved.join(" and "), many(self.states, "state"));
+            parts.push(format!("exhaustively within {what} ({states})"));
+        }
+        if self.sampled > 0 || parts.is_empty() {
+            parts.push(format!("in {}", many(self.sampled, "sampled run")));
+        }
+        parts.join(", and ")
+    }
+
+    /// Returns the result of a hunt that found nothing.
+    fn conclude(self) -> (Option<Standing>, Evidence) {
+        let (covered, unreached) = (self.covered(), self.unreached.unwrap_or_default());
+        let mut evidence = Evidence { covered, unreached, ..Evidence::default() };
+        let Some(why) = self.unproved else {
+            return (Some(Standing::Fixed { states: self.states }), evidence);
+        };
+        if !self.omitted.is_empty() {
+            evidence.omitted = self.omitted;
+            return (None, evidence);
+        }
+        if !self.effort.accepts_sample {
+            let invariant = &self.file.invariant;
+            let why = format!("only a sample says that `{invariant}` is fixed: {why}");
+            evidence.omitted.push(Omission::Pruned(why));
+        }
+        (Some(Standing::FixedAsDrawn { runs: self.sampled }), evidence)
+    }
+}
+
+fn found_in(trace: &[AnyStep], violation: Violation) -> HuntEnd {
+    let steps = trace.len() - starts_in(trace);
+    let place =
+        format!("another run of {} still breaks `{}`", many(steps, "step"), violation.invariant);
+    HuntEnd::Found { violation, steps, place }
+}
+
+/// A handler that panics, or is not deterministic, hides whatever would have happened after it.
+fn masked_by(invariant: &str, reason: &str) -> HuntEnd {
+    let why = format!("a violation of `{invariant}` may hide it: {reason}");
+    HuntEnd::Blocked(Omission::Unchecked(why))
+}

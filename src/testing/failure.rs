@@ -1,0 +1,126 @@
+//! The message of a failed assertion, and the files that it leaves on disk.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use crate::counterexample::{Counterexample, write_whole};
+use crate::play::Play;
+use crate::shell;
+use crate::system::untyped::AnyScenario;
+use crate::words::many;
+
+/// A violation, told for the reader of a failed test. Leaves its file on disk.
+pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) -> String {
+    let story = file.story(scenario);
+    let mut text = String::new();
+    let sentence = scenario.sentence_of(&file.invariant).unwrap_or("");
+    let steps = many(file.steps_taken(), "step");
+    let minimality = file.minimality.in_words();
+    let reason = scenario.in_names(&file.reason);
+    let _ = writeln!(text, "`{}` is violated: {reason}", file.invariant);
+    let _ = writeln!(text, "  {sentence}");
+    let _ = match &file.run {
+        None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
+        Some(run) => writeln!(
+            text,
+            "  found by {}; told is what its plan was made, with the draws of run {}: {steps}\n",
+            file.found_by, run.run
+        ),
+    };
+    if let Some(hint) = file.hint(scenario) {
+        let _ = writeln!(text, "  note: {hint}\n");
+    }
+    // How a run stalls is told beside its last steps; a step that breaks something speaks for itself.
+    let told = match file.run {
+        None => story.steps_in_words().join("\n"),
+        Some(_) => story.to_text(),
+    };
+    let _ = writeln!(text, "{told}\n");
+    let path = folder_for_found().join(format!("{}-{}.json", file.scenario, file.invariant));
+    let (picture, page) = (path.with_extension("svg"), path.with_extension("html"));
+    let mut files = vec![(&path, file.text()), (&picture, story.to_svg())];
+    files.extend(played(scenario, file).map(|played| (&page, played)));
+    let play_it = match files.len() {
+        2 => String::new(),
+        _ => format!("play it:   {}, in a browser\n", page.display()),
+    };
+    let saved = files.iter().try_for_each(|(path, text)| write_whole(path, text));
+    let _ = match saved {
+        Ok(()) => writeln!(
+            text,
+            "saved as {}\ndrawn as {}\n{play_it}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
+                 splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario]), or \
+                 `splitbrain replay {path}` for a model in a catalog",
+            path.display(),
+            picture.display(),
+            path = shell::path(&path.display().to_string()),
+            keep = shell::path(&place_to_keep(&path, Path::new("counterexamples")))
+        ),
+        Err(error) => writeln!(text, "not saved: {error}"),
+    };
+    text
+}
+
+/// The longest trace that gets a page: all that could have happened at each step is in it.
+const PLAYED_UP_TO: usize = 100;
+
+/// A page that steps through a counterexample, if it has steps, and not too many.
+fn played(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
+    if file.run.is_some() || file.steps.len() > PLAYED_UP_TO {
+        return None;
+    }
+    let play = Play::new(scenario, &file.steps).going_on(file.unrecovered(scenario));
+    Some(play.page(&play.look("").recorded.join(".")))
+}
+
+/// Where a counterexample can be kept: in the folder, under a name of its own if another has its name there.
+fn place_to_keep(found: &Path, folder: &Path) -> String {
+    let (stem, text) = (found.file_stem().unwrap_or_default().display(), std::fs::read(found).ok());
+    let mut name = format!("{stem}.json");
+    let is_another = |name: &str| {
+        let there = std::fs::read(folder.join(name)).ok();
+        there.is_some() && there != text
+    };
+    if !is_another(&name) {
+        return format!("{}/", folder.display());
+    }
+    for number in 2.. {
+        name = format!("{stem}-{number}.json");
+        if !is_another(&name) {
+            break;
+        }
+    }
+    folder.join(name).display().to_string()
+}
+
+/// Where failing checks leave their counterexamples: `target/splitbrain` of the package's or the
+/// workspace's target folder, or what `SPLITBRAIN_FOUND` names.
+fn folder_for_found() -> PathBuf {
+    if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
+        return PathBuf::from(folder);
+    }
+    let home = std::env::var_os("CARGO_MANIFEST_DIR").map_or(PathBuf::from("."), PathBuf::from);
+    let target = home.ancestors().map(|folder| folder.join("target")).find(|path| path.is_dir());
+    target.unwrap_or_else(|| home.join("target")).join("splitbrain")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::place_to_keep;
+
+    #[test]
+    fn a_counterexample_is_not_kept_in_place_of_another() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let found = folder.path().join("found.json");
+        let kept = folder.path().join("kept");
+        std::fs::create_dir(&kept).expect("a folder");
+        let place = |text: &str| {
+            std::fs::write(&found, text).expect("a file");
+            place_to_keep(&found, &kept)
+        };
+        assert_eq!(place("one"), format!("{}/", kept.display()));
+        std::fs::write(kept.join("found.json"), "one").expect("a file");
+        assert_eq!(place("one"), format!("{}/", kept.display()));
+        assert_eq!(place("two"), kept.join("found-2.json").display().to_string());
+    }
+}

@@ -1,0 +1,38 @@
+//! Comparing a scenario with a real system in a test: trace validation and generated tests.
+
+use crate::conformance::{Covering, Followed, Log, covering, followed};
+use crate::protocol::Saved;
+use crate::scenario::Scenario;
+use crate::testing::watch::CheckWatch;
+
+impl<P: Saved> Scenario<P> {
+    /// Looks for a run of it that explains a log of a real system:
+    /// `scenario.follow(&log).assert_fits()`.
+    ///
+    /// # Panics
+    /// When the log cannot be read.
+    #[track_caller]
+    pub fn follow(&self, log: &Log) -> Followed {
+        let mut watch = CheckWatch::over(&self.name);
+        match followed(&self.saved_system(), log, &mut |done, all| watch.counts(done, all, "line"))
+        {
+            Ok(followed) => followed,
+            Err(why) => panic!("{why}"),
+        }
+    }
+
+    /// Makes tests for a real system from it: `scenario.cover().suite.assert_passes(…)`.
+    ///
+    /// # Panics
+    /// When the scenario makes no sense, or memory runs out.
+    #[track_caller]
+    pub fn cover(&self) -> Covering {
+        let (system, mut watch) =
+            ([self.saved_system().into_owned()], CheckWatch::over(&self.name));
+        match covering(&system, Covering::STATES, &mut |done, all| watch.counts(done, all, "state"))
+        {
+            Ok(Covering { stopped: Some(why), .. }) | Err(why) => panic!("{}: {why}", self.name),
+            Ok(covering) => covering,
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Regression tests over a folder of saved counterexamples.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::counterexample::{Counterexample, parse, read};
+use crate::protocol::Saved;
+use crate::report::recheck::{Recheck, recheck};
+use crate::scenario::Scenario;
+use crate::shrink::Standing;
+use crate::system::replay::Replay;
+use crate::system::untyped::{AnyScenario, Files, Of};
+use crate::testing::watch::CheckWatch;
+use crate::verdict::Verdict;
+
+/// Replays every counterexample in a folder, and asserts that each still breaks its invariant as
+/// recorded. Each runs in the scenario of its name, with the configuration it was saved with.
+///
+/// # Panics
+/// When one does not break as recorded, belongs to no scenario given, or is no sound file; or when
+/// the folder holds none.
+#[track_caller]
+pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
+    reproduces(folder.as_ref(), &systems(scenarios), &Of::<P>::new());
+}
+
+#[track_caller]
+fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
+    for_each_file(folder, scenarios, files, &|place, file, scenario| match file.replay(scenario) {
+        Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
+        Replay::Breaks { steps, violation } => panic!(
+            "{place}: breaks `{}` behind step {steps}: {}\nrecorded: behind step {}: {}",
+            violation.invariant,
+            violation.reason,
+            file.length(),
+            file.reason
+        ),
+        Replay::RanToEnd if file.breaks_nothing() => {}
+        Replay::RanToEnd if file.run.is_some() => panic!(
+            "{place}: its run comes to `{}`: assert it fixed; or its draws come out otherwise \
+                 than they did: simulate again",
+            file.invariant
+        ),
+        Replay::RanToEnd => panic!(
+            "{place}: `{}` no longer breaks: assert it fixed, or find it again",
+            file.invariant
+        ),
+        Replay::WentAnotherWay(detour) if file.run.is_some() => {
+            panic!("{place}: its run ends in another way: {}", detour.why)
+        }
+        Replay::WentAnotherWay(detour) => panic!(
+            "{place}: step {} ({}) cannot happen any more: {}",
+            detour.at + 1,
+            detour.step,
+            detour.why
+        ),
+    });
+}
+
+/// Asserts that the violation of every counterexample in a folder is gone. Each file is checked in the
+/// first scenario of its name, with that scenario's own protocol configuration.
+///
+/// A replay that violates nothing proves little: any refactoring can derail a trace. So the violation is
+/// looked for again, as [`Recheck`] describes. The assertion passes only if exhaustive searches rule it
+/// out. If the scenario is too large for that, or the file is a stalled run, accept a sample with
+/// [`assert_fixed_with`].
+///
+/// # Panics
+/// When a violation is still there or was not ruled out, when a file is invalid or belongs to none of the
+/// scenarios, or when the folder has no `*.json` files. Subfolders are not read.
+#[track_caller]
+pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
+    assert_fixed_with(folder, scenarios, Recheck::default());
+}
+
+/// Like [`assert_fixed`], with a chosen effort. `Recheck::default().accept_sample()` lets it pass when
+/// the violation does not recur in simulated runs.
+///
+/// # Panics
+/// As [`assert_fixed`].
+#[track_caller]
+pub fn assert_fixed_with<P: Saved>(
+    folder: impl AsRef<Path>,
+    scenarios: &[Scenario<P>],
+    effort: Recheck,
+) {
+    are_fixed(folder.as_ref(), &systems(scenarios), &Of::<P>::new(), &effort);
+}
+
+#[track_caller]
+fn are_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort: &Recheck) {
+    for_each_file(folder, scenarios, files, &|place, file, restored| {
+        let declared = scenarios.iter().find(|own| own.name == restored.name).unwrap_or(restored);
+        // The file's cluster and links, and the protocol as it is now.
+        let fixed = &Scenario { protocol: declared.protocol.clone(), ..restored.clone() };
+        let replay = file.replay(fixed);
+        if let Replay::Breaks { steps, violation } = replay {
+            let (invariant, reason) = (violation.invariant, violation.reason);
+            panic!("{place}: still breaks `{invariant}` behind step {steps}: {reason}");
+        }
+        let watch = &mut CheckWatch::over(place);
+        let (standing, evidence) = recheck(file, &replay, (fixed, declared), effort, watch);
+        match (evidence.verdict(), standing) {
+            (Verdict::Holds { .. }, _) => {}
+            (Verdict::Violated { reason, .. }, _) => {
+                panic!("{place}: no longer replays, but {}: {reason}", evidence.covered)
+            }
+            (verdict @ Verdict::Inconclusive { .. }, Some(Standing::FixedAsDrawn { .. })) => {
+                let search = match file.run {
+                    Some(_) => "",
+                    None => {
+                        " To get a proof, allow more with `Recheck::states`, or pass a smaller scenario."
+                    }
+                };
+                panic!(
+                    "{place}: {verdict}\nTo accept a sample, call `assert_fixed_with(folder, \
+                     scenarios, Recheck::default().accept_sample())` from `splitbrain::testing`.{search}"
+                )
+            }
+            (verdict, _) => panic!("{place}: {verdict}"),
+        }
+    });
+}
+
+fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {
+    scenarios.iter().map(|scenario| scenario.saved_system().into_owned()).collect()
+}
+
+#[track_caller]
+fn for_each_file(
+    folder: &Path,
+    scenarios: &[AnyScenario],
+    files: &dyn Files,
+    check: &dyn Fn(&str, &Counterexample, &AnyScenario),
+) {
+    let paths = std::fs::read_dir(folder)
+        .and_then(|entries| json_files(entries.map(|entry| Ok(entry?.path()))))
+        .unwrap_or_else(|error| panic!("cannot read the folder {}: {error}", folder.display()));
+    assert!(!paths.is_empty(), "no counterexamples (*.json) in {}", folder.display());
+    for path in paths {
+        let place = path.display().to_string();
+        let file = read(&path)
+            .and_then(|text| parse(&text, &place, files))
+            .unwrap_or_else(|error| panic!("{error}"));
+        let scenario = scenarios.iter().find(|scenario| scenario.name == file.scenario);
+        let scenario = scenario.unwrap_or_else(|| {
+            let names: Vec<&str> = scenarios.iter().map(|one| one.name.as_str()).collect();
+            panic!("{place}: no scenario `{}` among: {}", file.scenario, names.join(", "))
+        });
+        if !file.breaks_nothing() {
+            scenario.promised(&file.invariant).unwrap_or_else(|why| panic!("{place}: {why}"));
+        }
+        let scenario = file.restore(scenario.clone());
+        file.can_be_in(&scenario, &place).unwrap_or_else(|error| panic!("{error}"));
+        check(&place, &file, &scenario);
+    }
+}
+
+/// Returns the `*.json` files among the entries of a folder, sorted.
+fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
+    let mut paths = entries.collect::<io::Result<Vec<PathBuf>>>()?;
+    paths.retain(|path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json")));
+    paths.sort();
+    Ok(paths)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unreadable_entry_is_an_error_and_not_skipped() {
+        let readable = || ["b.JSON", "a.json", "a.svg"].into_iter().map(|name| Ok(name.into()));
+        assert_eq!(
+            json_files(readable()).expect("readable"),
+            ["a.json", "b.JSON"].map(PathBuf::from)
+        );
+        let damaged = readable().chain([Err(io::Error::other("bad block"))]);
+        assert_eq!(json_files(damaged).expect_err("unreadable").to_string(), "bad block");
+    }
+}

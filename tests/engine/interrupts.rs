@@ -1,0 +1,227 @@
+//! Limits inside runs, monitors and shrinking. Interrupts fire after a number of checks, and the work that
+//! they end is endless, so nothing here depends on the speed of the machine.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use splitbrain::engine::{Interrupt, Observer, Progress, Replay, Undisturbed, replay};
+use splitbrain::explore::{Limits, explore};
+use splitbrain::invariants::interrupt::poll;
+use splitbrain::report::SimulateReport;
+use splitbrain::shrink::{Effort, Minimality, shrink};
+use splitbrain::simulate::{Books, Campaign, FaultKinds, Guidance, Storm, simulate};
+use splitbrain::{
+    Goal, Held, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, Verdict,
+    broken, data,
+};
+
+/// Each node counts its timeouts.
+#[data(Saved)]
+struct Counter;
+
+impl Protocol for Counter {
+    type State = u64;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = u64;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u64 {
+        out.set_timer((), 1.ms()..9.ms());
+        0
+    }
+
+    fn on_message(&self, _: &mut u64, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
+        match message {}
+    }
+
+    fn on_timeout(&self, count: &mut u64, (): (), out: &mut Outbox<Self>) {
+        *count += 1;
+        out.emit(*count);
+        out.set_timer((), 1.ms()..9.ms());
+    }
+}
+
+fn counters(stormy: Span) -> Scenario<Counter> {
+    let storm = Storm::default().lasts(stormy, 1.s()).kinds(FaultKinds::NONE);
+    Scenario::new("counters", Counter, 2)
+        .storm(Storm { steps: u64::MAX, ..storm })
+        .invariant(Invariant::node("any", "Anything goes.", |_, _, _| Ok(())))
+}
+
+/// One run takes hundreds of billions of steps.
+fn endless_runs() -> Scenario<Counter> {
+    counters(Span::seconds(4_000_000_000))
+}
+
+/// Its monitor never returns from its first call.
+fn endless_monitor() -> Scenario<Counter> {
+    counters(1.s()).invariant(Invariant::history("stuck", "Never answers.", (), |(), _| -> Held {
+        loop {
+            poll();
+        }
+    }))
+}
+
+fn failing() -> Scenario<Counter> {
+    counters(2.s()).invariant(Invariant::node("small", "Counts stay small.", |_, _, node| {
+        if node.state < 40 { Ok(()) } else { broken("a count is too large") }
+    }))
+}
+
+/// Fires after a number of checks, and keeps the last campaign state that it is shown.
+struct Fuse {
+    left: Arc<AtomicU64>,
+    /// Whether only interrupts that have a grace period fire.
+    only_graceful: bool,
+    books: Option<Books>,
+}
+
+impl Fuse {
+    fn after(checks: u64) -> Fuse {
+        Fuse { left: Arc::new(AtomicU64::new(checks)), only_graceful: false, books: None }
+    }
+}
+
+impl Observer for Fuse {
+    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+        None
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        let (left, armed) = (Arc::clone(&self.left), !self.only_graceful || !grace.is_zero());
+        Interrupt::when(move || {
+            let burn =
+                || left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1));
+            (armed && burn().is_err()).then(|| "the fuse blew".to_string())
+        })
+    }
+
+    fn keep(&mut self, books: &dyn Fn() -> Books, _: bool) {
+        self.books = Some(books());
+    }
+}
+
+#[track_caller]
+fn assert_stopped(verdict: &Verdict, reason: &str) {
+    assert!(
+        matches!(verdict, Verdict::Inconclusive { why, .. } if why.contains(reason)),
+        "{verdict}"
+    );
+}
+
+#[test]
+fn an_endless_run_or_monitor_is_interrupted_and_not_counted() {
+    let one = || Campaign::new(5, 1);
+    let campaigns = [
+        one(),
+        Campaign { threads: 3, ..one() },
+        Campaign { twice: true, ..one() },
+        Campaign { guided: Some(Guidance::default()), ..one() },
+    ];
+    for scenario in [endless_runs(), endless_monitor()] {
+        for campaign in &campaigns {
+            let mut fuse = Fuse::after(50);
+            let stopped = simulate(&scenario, campaign, &mut fuse).expect("a valid scenario");
+            assert_stopped(&stopped.verdict, "the fuse blew");
+            assert_eq!((stopped.runs, stopped.tally.steps), (0, 0));
+            assert!(fuse.books.is_none_or(|books| books.runs == 0));
+        }
+    }
+}
+
+#[test]
+fn a_search_is_interrupted_inside_a_monitor() {
+    for plain in [false, true] {
+        let limits = Limits { plain, ..Limits::default() };
+        let stopped = explore(&endless_monitor(), &limits, &mut Fuse::after(50)).expect("valid");
+        assert_stopped(&stopped.verdict, "the fuse blew");
+        assert!(!stopped.exhausted && stopped.found.is_empty());
+    }
+}
+
+#[test]
+fn an_interrupted_campaign_resumes_to_the_same_result() {
+    let scenario = counters(1.s());
+    let whole = simulate(&scenario, &Campaign::new(40, 7), &mut Undisturbed).expect("valid");
+    for threads in [1, 3] {
+        let mut campaign = Campaign { threads, ..Campaign::new(40, 7) };
+        let mut interruptions = 0;
+        // The first fuses blow while a resumed campaign is still repeating its first run.
+        let resumed = (0..).find_map(|round| {
+            let mut fuse = Fuse::after(if round % 2 == 0 { 90 } else { 1 });
+            let part = simulate(&scenario, &campaign, &mut fuse).expect("valid");
+            if part.verdict.holds() {
+                return Some(part);
+            }
+            assert_stopped(&part.verdict, "the fuse blew");
+            let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut Undisturbed);
+            assert_eq!(part.digest, prefix.expect("valid").digest, "after {} runs", part.runs);
+            campaign.from = fuse.books.map(Box::new).or(campaign.from.take());
+            interruptions += 1;
+            None
+        });
+        let resumed = resumed.expect("the range is endless");
+        assert!(interruptions > 2, "{interruptions}");
+        assert_eq!((resumed.runs, resumed.digest, resumed.tally), (40, whole.digest, whole.tally));
+    }
+}
+
+#[test]
+fn interrupted_shrinking_leaves_a_trace_that_still_fails() {
+    let scenario = failing();
+    let found = simulate(&scenario, &Campaign::new(1, 1), &mut Undisturbed).expect("valid");
+    let trace = found.failure.expect("it counts to 40").trace;
+    let mut lengths = Vec::new();
+    for checks in [20, 60, 200, 600] {
+        let fuse = &mut Fuse::after(checks);
+        let shrunk = shrink(&scenario, &trace, "small", None, Effort::default(), fuse);
+        let shrunk = shrunk.expect("the trace fails");
+        assert_eq!(shrunk.minimality, Minimality::AsFound, "after {checks} checks");
+        let replayed = replay(&shrunk.scenario, &shrunk.trace, Some("small"));
+        assert!(matches!(replayed, Replay::Breaks { steps, .. } if steps == shrunk.trace.len()));
+        lengths.push(shrunk.trace.len());
+    }
+    assert!(lengths[3] < trace.len(), "what was gained is kept: {lengths:?}");
+}
+
+#[test]
+fn a_failure_is_reported_even_if_there_is_no_time_to_record_it() {
+    let fuse = &mut Fuse { only_graceful: true, ..Fuse::after(0) };
+    let found = simulate(&failing(), &Campaign::new(3, 1), fuse).expect("valid");
+    assert!(matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "small"));
+    assert!(found.failure.is_some_and(|failure| failure.run == 0 && failure.trace.is_empty()));
+    assert!(found.untested.iter().any(|note| note.contains("steps of run 0 were recorded")));
+}
+
+#[test]
+fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
+    let never = Goal::nodes("never", "It never happens.", |_, _| false);
+    let stalling = counters(1.s());
+    let stalling = Scenario { storm: stalling.storm.clone().progress(never), ..stalling };
+    for scenario in [failing(), stalling] {
+        let campaign = Campaign::new(1, 1);
+        let found = simulate(&scenario, &campaign, &mut Undisturbed).expect("valid");
+        let (effort, fuse) = (Some(Effort::default()), &mut Fuse::after(0));
+        let report = SimulateReport::of(&scenario, &campaign, &found, effort, fuse);
+        let one = report.failure.and_then(|failure| failure.counterexample).expect("a file");
+        assert!(one.hint.is_some_and(|hint| hint.contains("not shown (the fuse blew)")));
+        assert!(one.story.to_svg().starts_with("<svg") && !one.story.to_text().is_empty());
+        let folder = tempfile::tempdir().expect("a folder");
+        std::fs::write(folder.path().join("one.json"), one.file).expect("a file");
+        splitbrain::testing::assert_reproduces(folder.path(), &[scenario]);
+    }
+}
+
+#[test]
+fn checks_in_tests_take_a_time_limit() {
+    let limit = Duration::from_millis(20);
+    for scenario in [endless_runs(), endless_monitor()] {
+        assert_stopped(&scenario.simulate_within(3, 1, limit).verdict, "out of time");
+        assert_stopped(&scenario.explore_within(limit).verdict, "out of time");
+    }
+    let ample = Duration::from_secs(86_400);
+    counters(1.s()).simulate_within(3, 1, ample).assert_holds();
+    counters(1.s()).depth(5).explore_within(ample).assert_holds();
+}
