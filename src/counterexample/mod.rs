@@ -20,12 +20,12 @@ use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, Invariant, Scope, Violation};
 use crate::shape::clear;
-use crate::shrink::{Minimality, Standing, standing};
+use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::calm::WITHOUT_LOSS;
-use crate::system::replay::{Detour, Replay, follow_all, replay};
+use crate::system::replay::{Replay, follow_all, replay};
 use crate::system::starts::starts_in;
-use crate::system::untyped::{AnyProtocol, AnyScenario, Of, typed_steps, untyped_steps};
+use crate::system::untyped::{AnyProtocol, Of, typed_steps, untyped_steps};
 use crate::words::many;
 
 pub use files::{decoded, read, try_to_write, write_whole};
@@ -505,15 +505,6 @@ impl<P: Protocol> Counterexample<P> {
                 None => to_itf(scenario, &self.steps),
             },
         }
-    }
-}
-
-impl Counterexample {
-    /// Whether its violation is still there, now that its steps went another way. Of a run, and where
-    /// nothing broke, nothing is known then.
-    pub(crate) fn standing(&self, scenario: &AnyScenario, detour: &Detour) -> Option<Standing> {
-        let parted = (self.run.is_none() && !self.breaks_nothing()).then_some(detour.at)?;
-        Some(standing(scenario, &self.steps, parted, &self.invariant))
     }
 }
 

@@ -25,7 +25,6 @@ mod windows;
 
 pub use run::ShrunkRun;
 pub use standing::Standing;
-pub(crate) use standing::standing;
 
 use std::time::Duration;
 

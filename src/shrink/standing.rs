@@ -182,8 +182,3 @@ pub(crate) fn walk_near(
     }
     None
 }
-
-/// Only the unused `Counterexample::standing` refers to this. Delete the two together.
-pub(crate) fn standing(_: &AnyScenario, _: &[AnyStep], _: usize, _: &str) -> Standing {
-    unreachable!("`report::recheck` judges saved counterexamples")
-}

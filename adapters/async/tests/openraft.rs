@@ -1,6 +1,6 @@
 //! openraft 0.9.25 holds, and a store that forgets votes is found out.
 
-use splitbrain::testing::assert_fixed;
+use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain_async_adapters::openraft::{Cluster, searched, stormy};
 
 const SOUND: Cluster = Cluster { forgets_votes: false, patient: false };
@@ -31,5 +31,6 @@ fn a_forgotten_vote_loses_an_entry_in_ten_steps() {
 
 #[test]
 fn what_was_wrong_in_0_9_14_is_mended() {
-    assert_fixed("../counterexamples/openraft-0.9.14", &[searched(SOUND, &[0, 1], 0)]);
+    let effort = Recheck::QUICK.accept_sample();
+    assert_fixed_with("../counterexamples/openraft-0.9.14", &[searched(SOUND, &[0, 1], 0)], effort);
 }

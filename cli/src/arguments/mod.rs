@@ -1,6 +1,7 @@
 //! Which commands and flags there are. The fixed ones are declared here; `line` adds the parameters
 //! of the catalog's models, and reads what was typed.
 
+mod again;
 mod bench;
 mod conformance;
 mod large;
@@ -22,6 +23,7 @@ use splitbrain_histories::transactions::Level;
 
 use crate::values;
 
+pub(crate) use again::Again;
 pub use bench::Bench;
 pub(crate) use conformance::{Cover, Follow};
 pub(crate) use large::Large;
@@ -345,6 +347,8 @@ pub(crate) struct Replay {
     /// Replay in the model without the file's bug: is it fixed?
     #[arg(long)]
     pub(crate) without_bug: bool,
+    #[command(flatten)]
+    pub(crate) again: Again,
 }
 
 #[derive(Args, Debug)]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use splitbrain::report::{Recheck, ReplayReport};
 
-use crate::arguments::{Ends, Replay};
+use crate::arguments::{Again, Replay};
 use crate::files::{name_of, text_of};
 use crate::print::{self, Page};
 use crate::progress::{Watch, interrupted};
@@ -56,7 +56,14 @@ fn replayed(
     text: &str,
     path: &str,
 ) -> Result<ReplayReport, Problem> {
-    let (effort, ends) = (Recheck::default(), &Ends::default());
+    let Again { states, runs, accept_sample, ends } = &replay.again;
+    let mut effort = states.map_or(Recheck::default(), |states| Recheck::default().states(states));
+    if let Some(runs) = runs {
+        effort = effort.runs(*runs);
+    }
+    if *accept_sample {
+        effort = effort.accept_sample();
+    }
     let model = session.catalog.model_of(text, path)?;
     let mut watch = Watch::new(path, ends, session.progress)?;
     Ok(model.recheck(text, path, replay.without_bug, &effort, &mut watch)?)

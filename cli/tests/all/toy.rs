@@ -519,6 +519,8 @@ fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample
     let without_bug = format!("replay DIR/{GRANTS} --without-bug");
     for (flags, code, words) in [
         ("", 0, "exhaustively within the whole scenario"),
+        ("--states 3", 3, "--accept-sample accepts a sample"),
+        ("--states 3 --runs 7 --accept-sample", 0, "in 7 sampled runs"),
     ] {
         let answered = answer(folder.path(), &format!("{without_bug} {flags}"));
         assert_eq!(answered.code, code, "{flags}: {}{}", answered.out, answered.err);
