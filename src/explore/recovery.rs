@@ -59,7 +59,8 @@ pub(super) fn recovered<'a>(
         let origins =
             |fate, show: &mut Show<'_>| search.worlds(fate == InFlightFate::Delivered, show);
         let answer = loop {
-            let answer = recovery.answer(&origins, &mut limit(search.states(), limits, observer));
+            let answer = recovery
+                .answer(&origins, &mut limit(invariant.name, search.states(), limits, observer));
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
             if !matches!(answer, RecoveryAnswer::Within(_)) {
                 break answer;
@@ -108,6 +109,7 @@ pub(super) fn recovered<'a>(
 
 /// What ends that search: as many states as may be, or the observer.
 fn limit<'l>(
+    invariant: &'l str,
     states: usize,
     limits: &'l Limits,
     observer: &'l mut dyn Observer,
@@ -117,6 +119,7 @@ fn limit<'l>(
         if let Some(most) = limits.states.filter(|most| states >= *most) {
             return Some(format!("out of room: {} allowed", many(most, "state")));
         }
+        observer.recovering(invariant, worlds);
         let levels = &[0];
         let (transitions, depth, frontier, deepest) = (0, 0, 0, None);
         observer.look(&Progress::Exploring {

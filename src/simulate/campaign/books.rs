@@ -30,6 +30,9 @@ pub struct Books {
     pub failures: u64,
     /// Runs that were cut short.
     pub cut_short: u64,
+    /// Runs after which a `recovers` invariant was neither confirmed nor refuted.
+    #[serde(default, skip_serializing_if = "is_none")]
+    pub recovery_undecided: u64,
     /// Runs that ended at the boundary.
     #[serde(default, skip_serializing_if = "is_none")]
     pub at_boundary: u64,

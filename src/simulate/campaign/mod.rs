@@ -496,6 +496,7 @@ impl SoFar {
         books.runs += 1;
         books.failures += u64::from(outcome.violation.is_some());
         books.cut_short += u64::from(outcome.cut_short);
+        books.recovery_undecided += u64::from(outcome.recovery_undecided);
         books.at_boundary += u64::from(outcome.at_boundary);
         books.quiet += outcome.quiet;
         books.came_to_rest |= outcome.came_to_rest;
@@ -558,6 +559,16 @@ impl SoFar {
         if books.cut_short > 0 {
             let (runs, steps) = (books.cut_short, scenario.storm.steps);
             omitted.push(Omission::TruncatedRuns { runs, steps });
+        }
+        if books.recovery_undecided > 0 {
+            let recovers = scenario.invariants.iter().filter(|it| it.looks_at() == "recovers");
+            let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
+            let why = format!(
+                "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \
+                 each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
+                many(books.recovery_undecided, "run")
+            );
+            omitted.push(Omission::Recovery { invariant, why });
         }
         Evidence { violation: broken.cloned(), omitted, unreached: missing, covered }
     }

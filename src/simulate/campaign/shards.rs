@@ -91,6 +91,7 @@ impl Books {
             runs,
             failures,
             cut_short,
+            recovery_undecided,
             at_boundary,
             quiet,
             came_to_rest,
@@ -112,6 +113,7 @@ impl Books {
         self.runs += runs;
         self.failures += failures;
         self.cut_short += cut_short;
+        self.recovery_undecided += recovery_undecided;
         self.at_boundary += at_boundary;
         self.quiet += quiet;
         self.came_to_rest |= came_to_rest;

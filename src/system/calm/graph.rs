@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
-use splitbrain_invariants::Held;
+use splitbrain_invariants::{Held, interrupt};
 
 use crate::protocol::node::asked;
 use crate::scenario::calm::RecoveryRules;
@@ -217,6 +217,7 @@ impl<'a> Graph<'a> {
             if queue.get().is_empty() {
                 queue.remove();
             }
+            interrupt::poll();
             self.expanded += 1;
             if timeouts >= calm.timeouts || steps >= calm.steps() {
                 let limit = if steps >= calm.steps() { CutOff::Steps } else { CutOff::Timeouts };

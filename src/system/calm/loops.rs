@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
+use splitbrain_invariants::interrupt;
 
 use crate::system::calm::graph::{Edge, Graph};
 
@@ -102,6 +103,7 @@ impl LoopSummary {
         let mut ways: IndexMap<(u32, bool), (u32, bool), FxBuildHasher> = IndexMap::default();
         let mut queue = VecDeque::from([(first, false)]);
         while let Some(at) = queue.pop_front() {
+            interrupt::poll();
             let within = |edge: &&Edge| edge.to().is_some_and(|to| self.part[to as usize] == own);
             for edge in graph.edges(at.0).iter().filter(within) {
                 let next = (edge.to().expect("a world of the same part"), at.1 || edge.fires());
@@ -139,6 +141,7 @@ fn parts(graph: &Graph<'_>) -> (Vec<u32>, Vec<u32>) {
         }
         way.push((root, 0));
         while let Some((world, edge)) = way.pop() {
+            interrupt::poll();
             let at = world as usize;
             if number[at] == NEW {
                 (number[at], low[at]) = (next, next);

@@ -2,6 +2,7 @@
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
+use splitbrain_invariants::interrupt;
 
 use crate::random::{Purpose, below, stream};
 use crate::system::calm::graph::Graph;
@@ -48,6 +49,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     // The states in which a timer fired. A loop without one may be unfair.
     let mut known: IndexMap<Key, usize, FxBuildHasher> = IndexMap::default();
     loop {
+        interrupt::poll();
         let Err(wrong) = graph.wrong(&here) else { return Sample::Recovers };
         if steps.len() >= most_steps || timeouts > most_timeouts {
             return Sample::CutOff;
