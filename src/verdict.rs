@@ -173,3 +173,26 @@ impl fmt::Display for Verdict {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_evidence_without_any_gap_is_a_pass() {
+        for case in 0..8 {
+            let [violated, omitted, unreached] = [4, 2, 1].map(|bit| case & bit != 0);
+            let evidence = Evidence {
+                violation: violated.then(|| Violation::of_panic("it panics".to_string())),
+                omitted: omitted.then_some(Omission::Waypoints).into_iter().collect(),
+                unreached: unreached.then(|| "a goal".to_string()).into_iter().collect(),
+                covered: String::new(),
+            };
+            assert_eq!(
+                evidence.verdict().exit_code(),
+                [0, 4, 3, 3, 1, 1, 1, 1][case],
+                "{evidence:?}"
+            );
+        }
+    }
+}

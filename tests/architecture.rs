@@ -126,6 +126,30 @@ fn only_the_node_calls_handlers() {
     assert_eq!(others, ["src/protocol/node.rs"]);
 }
 
+/// Whether the code builds a verdict, as opposed to matching one.
+fn builds_verdict(code: &str) -> bool {
+    let variants = ["Holds {", "Violated {", "Inconclusive {", "Vacuous {"];
+    let mut uses = code.split("Verdict::").skip(1);
+    uses.any(|rest| {
+        let Some((fields, after)) = rest.split_once('}') else { return false };
+        let after = after.trim_start_matches([' ', '\n', ')']);
+        let is_pattern = fields.contains("..")
+            || ["=", "|", "if ", ", None", ", Some", ", _"]
+                .iter()
+                .any(|next| after.starts_with(next));
+        variants.iter().any(|variant| rest.starts_with(variant)) && !is_pattern
+    })
+}
+
+#[test]
+fn only_one_function_derives_verdicts() {
+    let all =
+        ["src", "cli/src", "async/src", "drive/src", "hosts/src"].into_iter().flat_map(sources);
+    let builders: Vec<String> =
+        all.filter(|(_, code)| builds_verdict(code)).map(|(path, _)| path).collect();
+    assert_eq!(builders, ["src/verdict.rs"]);
+}
+
 #[test]
 fn no_engine_has_a_word_of_a_protocol() {
     let words = [

@@ -3,7 +3,10 @@
 use super::common;
 use splitbrain::catalog::Model;
 use splitbrain::conformance::Log;
-use splitbrain_models::raft_textbook::{Bug, RaftTextbookModel};
+use splitbrain::{Embeds, Firing, Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
+use splitbrain_models::raft_textbook::{
+    Bug, Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
+};
 
 #[test]
 fn it_holds_in_every_small_scenario() {
@@ -76,4 +79,75 @@ fn an_append_without_its_input_is_guessed() {
         common::scenario(&RaftTextbookModel, "storm", None, &[]).follow(&log.and("append", append));
     found.assert_fits();
     assert_eq!(found.guessed, [("input replicate".to_string(), 1)]);
+}
+
+/// The model, changed so that a candidate stands again only if it `retries`.
+#[data]
+struct Mutant {
+    raft: RaftTextbook,
+    retries: bool,
+}
+
+impl Protocol for Mutant {
+    type State = Server;
+    type Message = Message;
+    type Timer = Timer;
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Server {
+        out.embed(3, |out| self.raft.start(out)).0
+    }
+
+    fn on_message(
+        &self,
+        server: &mut Server,
+        from: NodeId,
+        message: Message,
+        out: &mut Outbox<Self>,
+    ) {
+        out.embed(3, |out| self.raft.on_message(server, from, message, out));
+    }
+
+    fn on_timeout(&self, server: &mut Server, timer: Timer, out: &mut Outbox<Self>) {
+        if self.retries || !matches!(server.role, Role::Candidate { .. }) {
+            out.embed(3, |out| self.raft.on_timeout(server, timer, out));
+        }
+    }
+}
+
+impl Embeds<RaftTextbook> for Mutant {
+    fn inner(&self) -> &RaftTextbook {
+        &self.raft
+    }
+    fn message_of(message: Message) -> Message {
+        message
+    }
+    fn timer_of(timer: Timer) -> Timer {
+        timer
+    }
+    fn state_in(server: &Server) -> Option<&Server> {
+        Some(server)
+    }
+    fn timer_in(timer: &Timer) -> Option<Timer> {
+        Some(*timer)
+    }
+    fn event_in(_: &Nothing) -> Option<&Event> {
+        None
+    }
+}
+
+#[test]
+fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
+    let model = common::scenario(&RaftTextbookModel, "election", None, &[]);
+    let recovers =
+        model.invariants.iter().find(|it| it.name == "leader-in-the-end").expect("it has one");
+    for (retries, code) in [(true, 0), (false, 1)] {
+        let scenario = Scenario::new("mutant", Mutant { raft: model.protocol.clone(), retries }, 3)
+            .links(Links::Set)
+            .timer("elections", |_| true, Firing::Times(3))
+            .invariant(recovers.clone().seen_through());
+        let verdict = common::explored(&scenario, &common::up_to(300_000)).verdict;
+        assert_eq!(verdict.exit_code(), code, "{verdict}");
+    }
 }
