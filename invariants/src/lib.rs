@@ -124,8 +124,8 @@ pub use durability::Durability;
 pub use happened_before::HappenedBefore;
 pub use held::{Broken, Held, Value, broken};
 pub use isolation::{
-    Access, Anomaly, Dependency, Fate, Isolated, Isolation, Phenomenon, Serialization, Transaction,
-    Unfit, serialize,
+    Access, Anomaly, Dependency, Fate, Isolated, Isolation, IsolationChecker, Phenomenon,
+    Serialization, Timing, Transaction, Unfit, serialize,
 };
 pub use leader_completeness::LeaderCompleteness;
 pub use linearizable::{

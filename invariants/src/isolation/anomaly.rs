@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-/// A kind of anomaly. Those with a G are Adya's.
+/// A kind of anomaly. Those with a G are Adya's; the variants for sessions and real time are Elle's.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Phenomenon {
@@ -14,7 +14,7 @@ pub enum Phenomenon {
     TornAppends,
     /// Of two reads of a list, neither is how the other begins.
     IncompatibleOrder,
-    /// A transaction misses its own write, or sees it before it is made.
+    /// A transaction misses its own write.
     Internal,
     /// A cycle of `ww` dependencies.
     G0,
@@ -36,6 +36,30 @@ pub enum Phenomenon {
     G2Item,
     /// The reads leave the order of some writes open, and each order leads to a forbidden cycle.
     NoOrder,
+    /// A transaction reads a value that it writes only later.
+    FutureRead,
+    /// A transaction sees one write of another transaction and misses another.
+    FracturedRead,
+    /// A G0 cycle that includes session order.
+    G0Process,
+    /// A G1c cycle that includes session order.
+    G1cProcess,
+    /// A G-single cycle that includes session order.
+    GSingleProcess,
+    /// A G-nonadjacent cycle that includes session order.
+    GNonadjacentProcess,
+    /// A G2-item cycle that includes session order.
+    G2ItemProcess,
+    /// A G0 cycle that includes real-time order.
+    G0Realtime,
+    /// A G1c cycle that includes real-time order.
+    G1cRealtime,
+    /// A G-single cycle that includes real-time order.
+    GSingleRealtime,
+    /// A G-nonadjacent cycle that includes real-time order.
+    GNonadjacentRealtime,
+    /// A G2-item cycle that includes real-time order.
+    G2ItemRealtime,
 }
 
 impl Phenomenon {
@@ -68,6 +92,32 @@ impl Phenomenon {
             }
             Phenomenon::G2Item => ("G2-item", "cycle with anti-dependencies in a row (G2-item)"),
             Phenomenon::NoOrder => ("no-order", "a cycle in every order of the writes"),
+            Phenomenon::FutureRead => ("future-read", "future read"),
+            Phenomenon::FracturedRead => ("fractured-read", "fractured read"),
+            Phenomenon::G0Process => ("G0-process", "write cycle (G0-process)"),
+            Phenomenon::G1cProcess => ("G1c-process", "circular information flow (G1c-process)"),
+            Phenomenon::GSingleProcess => {
+                ("G-single-process", "cycle with one anti-dependency (G-single-process)")
+            }
+            Phenomenon::GNonadjacentProcess => (
+                "G-nonadjacent-process",
+                "cycle with anti-dependencies apart (G-nonadjacent-process)",
+            ),
+            Phenomenon::G2ItemProcess => {
+                ("G2-item-process", "cycle with anti-dependencies in a row (G2-item-process)")
+            }
+            Phenomenon::G0Realtime => ("G0-realtime", "write cycle (G0-realtime)"),
+            Phenomenon::G1cRealtime => ("G1c-realtime", "circular information flow (G1c-realtime)"),
+            Phenomenon::GSingleRealtime => {
+                ("G-single-realtime", "cycle with one anti-dependency (G-single-realtime)")
+            }
+            Phenomenon::GNonadjacentRealtime => (
+                "G-nonadjacent-realtime",
+                "cycle with anti-dependencies apart (G-nonadjacent-realtime)",
+            ),
+            Phenomenon::G2ItemRealtime => {
+                ("G2-item-realtime", "cycle with anti-dependencies in a row (G2-item-realtime)")
+            }
         }
     }
 }
@@ -82,6 +132,8 @@ pub struct Dependency {
     pub to: usize,
     /// `ww`: the later one wrote a later version. `wr`: it read what the earlier one wrote. `rw`, an
     /// anti-dependency: the earlier one read a version, and the later one wrote a later version.
+    /// `process`: the later one came later in the same session. `realtime`: it began after the earlier
+    /// one had completed.
     pub kind: &'static str,
     /// Whether no read shows the order of these versions, and the other order leads to a cycle, too.
     pub inferred: bool,
@@ -115,13 +167,21 @@ impl Anomaly {
     pub(super) fn round(cycle: Vec<Dependency>, name: &dyn Fn(usize) -> String) -> Anomaly {
         let count = |kind| cycle.iter().filter(|it| it.kind == kind).count();
         let is_anti = |at: usize| cycle[at % cycle.len()].kind == "rw";
-        let phenomenon = match count("rw") {
-            _ if cycle.iter().any(|it| it.inferred) => Phenomenon::NoOrder,
-            0 if count("wr") == 0 => Phenomenon::G0,
-            0 => Phenomenon::G1c,
-            1 => Phenomenon::GSingle,
-            _ if (0..cycle.len()).any(|at| is_anti(at) && is_anti(at + 1)) => Phenomenon::G2Item,
-            _ => Phenomenon::GNonadjacent,
+        use Phenomenon as P;
+        let [plain, process, realtime] = match count("rw") {
+            _ if cycle.iter().any(|it| it.inferred) => [P::NoOrder; 3],
+            0 if count("wr") == 0 => [P::G0, P::G0Process, P::G0Realtime],
+            0 => [P::G1c, P::G1cProcess, P::G1cRealtime],
+            1 => [P::GSingle, P::GSingleProcess, P::GSingleRealtime],
+            _ if (0..cycle.len()).any(|at| is_anti(at) && is_anti(at + 1)) => {
+                [P::G2Item, P::G2ItemProcess, P::G2ItemRealtime]
+            }
+            _ => [P::GNonadjacent, P::GNonadjacentProcess, P::GNonadjacentRealtime],
+        };
+        let phenomenon = match (count("realtime"), count("process")) {
+            (0, 0) => plain,
+            (0, _) => process,
+            _ => realtime,
         };
         let mut reason = name(cycle[0].from);
         let mut transactions = Vec::new();

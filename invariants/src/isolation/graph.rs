@@ -1,27 +1,34 @@
 //! The dependencies between transactions, as a graph whose cycles are those that a level forbids, and
 //! an order of its nodes that all edges agree with.
 //!
-//! - Read committed has no `rw` edges.
+//! - Levels up to read atomic have no `rw` edges. Read atomic adds the `ww` edges that atomic
+//!   visibility requires.
 //! - Under snapshot isolation a transaction is two nodes, its snapshot and its commit. `ww` and `wr`
 //!   lead from a commit to a snapshot, and `rw` from a snapshot to a commit. So no path has two `rw` in
 //!   a row.
 //! - Where transactions are serializable, the two are one.
+//! - Session order and real-time order lead from a commit to a snapshot. Real time passes through a
+//!   chain of nodes, one for each completion, which keeps the number of edges linear.
 
 use std::fmt::Debug;
 
-use super::versions::Versions;
-use super::{Anomaly, Dependency, Isolation};
+use super::versions::{Versions, Visible};
+use super::{Anomaly, Dependency, Fate, Halt, Isolation, Phenomenon, Poll, Timing, poll};
 use crate::sorted::sort;
 
 /// Why one node comes before another, by the numbers of versions.
 #[derive(Clone, Copy)]
 enum Cause {
-    /// No dependency of its own: from a snapshot to its commit, or from a reader to the end of a chain.
+    /// No dependency of its own: from a snapshot to its commit, or to the end of a chain or a completion.
     None,
     Overwritten(usize, usize),
     Read(usize),
     /// The first was read, and the second is later.
     Missed(usize, usize),
+    /// By its index in `Graph::visible`.
+    Visible(usize),
+    Session,
+    RealTime,
 }
 
 #[derive(Clone, Copy)]
@@ -44,9 +51,9 @@ pub(super) struct Chain {
 
 pub(super) struct Graph<'a, N> {
     versions: &'a Versions<'a, N>,
-    /// Nodes for each transaction. The ends of chains are numbered behind these.
+    /// Nodes for each transaction. The ends of chains and the completions are numbered after these.
     width: usize,
-    level: Isolation,
+    visible: Vec<Visible>,
     edges: Vec<Edge>,
     /// By node: the edges that leave it, and those that come to it.
     leaving: Vec<Vec<usize>>,
@@ -66,13 +73,18 @@ pub(super) struct Graph<'a, N> {
 
 impl<'a, N: Debug> Graph<'a, N> {
     /// The dependencies that the reads show, or a short cycle among them.
-    pub(super) fn of(versions: &'a Versions<'a, N>, level: Isolation) -> Result<Self, Anomaly> {
-        let width = if level == Isolation::SnapshotIsolation { 2 } else { 1 };
+    pub(super) fn of(
+        versions: &'a Versions<'a, N>,
+        level: Isolation,
+        timings: &[Timing],
+        may_go_on: Poll<'_>,
+    ) -> Result<Self, Halt> {
+        let width = if level.has_snapshots() { 2 } else { 1 };
         let nodes = width * versions.committed.len();
         let mut graph = Graph {
             versions,
             width,
-            level,
+            visible: Vec::new(),
             edges: Vec::new(),
             leaving: vec![Vec::new(); nodes],
             coming: vec![Vec::new(); nodes],
@@ -86,8 +98,9 @@ impl<'a, N: Debug> Graph<'a, N> {
         for snapshot in (0..nodes).step_by(2).filter(|_| width == 2) {
             graph.link(snapshot, snapshot + 1, Cause::None);
         }
-        let anti = level != Isolation::ReadCommitted;
+        let anti = level.has_anti_dependencies();
         for heads in versions.heads() {
+            poll(may_go_on)?;
             let ends = anti && heads.len() > 1;
             let mut chains: Vec<Chain> =
                 heads.iter().map(|head| graph.chain(*head, anti, ends)).collect();
@@ -101,14 +114,79 @@ impl<'a, N: Debug> Graph<'a, N> {
                 graph.open.push(chains);
             }
         }
+        if level == Isolation::ReadAtomic {
+            graph.link_visible(versions.visible(may_go_on)?);
+        }
+        if level.orders_sessions() {
+            graph.link_sessions(timings);
+        }
+        if level.orders_real_time() {
+            graph.link_real_time(timings);
+        }
+        poll(may_go_on)?;
         graph.reached = vec![None; graph.leaving.len()];
         match graph.arrange().as_slice() {
             [] => Ok(graph),
             closing => {
                 let cycle = graph.short_cycle(closing);
-                Err(graph.anomaly(&cycle))
+                Err(graph.anomaly(&cycle).into())
             }
         }
+    }
+
+    fn link_visible(&mut self, orders: Vec<Visible>) {
+        let versions = self.versions;
+        let writer = |version| versions.writer(version).expect("it is not the empty one");
+        for (at, order) in orders.iter().enumerate() {
+            self.link(writer(order.older), writer(order.newer), Cause::Visible(at));
+        }
+        self.visible = orders;
+    }
+
+    /// Puts each committed transaction after the last acknowledged one of its session.
+    fn link_sessions(&mut self, timings: &[Timing]) {
+        let committed = (0..timings.len()).filter(|at| self.versions.committed[*at]);
+        let mut ordered: Vec<_> =
+            committed.filter_map(|at| Some((timings[at].session?, at))).collect();
+        sort(&mut ordered);
+        let mut last = None;
+        for ((session, _), at) in ordered {
+            if let Some((_, before)) = last.filter(|(other, _)| *other == session) {
+                self.link(self.commit(before), self.snapshot(at), Cause::Session);
+            }
+            if self.versions.fate(at) == Fate::Committed {
+                last = Some((session, at));
+            }
+        }
+    }
+
+    /// Puts each committed transaction after all that were acknowledged before it began.
+    fn link_real_time(&mut self, timings: &[Timing]) {
+        let versions = self.versions;
+        let acknowledged = (0..timings.len()).filter(|at| versions.fate(*at) == Fate::Committed);
+        let mut ends: Vec<_> =
+            acknowledged.filter_map(|at| Some((timings[at].ended?, at))).collect();
+        sort(&mut ends);
+        let first = self.nodes();
+        for &(_, at) in &ends {
+            let completion = self.add_node();
+            self.link(self.commit(at), completion, Cause::None);
+            if completion > first {
+                self.link(completion - 1, completion, Cause::None);
+            }
+        }
+        for (at, timing) in timings.iter().enumerate().filter(|(at, _)| versions.committed[*at]) {
+            let before = ends.partition_point(|(ended, _)| Some(*ended) < timing.begun);
+            if before > 0 {
+                self.link(first + before - 1, self.snapshot(at), Cause::RealTime);
+            }
+        }
+    }
+
+    fn add_node(&mut self) -> usize {
+        self.leaving.push(Vec::new());
+        self.coming.push(Vec::new());
+        self.nodes() - 1
     }
 
     /// Adds the dependencies within the chain that begins there.
@@ -134,10 +212,8 @@ impl<'a, N: Debug> Graph<'a, N> {
             version = next;
         }
         let readers = &versions.readers[version];
-        let end = (ends && !readers.is_empty()).then_some(self.leaving.len());
+        let end = (ends && !readers.is_empty()).then(|| self.add_node());
         if let Some(end) = end {
-            self.leaving.push(Vec::new());
-            self.coming.push(Vec::new());
             for &reader in readers {
                 self.link(self.snapshot(reader), end, Cause::None);
             }
@@ -224,7 +300,7 @@ impl<'a, N: Debug> Graph<'a, N> {
                 }
             }
         }
-        // The end of a chain stands right behind its last reader.
+        // A node that is no transaction comes right after its last predecessor.
         for end in self.width * self.versions.committed.len()..self.nodes() {
             let readers = self.coming[end].iter().map(|edge| place[self.edges[*edge].from]);
             place[end] = readers.max().flatten();
@@ -346,12 +422,23 @@ impl<'a, N: Debug> Graph<'a, N> {
         let versions = self.versions;
         let mut edges: Vec<&Edge> =
             cycle.iter().filter(|edge| !matches!(edge.cause, Cause::None)).collect();
+        // Session order and real-time order are transitive, so a run of either is one dependency.
+        let is_run = |at: usize| {
+            let causes = (edges[at].cause, edges[(at + 1) % edges.len()].cause);
+            matches!(causes, (Cause::Session, Cause::Session) | (Cause::RealTime, Cause::RealTime))
+        };
+        let ends: Vec<&Edge> =
+            (0..edges.len()).filter(|at| !is_run(*at)).map(|at| edges[at]).collect();
+        if !ends.is_empty() {
+            edges = ends;
+        }
         let first = (0..edges.len()).min_by_key(|at| edges[*at].to).expect("a cycle has edges");
         edges.rotate_left(first + 1);
         let mut from = edges[edges.len() - 1].to / self.width;
-        // Read committed has held, so a cycle without `rw` rests on an order that only snapshots force.
-        let is_forced = self.level != Isolation::ReadCommitted
-            && edges.iter().all(|it| it.choice.is_none() && !matches!(it.cause, Cause::Missed(..)));
+        // Without an `rw` edge, nothing in the cycle shows why an update precedes the other writes.
+        let is_forced =
+            edges.iter().all(|it| it.choice.is_none() && !matches!(it.cause, Cause::Missed(..)));
+        let mut readers = Vec::new();
         let mut dependencies = Vec::new();
         for edge in edges {
             let to = edge.to / self.width;
@@ -370,10 +457,23 @@ impl<'a, N: Debug> Graph<'a, N> {
                 Cause::Missed(one, later) => {
                     ("rw", format!("{}, before {}", read(from, one), versions.making(later)))
                 }
+                Cause::Visible(at) => {
+                    readers.push(self.visible[at].reader);
+                    ("ww", versions.describe(self.visible[at]))
+                }
+                Cause::Session => {
+                    let (from, to) = (versions.name(from), versions.name(to));
+                    ("process", format!("{from} committed before the same process began {to}"))
+                }
+                Cause::RealTime => {
+                    let (from, to) = (versions.name(from), versions.name(to));
+                    ("realtime", format!("{from} committed before {to} began"))
+                }
                 Cause::None => unreachable!("these are left out"),
             };
-            let leaps =
-                matches!(edge.cause, Cause::Overwritten(one, _) if versions.next[one].is_none());
+            let is_last_update =
+                |one: usize| versions.next[one].is_none() && versions.is_update[one];
+            let leaps = matches!(edge.cause, Cause::Overwritten(one, _) if is_last_update(one));
             let inferred = edge.choice.is_some() || is_forced && leaps;
             if inferred {
                 reason += " (the other order of these writes leads to a cycle, too)";
@@ -381,6 +481,13 @@ impl<'a, N: Debug> Graph<'a, N> {
             dependencies.push(Dependency { from, to, kind, inferred, reason });
             from = to;
         }
-        Anomaly::round(dependencies, &|transaction| versions.name(transaction))
+        let mut anomaly = Anomaly::round(dependencies, &|transaction| versions.name(transaction));
+        for reader in readers {
+            anomaly.phenomenon = Phenomenon::FracturedRead;
+            if !anomaly.transactions.contains(&reader) {
+                anomaly.transactions.push(reader);
+            }
+        }
+        anomaly
     }
 }

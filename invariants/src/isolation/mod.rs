@@ -1,11 +1,13 @@
-//! Isolation of transactions: read committed, snapshot isolation, serializable.
+//! Isolation of transactions, from read uncommitted to strict serializable.
 //!
-//! `versions` finds who wrote what was read, and what is wrong with single reads. `graph` has the
-//! dependencies that follow, and their cycles. `search` orders the writes whose order no read shows.
-//! `anomaly` puts what is wrong into words. Only this file knows the types of keys and values.
+//! `level` defines the levels. `versions` finds the writer of each value that was read, and the
+//! anomalies of single reads. `graph` builds the dependencies and finds their cycles. `search` orders
+//! the writes whose order no read shows. `anomaly` describes what was found. Only this file knows the
+//! types of keys and values.
 
 mod anomaly;
 mod graph;
+mod level;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -18,46 +20,8 @@ use std::fmt::{self, Debug, Display};
 use crate::{Held, Value, broken};
 pub use anomaly::{Anomaly, Dependency, Phenomenon};
 use graph::Graph;
+pub use level::Isolation;
 use versions::Versions;
-
-/// What a database promises of transactions that run at the same time. Each level promises all that
-/// the one before does.
-///
-/// At each, the transactions that committed did so in some order, and each reads its own writes.
-/// That order need not be the one in which they ran, not even of one client.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
-pub enum Isolation {
-    /// Each read sees what had been committed at some moment before its transaction commits. It is
-    /// Adya's PL-2: no aborted or intermediate reads, and no cycle of `ww` and `wr` dependencies.
-    ReadCommitted,
-    /// All reads of a transaction see the same moment, and from then until it commits nobody else
-    /// commits a write of a key that it writes. Every cycle has two `rw` dependencies in a row
-    /// (Cerone and Gotsman, 2016).
-    SnapshotIsolation,
-    /// The transactions seem to run one after the other. It is Adya's PL-3: there is no cycle.
-    Serializable,
-}
-
-impl Isolation {
-    /// What it is called in a sentence.
-    pub fn words(self) -> &'static str {
-        match self {
-            Isolation::ReadCommitted => "read committed",
-            Isolation::SnapshotIsolation => "snapshot isolation",
-            Isolation::Serializable => "serializable",
-        }
-    }
-
-    /// The level below it.
-    pub fn weaker(self) -> Option<Isolation> {
-        match self {
-            Isolation::ReadCommitted => None,
-            Isolation::SnapshotIsolation => Some(Isolation::ReadCommitted),
-            Isolation::Serializable => Some(Isolation::SnapshotIsolation),
-        }
-    }
-}
 
 /// One operation of a transaction. A key is a register or a list, and is empty at first. No value is
 /// written to a key twice, so that a read shows whose write it saw.
@@ -94,6 +58,20 @@ pub struct Transaction<N, K, V> {
     pub fate: Fate,
     /// What it did, in order.
     pub accesses: Vec<Access<K, V>>,
+}
+
+/// When a transaction ran. A field that is `None` orders nothing.
+///
+/// Only a transaction that is [`Fate::Committed`] precedes others: one of unknown outcome may commit
+/// at any later time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Timing {
+    /// The session, and a number that increases with each transaction of that session.
+    pub session: Option<(usize, usize)>,
+    /// When the client began the transaction.
+    pub begun: Option<usize>,
+    /// When the client learned the outcome. The transaction precedes those that began strictly later.
+    pub ended: Option<usize>,
 }
 
 /// What [`serialize`] has found.
@@ -139,7 +117,7 @@ impl Error for Unfit {}
 /// Alvaro, *Elle*, 2020), in about linear time. A forbidden cycle among them is the reason. Where
 /// there is none, the writes whose order no read shows are put into one. That is NP-complete, and quick
 /// where the history is about in the order of its commits. `may_go_on` is told now and then how many
-/// steps this search has taken, and may end it. Read committed needs no search.
+/// steps this search has taken, and may end it. Levels up to read atomic need no search.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
@@ -161,30 +139,121 @@ impl Error for Unfit {}
 ///
 /// # Errors
 /// Two writes that may have committed put the same value into one key, or a key is both a register
-/// and a list.
+/// and a list. The level considers sessions or real time, which takes an [`IsolationChecker`].
 pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
     history: &[Transaction<N, K, V>],
     level: Isolation,
     may_go_on: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Serialization, Unfit> {
-    let history = Numbered::of(history);
-    let versions = Versions::written(&history)?;
-    Ok(ordered(versions, level, may_go_on).unwrap_or_else(Serialization::Violated))
+    let mut may_go_on = |steps: Option<u64>| steps.is_none_or(&mut *may_go_on);
+    let checker = IsolationChecker::new(history, &[], &mut may_go_on);
+    let found = checker.expect("only the search stops").check(level, &mut may_go_on)?;
+    Ok(found.expect("only the search stops"))
 }
 
-/// Looks for the gravest anomalies first.
-fn ordered<N: Debug>(
-    mut versions: Versions<'_, N>,
-    level: Isolation,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
-) -> Result<Serialization, Anomaly> {
-    versions.read()?;
-    let order = Graph::of(&versions, Isolation::ReadCommitted)?.commits();
-    if level == Isolation::ReadCommitted {
-        return Ok(Serialization::Holds { order });
+/// Checks one history against any number of levels, including those that consider sessions and real
+/// time. See [`serialize`] for the method.
+///
+/// Both methods call `may_go_on` often and stop when it returns `false`. Its argument is `None` during
+/// the passes over the history, and the number of steps during the search for an order of the writes.
+///
+/// ```
+/// use splitbrain_invariants::Access::{Read, Write};
+/// use splitbrain_invariants::{Fate, Isolation, IsolationChecker, Serialization, Timing, Transaction};
+///
+/// // The read begins after the write has completed, and misses it.
+/// let history = [
+///     Transaction { name: 'a', fate: Fate::Committed, accesses: vec![Write("x", 1)] },
+///     Transaction { name: 'b', fate: Fate::Committed, accesses: vec![Read("x", None)] },
+/// ];
+/// let timings = [0, 2].map(|at| Timing { session: None, begun: Some(at), ended: Some(at + 1) });
+/// let checker = IsolationChecker::new(&history, &timings, &mut |_| true).expect("not stopped");
+/// let at = |level| checker.check(level, &mut |_| true);
+/// assert!(matches!(at(Isolation::Serializable)?, Some(Serialization::Holds { .. })));
+/// let Some(Serialization::Violated(anomaly)) = at(Isolation::StrictSerializable)? else { panic!() };
+/// assert_eq!(anomaly.phenomenon.name(), "G-single-realtime");
+/// # Ok::<(), splitbrain_invariants::Unfit>(())
+/// ```
+pub struct IsolationChecker<'a, N> {
+    history: Numbered<'a, N>,
+    timings: &'a [Timing],
+}
+
+impl<'a, N: Debug> IsolationChecker<'a, N> {
+    /// Indexes a history. `timings` has an entry for each transaction, or is empty. Returns `None` if
+    /// it was stopped.
+    pub fn new<K: Ord + Debug, V: Ord + Debug>(
+        history: &'a [Transaction<N, K, V>],
+        timings: &'a [Timing],
+        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Option<Self> {
+        Some(IsolationChecker { history: Numbered::of(history, may_go_on)?, timings })
     }
-    versions.read_from_snapshots()?;
-    search::order_writes(Graph::of(&versions, level)?, may_go_on)
+
+    /// Checks the history against `level`. Returns `None` if it was stopped before the search, and
+    /// [`Serialization::Open`] if it was stopped during the search.
+    ///
+    /// # Errors
+    /// Two writes that may have committed put the same value into one key, a key is both a register
+    /// and a list, or the level needs timings and there is not one for each transaction.
+    pub fn check(
+        &self,
+        level: Isolation,
+        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Result<Option<Serialization>, Unfit> {
+        if level.orders_sessions() && self.timings.len() != self.history.transactions.len() {
+            let reason = format!("{} needs the timing of each transaction", level.words());
+            return Err(Unfit { transactions: [0, 0], reason });
+        }
+        Ok(match self.order(Versions::written(&self.history)?, level, may_go_on) {
+            Ok(found) => Some(found),
+            Err(Halt::Found(anomaly)) => Some(Serialization::Violated(anomaly)),
+            Err(Halt::Stopped) => None,
+        })
+    }
+
+    /// Looks for the most severe anomalies first.
+    fn order(
+        &self,
+        mut versions: Versions<'_, N>,
+        level: Isolation,
+        may_go_on: Poll<'_>,
+    ) -> Result<Serialization, Halt> {
+        match level {
+            Isolation::ReadUncommitted => versions.read_uncommitted(may_go_on)?,
+            _ => versions.read(level.reads_own_writes(), may_go_on)?,
+        }
+        if level.implies(Isolation::ReadAtomic) || level.has_anti_dependencies() {
+            Graph::of(&versions, Isolation::ReadCommitted, &[], may_go_on)?;
+            versions.check_repeated_reads()?;
+        }
+        if !level.has_anti_dependencies() {
+            let order = Graph::of(&versions, level, &[], may_go_on)?.commits();
+            return Ok(Serialization::Holds { order });
+        }
+        versions.order_updates()?;
+        let graph = Graph::of(&versions, level, self.timings, may_go_on)?;
+        Ok(search::order_writes(graph, &mut |steps| may_go_on(Some(steps)))?)
+    }
+}
+
+/// The callback of an [`IsolationChecker`].
+type Poll<'a> = &'a mut dyn FnMut(Option<u64>) -> bool;
+
+/// Why a pass over the history ended early.
+enum Halt {
+    Found(Anomaly),
+    Stopped,
+}
+
+impl From<Anomaly> for Halt {
+    fn from(anomaly: Anomaly) -> Halt {
+        Halt::Found(anomaly)
+    }
+}
+
+fn poll(may_go_on: Poll<'_>) -> Result<(), Halt> {
+    if may_go_on(None) { Ok(()) } else { Err(Halt::Stopped) }
 }
 
 /// A history with numbers for its keys, and for the values of each key. Names keep their type, so that
@@ -197,10 +266,14 @@ struct Numbered<'a, N> {
 }
 
 impl<'a, N> Numbered<'a, N> {
-    fn of<K: Ord + Debug, V: Ord + Debug>(history: &'a [Transaction<N, K, V>]) -> Self {
+    fn of<K: Ord + Debug, V: Ord + Debug>(
+        history: &'a [Transaction<N, K, V>],
+        may_go_on: Poll<'_>,
+    ) -> Option<Self> {
         let mut all = Numbered { transactions: Vec::new(), keys: Vec::new(), values: Vec::new() };
         let mut keys: BTreeMap<&K, (usize, BTreeMap<&V, usize>)> = BTreeMap::new();
         for Transaction { name, fate, accesses } in history {
+            poll(may_go_on).ok()?;
             let mut numbered = Vec::with_capacity(accesses.len());
             for access in accesses {
                 let (Access::Read(key, _)
@@ -229,7 +302,7 @@ impl<'a, N> Numbered<'a, N> {
             }
             all.transactions.push(Transaction { name, fate: *fate, accesses: numbered });
         }
-        all
+        Some(all)
     }
 }
 
@@ -237,7 +310,8 @@ impl<'a, N> Numbered<'a, N> {
 ///
 /// Tell it of a transaction as [`Fate::Unknown`] before anybody can read its writes, and again when its
 /// client knows more. It keeps them all and judges them anew, as [`serialize`] does, for a later read
-/// can close a cycle through any. So it suits searches and runs of some dozen transactions.
+/// can close a cycle through any. So it suits searches and runs of some dozen transactions. It knows no
+/// timings, so a level that considers sessions or real time is reported as broken.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};

@@ -1,9 +1,14 @@
-//! Isolation is held to a table of the known anomalies, and to its definition on random histories.
+//! Checks the levels against a table of known anomalies, and against their definitions on random
+//! histories.
+
+mod definition;
+mod elle;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Isolation::{ReadCommitted, Serializable, SnapshotIsolation};
 use super::*;
+use definition::{Definition, after};
 
 type One = Transaction<usize, char, u32>;
 /// A register is a list of which reads see the last value.
@@ -60,8 +65,9 @@ fn each_anomaly_is_forbidden_from_its_level_on() {
         ("ax1 ax2 | ax3 | lx132", all, "torn-appends"),
         ("ax1 ax2 | lx2", all, "torn-appends"),
         ("ax1 | ax2 | lx12 | lx2", all, "incompatible-order"),
-        ("wx1 rx", all, "internal"),
-        ("rx1 wx1", all, "internal"),
+        ("wx1 rx", snapshots, "internal"),
+        ("ax1 ax2 lx1 | lx12", snapshots, "internal"),
+        ("rx1 wx1", all, "future-read"),
         ("ax1 ay1 | ax2 ay2 | lx12 ly21", all, "G0"),
         ("! wx1 | rx1", all, "G1a"),
         ("! ax1 | ax2 | lx12", all, "G1a"),
@@ -161,78 +167,6 @@ impl Dice {
     }
 }
 
-/// The value that an access writes to its key.
-fn written(access: &Access<char, u32>) -> Option<(char, u32)> {
-    match access {
-        Access::Write(key, value) | Access::Append(key, value) => Some((*key, *value)),
-        Access::Read(..) | Access::ReadList(..) => None,
-    }
-}
-
-/// The store behind these accesses.
-fn after(store: &Store, accesses: &[Access<char, u32>]) -> Store {
-    let mut store = store.clone();
-    for (key, value) in accesses.iter().filter_map(written) {
-        store.entry(key).or_default().push(value);
-    }
-    store
-}
-
-/// The definition: whether a transaction may commit next, the store having been in these states.
-fn may_commit(one: &One, states: &[Store], level: Isolation) -> bool {
-    let now = &states[states.len() - 1];
-    let sees = |at: usize, state: &Store| {
-        let own = &one.accesses[..at];
-        let of = |state: &Store, key: &char| after(state, own).remove(key).unwrap_or_default();
-        match &one.accesses[at] {
-            _ if one.fate != Fate::Committed => true,
-            Access::Read(key, value) => of(state, key).last() == value.as_ref(),
-            // It appends to the list as that is when it commits.
-            Access::ReadList(key, list)
-                if own.iter().filter_map(written).any(|it| it.0 == *key) =>
-            {
-                of(now, key) == *list
-            }
-            Access::ReadList(key, list) => of(state, key) == *list,
-            Access::Write(..) | Access::Append(..) => true,
-        }
-    };
-    let all = || 0..one.accesses.len();
-    let keys = || one.accesses.iter().filter_map(written).map(|(key, _)| key);
-    match level {
-        ReadCommitted => all().all(|at| states.iter().rev().any(|state| sees(at, state))),
-        SnapshotIsolation => states.iter().rev().any(|state| {
-            keys().all(|key| state.get(&key) == now.get(&key)) && all().all(|at| sees(at, state))
-        }),
-        Serializable => all().all(|at| sees(at, now)),
-    }
-}
-
-/// Tries every order of those that are left. One of unknown fate may stay out.
-fn some_order_fits(left: &[&One], states: &mut Vec<Store>, level: Isolation) -> bool {
-    left.iter().all(|one| one.fate != Fate::Committed)
-        || (0..left.len()).any(|at| {
-            if left[at].fate == Fate::Aborted || !may_commit(left[at], states, level) {
-                return false;
-            }
-            states.push(after(&states[states.len() - 1], &left[at].accesses));
-            let fits = some_order_fits(&[&left[..at], &left[at + 1..]].concat(), states, level);
-            states.pop();
-            fits
-        })
-}
-
-/// Holds an order of commits to the definition.
-fn assert_explains(order: &[usize], history: &[One], level: Isolation) {
-    let mut states = vec![Store::new()];
-    for one in order.iter().map(|at| &history[*at]) {
-        assert!(one.fate != Fate::Aborted && may_commit(one, &states, level), "{history:?}");
-        states.push(after(&states[states.len() - 1], &one.accesses));
-    }
-    let mut committed = (0..history.len()).filter(|at| history[*at].fate == Fate::Committed);
-    assert!(committed.all(|at| order.contains(&at)), "{history:?}");
-}
-
 /// How a database is run, and how carelessly it works.
 #[derive(Clone, Copy)]
 struct Trial {
@@ -285,23 +219,30 @@ fn recorded(trial: Trial, dice: &mut Dice) -> Vec<One> {
     history.into_iter().map(|(_, one)| one).collect()
 }
 
-/// Holds the verdicts on a history to the definition, and returns what was found.
-fn held_to_the_definition(history: &[One]) -> [Option<Phenomenon>; 3] {
-    LEVELS.map(|level| match judged(history, level) {
+/// Checks the verdict at `level` against the definition, and returns the anomaly.
+fn compare(history: &[One], timings: &[Timing], level: Isolation) -> Option<Phenomenon> {
+    let definition = Definition { history, timings, level };
+    let checker = IsolationChecker::new(history, timings, &mut |_| true).expect("not stopped");
+    match checker.check(level, &mut |_| true).expect("unique values").expect("not stopped") {
         Serialization::Holds { order } => {
-            assert_explains(&order, history, level);
+            assert!(definition.allows(&order), "{level:?}, {order:?}: {history:?} {timings:?}");
             None
         }
         Serialization::Violated(anomaly) => {
-            let all: Vec<&One> = history.iter().collect();
-            let fits = some_order_fits(&all, &mut vec![Store::new()], level);
-            assert!(!fits, "{level:?}, {anomaly}: {history:?}");
+            assert!(!definition.holds(), "{level:?}, {anomaly}: {history:?} {timings:?}");
             let next = anomaly.cycle.iter().cycle().skip(1);
             assert!(anomaly.cycle.iter().zip(next).all(|(one, next)| one.to == next.from));
+            for it in anomaly.cycle.iter().filter(|it| ["process", "realtime"].contains(&it.kind)) {
+                assert!(definition.precedes(it.from, it.to), "{anomaly}: {timings:?}");
+            }
             Some(anomaly.phenomenon)
         }
         Serialization::Open { .. } => panic!("nothing ends the search"),
-    })
+    }
+}
+
+fn held_to_the_definition(history: &[One]) -> [Option<Phenomenon>; 3] {
+    LEVELS.map(|level| compare(history, &[], level))
 }
 
 fn cases(usual: usize) -> usize {
@@ -327,6 +268,7 @@ fn verdicts_on_random_histories_are_those_of_the_definition() {
             let from = match found {
                 None => continue,
                 Some(Phenomenon::NoOrder | Phenomenon::G2Item) => at.max(1),
+                Some(Phenomenon::Internal) => 1,
                 Some(found) => usize::from(*found > Phenomenon::G1c),
             };
             assert!(verdicts[from..].iter().all(Option::is_some), "{verdicts:?}");
@@ -336,6 +278,87 @@ fn verdicts_on_random_histories_are_those_of_the_definition() {
     }
     assert!(held.iter().all(|histories| *histories >= 10), "levels are told apart: {held:?}");
     assert!(found.len() >= 12, "most kinds of anomaly are among them: {found:?}");
+}
+
+/// Times near the order of the commits. A session is a sequence of transactions that do not overlap.
+fn timed(history: &[One], dice: &mut Dice) -> Vec<Timing> {
+    let (spread, mut free_from) = (1 + dice.below(12), Vec::new());
+    let timing = |one: &One| {
+        let begun = 3 * one.name + dice.below(spread);
+        let ended = begun + dice.below(spread);
+        let idle = (0..free_from.len()).filter(|at| free_from[*at] < begun);
+        let session = idle.into_iter().find(|_| dice.below(2) == 0).unwrap_or(free_from.len());
+        free_from.resize(free_from.len().max(session + 1), 0);
+        free_from[session] = ended;
+        let known = dice.below(10) > 0;
+        Timing {
+            session: Some((session, begun)),
+            begun: known.then_some(begun),
+            ended: Some(ended),
+        }
+    };
+    history.iter().map(timing).collect()
+}
+
+#[test]
+fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
+    let (mut dice, mut found, mut apart) = (Dice(5), BTreeSet::new(), BTreeSet::new());
+    for _ in 0..cases(3_000) {
+        let keys = 1 + dice.below(3);
+        let trial = Trial {
+            transactions: 2 + dice.below(4),
+            keys,
+            lists: dice.below(keys + 1),
+            lag: dice.below(4),
+            slips: 3 + dice.below(40),
+            disorder: dice.below(6),
+        };
+        let history = recorded(trial, &mut dice);
+        let timings = timed(&history, &mut dice);
+        let verdicts = Isolation::ALL.iter().map(|it| (*it, compare(&history, &timings, *it)));
+        let verdicts: Vec<_> = verdicts.collect();
+        for (holding, _) in verdicts.iter().filter(|(_, anomaly)| anomaly.is_none()) {
+            let violated = verdicts.iter().filter(|(_, anomaly)| anomaly.is_some());
+            apart.extend(violated.map(|(level, _)| (*holding, *level)));
+        }
+        found.extend(verdicts.into_iter().filter_map(|(_, anomaly)| anomaly));
+    }
+    // A level implies another exactly if no history separates them.
+    for one in Isolation::ALL {
+        for other in Isolation::ALL {
+            assert_eq!(one.implies(*other), !apart.contains(&(*one, *other)), "{one:?} {other:?}");
+        }
+    }
+    assert!(found.len() >= 20, "most kinds of anomaly occur: {found:?}");
+}
+
+#[test]
+fn a_level_that_needs_timings_does_not_pass_without_them() {
+    for level in Isolation::ALL {
+        let found = serialize(&history("wx1 | rx"), *level, &mut |_| true);
+        assert_eq!(found.is_err(), level.orders_sessions(), "{level:?}");
+    }
+}
+
+#[test]
+fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
+    let (history, timings) = (history("wx1 wy1 | rx1 ry1"), [Timing::default(); 2]);
+    assert!(IsolationChecker::new(&history, &timings, &mut |_| false).is_none());
+    let checker = IsolationChecker::new(&history, &timings, &mut |_| true).expect("not stopped");
+    for level in Isolation::ALL {
+        for allowed in 0.. {
+            let mut polls = 0;
+            let found = checker.check(*level, &mut |_| {
+                polls += 1;
+                polls <= allowed
+            });
+            assert_eq!(found == Ok(None), polls > allowed, "{level:?}");
+            if polls <= allowed {
+                assert!(polls > history.len(), "{level:?}");
+                break;
+            }
+        }
+    }
 }
 
 /// The history without an order, shuffled, and with up to two reads less.

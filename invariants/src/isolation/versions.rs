@@ -3,10 +3,14 @@
 //! A transaction makes one version of each key that it writes. That has the number of the last value
 //! that it wrote there. The empty versions with which keys begin are numbered behind the values.
 
+mod weak;
+
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use super::{Access, Anomaly, Fate, Numbered, Phenomenon, Unfit};
+use super::{Access, Anomaly, Fate, Halt, Numbered, Phenomenon, Poll, Unfit, poll};
+
+pub(super) use weak::Visible;
 
 /// Where a value was written.
 #[derive(Clone, Copy)]
@@ -31,6 +35,8 @@ pub(super) struct Versions<'a, N> {
     /// By version: the one right behind it, and whether it is right behind another.
     pub(super) next: Vec<Option<usize>>,
     follows: Vec<bool>,
+    /// By version: whether only its writer's read, and no list, puts it right after another.
+    pub(super) is_update: Vec<bool>,
     /// Who read which version of a key, and made which.
     updates: Vec<(usize, usize, usize)>,
     /// The first transaction that read two versions of a key, and these.
@@ -49,6 +55,7 @@ impl<'a, N: Debug> Versions<'a, N> {
             readers: vec![Vec::new(); versions],
             next: vec![None; versions],
             follows: vec![false; versions],
+            is_update: vec![false; versions],
             updates: Vec::new(),
             unrepeated: None,
         };
@@ -85,16 +92,22 @@ impl<'a, N: Debug> Versions<'a, N> {
         Ok(())
     }
 
-    fn has_aborted(&self, transaction: usize) -> bool {
-        self.history.transactions[transaction].fate == Fate::Aborted
+    pub(super) fn fate(&self, transaction: usize) -> Fate {
+        self.history.transactions[transaction].fate
     }
 
-    /// Finds which version each read saw, and what lists show of the order of versions. What is wrong
-    /// here is wrong at every level.
-    pub(super) fn read(&mut self) -> Result<(), Anomaly> {
+    fn has_aborted(&self, transaction: usize) -> bool {
+        self.fate(transaction) == Fate::Aborted
+    }
+
+    /// Finds the version that each read saw, and the order of versions that lists show. Read
+    /// committed forbids every anomaly found here, except that a transaction may miss its own writes
+    /// unless `reads_own_writes` is set.
+    pub(super) fn read(&mut self, reads_own_writes: bool, may_go_on: Poll<'_>) -> Result<(), Halt> {
         let history = self.history;
         let mut longest: Vec<(usize, &[usize])> = vec![(0, &[]); history.keys.len()];
         for (reader, transaction) in history.transactions.iter().enumerate() {
+            poll(may_go_on)?;
             let mut own: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
             let mut saw: BTreeMap<usize, usize> = BTreeMap::new();
             for access in &transaction.accesses {
@@ -107,6 +120,9 @@ impl<'a, N: Debug> Versions<'a, N> {
                     Access::ReadList(key, list) => (*key, list.as_slice()),
                 };
                 let own = own.get(&key).map_or(&[][..], Vec::as_slice);
+                if reads_own_writes {
+                    self.check_own_writes(reader, key, seen, own)?;
+                }
                 let Some(version) = self.version_seen(reader, key, seen, own)? else { continue };
                 if self.is_list[key] {
                     longest[key] = self.longer(longest[key], (reader, seen))?;
@@ -132,7 +148,43 @@ impl<'a, N: Debug> Versions<'a, N> {
         Ok(())
     }
 
-    /// The version of somebody else that a read shows, behind these writes of its own transaction.
+    /// Checks that a read shows `own`, the earlier writes of its transaction to the key.
+    fn check_own_writes(
+        &self,
+        reader: usize,
+        key: usize,
+        seen: &[usize],
+        own: &[usize],
+    ) -> Result<(), Anomaly> {
+        let visible = if self.is_list[key] { own } else { &own[own.len().saturating_sub(1)..] };
+        if seen.ends_with(visible) {
+            return Ok(());
+        }
+        let (name, key, wrote) = (self.name(reader), self.history.keys[key], self.list(own));
+        let reason =
+            format!("{name} wrote {wrote} to key {key:?}, and then read {} there", self.list(seen));
+        Err(Anomaly::of(Phenomenon::Internal, &[reader], reason))
+    }
+
+    /// Returns the write of a value that `reader` saw.
+    fn write_seen(&self, reader: usize, value: usize) -> Result<Write, Anomaly> {
+        self.writes[value].ok_or_else(|| {
+            let reason = format!("{}, which nobody wrote", self.reading(reader, value));
+            Anomaly::of(Phenomenon::GarbageRead, &[reader], reason)
+        })
+    }
+
+    fn duplicate(&self, reader: usize, value: usize) -> Anomaly {
+        let reason = format!("{} twice", self.reading(reader, value));
+        Anomaly::of(Phenomenon::DuplicateAppend, &[reader], reason)
+    }
+
+    fn reading(&self, reader: usize, value: usize) -> String {
+        format!("{} read {} in {}", self.name(reader), self.value(value), self.key(value))
+    }
+
+    /// Returns the version by another transaction that a read shows, if it shows one. `own` holds the
+    /// reader's earlier writes to the key, of which the read may show the first few.
     fn version_seen(
         &mut self,
         reader: usize,
@@ -140,32 +192,24 @@ impl<'a, N: Debug> Versions<'a, N> {
         seen: &[usize],
         own: &[usize],
     ) -> Result<Option<usize>, Anomaly> {
-        let others = match own.last() {
-            None => Some(seen),
-            Some(_) if self.is_list[key] => seen.strip_suffix(own),
-            Some(last) if seen == [*last] => return Ok(None),
-            Some(_) => None,
-        };
-        let Some(others) = others else {
-            let (name, key, wrote) = (self.name(reader), self.history.keys[key], self.list(own));
-            let reason = format!(
-                "{name} wrote {wrote} to key {key:?}, and then read {} there",
-                self.list(seen)
-            );
-            return Err(Anomaly::of(Phenomenon::Internal, &[reader], reason));
+        let shown = own.iter().position(|value| Some(value) == seen.last());
+        let others = match shown {
+            Some(_) if !self.is_list[key] => return Ok(None),
+            Some(last) => seen.strip_suffix(&own[..=last]).unwrap_or(seen),
+            None => seen,
         };
         for (at, &value) in others.iter().enumerate() {
             let wrong = |phenomenon, among: &[usize], which: String| {
-                let (name, key, value) = (self.name(reader), self.key(value), self.value(value));
-                Err(Anomaly::of(phenomenon, among, format!("{name} read {value} in {key}{which}")))
+                Err(Anomaly::of(phenomenon, among, self.reading(reader, value) + &which))
             };
-            let Some(Write { transaction: writer, version, .. }) = self.writes[value] else {
-                return wrong(Phenomenon::GarbageRead, &[reader], ", which nobody wrote".into());
-            };
-            if writer == reader && own.contains(&value) {
-                return wrong(Phenomenon::DuplicateAppend, &[reader], " twice".into());
+            let Write { transaction: writer, version, .. } = self.write_seen(reader, value)?;
+            if writer == reader && seen[at + 1..].contains(&value) {
+                return Err(self.duplicate(reader, value));
+            } else if writer == reader && own.contains(&value) {
+                let which = format!(", out of place among its own appends: {}", self.list(seen));
+                return wrong(Phenomenon::TornAppends, &[reader], which);
             } else if writer == reader {
-                return wrong(Phenomenon::Internal, &[reader], ", before it wrote that".into());
+                return wrong(Phenomenon::FutureRead, &[reader], ", before it wrote that".into());
             } else if self.has_aborted(writer) {
                 let which = format!(", which {} wrote, and that aborted", self.name(writer));
                 return wrong(Phenomenon::G1a, &[reader, writer], which);
@@ -208,9 +252,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         for &value in list {
             let write = self.writes[value].expect("garbage was found before");
             if std::mem::replace(&mut listed[value], true) {
-                let (name, key, value) = (self.name(reader), self.key(value), self.value(value));
-                let reason = format!("{name} read {value} in {key} twice");
-                return Err(Anomaly::of(Phenomenon::DuplicateAppend, &[reader], reason));
+                return Err(self.duplicate(reader, value));
             }
             let unfinished = last.filter(|(value, write)| write.version != *value);
             if write.before != unfinished.map(|(value, _)| value) {
@@ -232,15 +274,20 @@ impl<'a, N: Debug> Versions<'a, N> {
         Ok(())
     }
 
-    /// Adds what follows from snapshot isolation on: a transaction sees one version of a key, and if
-    /// it writes the key, its own version is the next.
-    pub(super) fn read_from_snapshots(&mut self) -> Result<(), Anomaly> {
+    /// Checks that each transaction saw one version of each key.
+    pub(super) fn check_repeated_reads(&self) -> Result<(), Anomaly> {
         if let Some((reader, first, then)) = self.unrepeated {
             let (name, key) = (self.name(reader), self.key(first));
             let (first, then) = (self.state(first), self.state(then));
             let reason = format!("{name} read {key} {first}, and then {then}");
             return Err(Anomaly::of(Phenomenon::NonRepeatableRead, &[reader], reason));
         }
+        Ok(())
+    }
+
+    /// Adds what snapshot isolation and repeatable read imply: if a transaction reads and writes a
+    /// key, its own version is the next.
+    pub(super) fn order_updates(&mut self) -> Result<(), Anomaly> {
         let mut updated = vec![None; self.next.len()];
         for (updater, read, made) in std::mem::take(&mut self.updates) {
             if let Some(other) = updated[read].replace(updater) {
@@ -252,6 +299,7 @@ impl<'a, N: Debug> Versions<'a, N> {
             // Where a list has shown another order, the dependencies form a cycle.
             if self.next[read].is_none() && !self.follows[made] {
                 self.join(read, made);
+                self.is_update[made] = true;
             }
         }
         Ok(())

@@ -1,0 +1,126 @@
+//! What read uncommitted and read atomic infer from the reads.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+
+use super::super::{Access, Anomaly, Halt, Phenomenon, Poll, poll};
+use super::Versions;
+
+/// An order of two versions of a key that read atomic requires: `reader` read `witness`, so it saw
+/// `older`, which the same transaction wrote. It also read `newer`.
+#[derive(Clone, Copy)]
+pub(in super::super) struct Visible {
+    pub(in super::super) reader: usize,
+    pub(in super::super) witness: usize,
+    pub(in super::super) older: usize,
+    pub(in super::super) newer: usize,
+}
+
+/// The longest list that is a prefix of some read of a key and contradicts no other read.
+#[derive(Clone, Default)]
+struct Agreed {
+    reader: usize,
+    list: Vec<usize>,
+    /// Whether two reads continue the list differently.
+    forks: bool,
+}
+
+impl Agreed {
+    fn add(&mut self, reader: usize, list: Vec<usize>) {
+        if let Some(at) = self.list.iter().zip(&list).position(|(one, other)| one != other) {
+            self.list.truncate(at);
+            self.forks = true;
+        } else if !self.forks && list.len() > self.list.len() {
+            (self.reader, self.list) = (reader, list);
+        }
+    }
+}
+
+impl<N: Debug> Versions<'_, N> {
+    /// Orders the committed appends as far as all reads agree on their order. A read may be dirty, so
+    /// it creates no dependency and does not prove that a writer committed.
+    pub(in super::super) fn read_uncommitted(&mut self, may_go_on: Poll<'_>) -> Result<(), Halt> {
+        let history = self.history;
+        let mut agreed = vec![Agreed::default(); history.keys.len()];
+        for (reader, transaction) in history.transactions.iter().enumerate() {
+            poll(may_go_on)?;
+            for access in &transaction.accesses {
+                let (key, seen) = match access {
+                    Access::Write(..) | Access::Append(..) => continue,
+                    Access::Read(key, value) => (*key, value.as_slice()),
+                    Access::ReadList(key, list) => (*key, list.as_slice()),
+                };
+                let (mut distinct, mut committed) = (BTreeSet::new(), Vec::new());
+                for &value in seen {
+                    let writer = self.write_seen(reader, value)?.transaction;
+                    if !distinct.insert(value) {
+                        return Err(self.duplicate(reader, value).into());
+                    }
+                    committed.extend(self.committed[writer].then_some(value));
+                }
+                if self.is_list[key] {
+                    agreed[key].add(reader, committed);
+                }
+            }
+        }
+        let mut listed = vec![false; history.values.len()];
+        for (key, Agreed { reader, list, .. }) in agreed.into_iter().enumerate() {
+            self.follow(key, reader, &list, &mut listed)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the orders of versions that atomic visibility requires. Each transaction must have
+    /// read at most one version of each key.
+    pub(in super::super) fn visible(&self, may_go_on: Poll<'_>) -> Result<Vec<Visible>, Halt> {
+        // By transaction and key: the version that it read, and the version that it wrote.
+        let mut read = vec![BTreeMap::new(); self.committed.len()];
+        let mut wrote = read.clone();
+        for (version, readers) in self.readers.iter().enumerate() {
+            poll(may_go_on)?;
+            for &reader in readers {
+                read[reader].insert(self.key_of(version), version);
+            }
+            if let Some(write) = self.writes.get(version).copied().flatten() {
+                wrote[write.transaction].insert(self.key_of(version), write.version);
+            }
+        }
+        let mut orders = Vec::new();
+        for (reader, read) in read.iter().enumerate() {
+            poll(may_go_on)?;
+            let sources = read.values().filter_map(|seen| Some((self.writer(*seen)?, *seen)));
+            for (writer, witness) in sources.collect::<BTreeMap<usize, usize>>() {
+                let wrote = &wrote[writer];
+                let keys = if wrote.len() < read.len() { wrote.keys() } else { read.keys() };
+                for (&older, &newer) in keys.filter_map(|key| wrote.get(key).zip(read.get(key))) {
+                    let order = Visible { reader, witness, older, newer };
+                    match self.writer(newer) {
+                        Some(other) if other == writer => {}
+                        Some(_) => orders.push(order),
+                        None => {
+                            let (among, reason) = ([reader, writer], self.describe(order));
+                            let phenomenon = Phenomenon::FracturedRead;
+                            return Err(Anomaly::of(phenomenon, &among, reason).into());
+                        }
+                    }
+                }
+            }
+        }
+        Ok(orders)
+    }
+
+    /// Describes the reads that require an order.
+    pub(in super::super) fn describe(&self, order: Visible) -> String {
+        let Visible { reader, witness, older, newer } = order;
+        format!(
+            "{} to {} and {} to {}; {} read the first key {} and the second {}",
+            self.making(witness),
+            self.key(witness),
+            self.value(older),
+            self.key(older),
+            self.name(reader),
+            self.state(witness),
+            self.state(newer)
+        )
+    }
+}
