@@ -1,17 +1,23 @@
-//! Beginnings and ends put together: which operations there are, and what became of each.
+//! Pairs starts with ends: the operations of a history, and the outcome of each.
+
+mod drains;
 
 use std::collections::BTreeMap;
 
 use super::datum::Datum;
-use super::objects::{DEQUEUE, DRAIN, ENQUEUE};
-use super::record::{Process, Record, Records, Type};
+use super::function::Function;
+use super::record::{Lane, Process, Record, Records, Type, Unchecked};
 use super::{Misread, Place};
 
-/// What became of an operation.
+pub(crate) use drains::Turn;
+
+/// The outcome of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum End {
-    /// It ended, with this value if one is there.
+    /// It completed, with this value if the record has one.
     Ok(Option<Datum>),
+    /// A cas found another value.
+    Refused,
     Fail,
     Unknown,
 }
@@ -20,38 +26,26 @@ pub(crate) enum End {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Call {
     pub(crate) process: Process,
-    pub(crate) f: String,
-    /// What it is about, where there are several.
+    /// Whether `process` identifies one sequential client.
+    pub(crate) is_session: bool,
+    pub(crate) function: Function,
+    /// The spelling of the function, for messages only.
+    pub(crate) f: Box<str>,
+    /// The key, if the history has keys.
     pub(crate) key: Option<Datum>,
-    /// What it was asked with.
+    /// The argument.
     pub(crate) value: Datum,
     pub(crate) begun: Place,
-    /// Where its end is, and what that says.
     pub(crate) ended: Option<Place>,
     pub(crate) end: End,
+    /// Why the answer, if it has one, cannot be checked.
+    pub(crate) unchecked: Option<Unchecked>,
+    /// The place of a dequeue within a drain.
+    pub(crate) turn: Option<Turn>,
 }
 
-impl Call {
-    fn is_drain(&self) -> bool {
-        DRAIN.contains(&self.f.as_str())
-    }
-
-    /// What became of the dequeues that a drain is made of.
-    fn drained(&self, most: usize) -> Result<Vec<End>, Misread> {
-        match &self.end {
-            End::Fail => Ok(vec![End::Fail]),
-            End::Unknown => Ok(vec![End::Unknown; most]),
-            End::Ok(None | Some(Datum::Nil)) => Ok(Vec::new()),
-            End::Ok(Some(Datum::List(values) | Datum::Set(values))) => {
-                Ok(values.iter().map(|value| End::Ok(Some(value.clone()))).collect())
-            }
-            End::Ok(Some(other)) => Err(Misread::at(
-                self.ended.unwrap_or(self.begun),
-                format!("a drain is ok with all that came out, as a list; found {other}"),
-            )),
-        }
-    }
-}
+/// The operations that have not ended, by number.
+type Open = BTreeMap<(Process, Lane), usize>;
 
 /// The operations of a history, and in which order they began and ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -81,52 +75,21 @@ impl Calls {
         let keys = keys_of(&records.records, keyed)?;
         let mut calls =
             Calls { keyed: keys != Keys::None, skipped: records.skipped, ..Calls::default() };
-        let mut open: BTreeMap<Process, usize> = BTreeMap::new();
+        let mut open = Open::new();
         for record in records.records {
             match record.kind {
                 Type::Invoke => calls.begin(record, keys, &mut open)?,
-                Type::Ok | Type::Fail | Type::Info => calls.finish(record, keys, &mut open)?,
+                _ => calls.finish(record, keys, &mut open)?,
             }
         }
-        match calls.calls.iter().any(Call::is_drain) {
+        match calls.calls.iter().any(|call| call.function == Function::Drain) {
             true => calls.without_drains(),
             false => Ok(calls),
         }
     }
 
-    /// The same with the dequeues that drains are made of in their place, all at the same time. One of
-    /// unknown outcome may have taken as many as were ever put in.
-    fn without_drains(self) -> Result<Calls, Misread> {
-        let put_in = |call: &&Call| ENQUEUE.contains(&call.f.as_str());
-        let most = self.calls.iter().filter(put_in).count();
-        let mut numbers: BTreeMap<usize, std::ops::Range<usize>> = BTreeMap::new();
-        let mut calls = Calls { calls: Vec::new(), events: Vec::new(), ..self };
-        for &event in &self.events {
-            if let Some(numbers) = numbers.get(&event) {
-                calls.events.extend(numbers.clone());
-                continue;
-            }
-            let (first, call) = (calls.calls.len(), &self.calls[event]);
-            match call.is_drain() {
-                false => calls.calls.push(call.clone()),
-                true => {
-                    let one = |end| Call { f: DEQUEUE[0].to_string(), end, ..call.clone() };
-                    calls.calls.extend(call.drained(most)?.into_iter().map(one));
-                }
-            }
-            numbers.insert(event, first..calls.calls.len());
-            calls.events.extend(first..calls.calls.len());
-        }
-        Ok(calls)
-    }
-
-    fn begin(
-        &mut self,
-        record: Record,
-        keys: Keys,
-        open: &mut BTreeMap<Process, usize>,
-    ) -> Result<(), Misread> {
-        if let Some(&other) = open.get(&record.process) {
+    fn begin(&mut self, record: Record, keys: Keys, open: &mut Open) -> Result<(), Misread> {
+        if let Some(&other) = open.get(&(record.process.clone(), record.lane)) {
             let line = self.calls[other].begun.line;
             return Err(Misread::at(
                 record.place,
@@ -138,28 +101,27 @@ impl Calls {
             ));
         }
         let (key, value) = apart(&record, keys)?;
-        open.insert(record.process.clone(), self.calls.len());
+        open.insert((record.process.clone(), record.lane), self.calls.len());
         self.events.push(self.calls.len());
         self.calls.push(Call {
             process: record.process,
+            is_session: record.is_session,
+            function: record.function,
             f: record.f,
             key,
             value: value.unwrap_or(Datum::Nil),
             begun: record.place,
             ended: None,
             end: End::Unknown,
+            unchecked: record.unchecked,
+            turn: None,
         });
         Ok(())
     }
 
-    fn finish(
-        &mut self,
-        record: Record,
-        keys: Keys,
-        open: &mut BTreeMap<Process, usize>,
-    ) -> Result<(), Misread> {
+    fn finish(&mut self, record: Record, keys: Keys, open: &mut Open) -> Result<(), Misread> {
         let wrong = |what: String| Err(Misread::at(record.place, what));
-        let Some(number) = open.remove(&record.process) else {
+        let Some(number) = open.remove(&(record.process.clone(), record.lane)) else {
             // Jepsen logs what its processes have to say as info.
             if record.kind == Type::Info {
                 self.skipped += 1;
@@ -171,14 +133,23 @@ impl Calls {
             ));
         };
         let call = &mut self.calls[number];
-        if call.f != record.f {
+        if ![call.function, Function::Transaction].contains(&record.function) {
             return wrong(format!(
                 "process {} ends {}, and has begun {} in line {}; expected the end of that",
                 record.process, record.f, call.f, call.begun.line
             ));
         }
         call.ended = Some(record.place);
+        call.unchecked = record.unchecked;
         call.end = match record.kind {
+            Type::Negative => {
+                self.events.push(number);
+                match call.function {
+                    Function::Cas => End::Refused,
+                    Function::Acquire | Function::Release => End::Ok(Some(Datum::Bool(false))),
+                    _ => End::Ok(Some(Datum::Nil)),
+                }
+            }
             Type::Fail => End::Fail,
             Type::Info => End::Unknown,
             Type::Invoke | Type::Ok => {
@@ -213,7 +184,7 @@ impl Calls {
 /// expected, new.
 fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
     match record.value.as_ref()? {
-        Datum::List(values) if record.f == "cas" && values.len() == 3 => {
+        Datum::List(values) if record.function == Function::Cas && values.len() == 3 => {
             Some((values[0].clone(), Datum::List(values[1..].to_vec())))
         }
         value => value.pair().map(|(key, value)| (key.clone(), value.clone())),
@@ -227,15 +198,15 @@ fn keys_of(records: &[Record], keyed: Option<bool>) -> Result<Keys, Misread> {
     let without = begun.iter().find(|record| record.key.is_none());
     let tuples = || {
         // A pair is also what a cas is asked with, and anything can be written.
-        let sure = |record: &&Record| match (record.f.as_str(), pair_of(record)) {
+        let sure = |record: &&Record| match (record.function, pair_of(record)) {
             (_, None) => false,
-            ("cas", Some((_, value))) => value.pair().is_some(),
+            (Function::Cas, Some((_, value))) => value.pair().is_some(),
             (_, Some((_, value))) => value == Datum::Nil || keyed == Some(true),
         };
         !begun.is_empty()
             && begun.iter().all(|record| pair_of(record).is_some_and(|(key, _)| key != Datum::Nil))
             && begun.iter().any(sure)
-            && begun.iter().all(|record| record.f != "cas" || sure(record))
+            && begun.iter().all(|record| record.function != Function::Cas || sure(record))
     };
     let keys = match (with, without) {
         (Some(with), Some(without)) => {

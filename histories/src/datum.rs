@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// A value. Two that are written alike are equal; floats are never computed with.
+/// A value. The readers put numbers, instants and UUIDs in a canonical form, so `==` compares values
+/// and not spellings.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Datum {
     /// `null`, `nil`.
@@ -11,7 +12,7 @@ pub enum Datum {
     Bool(bool),
     /// A whole number that has room.
     Int(i64),
-    /// Any other number, as it is written.
+    /// Any other number, in a canonical form.
     Number(String),
     /// A text.
     Text(String),
@@ -23,11 +24,19 @@ pub enum Datum {
     Set(Vec<Datum>),
     /// Sorted by keys.
     Map(Vec<(Datum, Datum)>),
-    /// A value of EDN with a tag that means nothing here.
+    /// A value of EDN with a tag. A character has a backslash as its tag.
     Tagged(String, Box<Datum>),
 }
 
+/// The tag of a character, which no file can use as a tag.
+const CHARACTER: &str = "\\";
+
 impl Datum {
+    /// The character that has this name after the backslash.
+    pub(super) fn character(name: String) -> Datum {
+        Datum::Tagged(CHARACTER.to_string(), Box::new(Datum::Name(name)))
+    }
+
     /// A set of these.
     pub(super) fn set(mut values: Vec<Datum>) -> Datum {
         values.sort();
@@ -93,6 +102,7 @@ impl fmt::Display for Datum {
                 }
                 f.write_str("}")
             }
+            Datum::Tagged(tag, name) if tag == CHARACTER => write!(f, "{tag}{name}"),
             Datum::Tagged(tag, value) => write!(f, "#{tag} {value}"),
         }
     }
@@ -106,7 +116,7 @@ impl From<serde_json::Value> for Datum {
             Value::Bool(value) => Datum::Bool(value),
             Value::Number(number) => match number.as_i64() {
                 Some(number) => Datum::Int(number),
-                None => Datum::Number(number.to_string()),
+                None => super::number::number(&number.to_string()),
             },
             Value::String(text) => Datum::Text(text),
             Value::Array(values) => Datum::List(values.into_iter().map(Datum::from).collect()),

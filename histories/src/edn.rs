@@ -6,21 +6,21 @@
 use std::fmt;
 
 use super::datum::Datum;
-use super::{Misread, Place};
-
-/// Values are nested no deeper than that.
-const DEEPEST: usize = 64;
+use super::number::number;
+use super::time::instant;
+use super::{MAX_DEPTH, Misread, Place};
 
 /// Reads values one after the other.
 pub(super) struct Reader<'a> {
     rest: &'a str,
     place: Place,
+    /// The depth of the value being read, from 1.
     depth: usize,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a str) -> Reader<'a> {
-        Reader { rest: text, place: Place { line: 1, column: 1 }, depth: 0 }
+        Reader { rest: text, place: Place { line: 1, column: 1 }, depth: 1 }
     }
 
     /// The next value and where it begins; nothing at the end of the text.
@@ -96,8 +96,12 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A value that has to be there, one level deeper.
+    /// Reads a value that must be there, one level deeper. Every recursion of the reader passes here.
     fn inner(&mut self, expected: impl fmt::Display) -> Result<Datum, Misread> {
+        if self.depth == MAX_DEPTH {
+            return Err(Misread::too_deep(self.place));
+        }
+        self.depth += 1;
         self.skip_blanks()?;
         if self.peek().is_none() {
             return Err(Misread::at(
@@ -105,11 +109,6 @@ impl<'a> Reader<'a> {
                 format!("expected {expected}, and the text ends; is the file cut off?"),
             ));
         }
-        if self.depth == DEEPEST {
-            let what = format!("values are nested more than {DEEPEST} deep; this is no history");
-            return Err(Misread::at(self.place, what));
-        }
-        self.depth += 1;
         let datum = self.datum();
         self.depth -= 1;
         datum
@@ -134,11 +133,7 @@ impl<'a> Reader<'a> {
                     Some(sign) if sign.is_alphabetic() => {
                         let tag = self.token();
                         let value = self.inner(format_args!("a value behind #{tag}"))?;
-                        Ok(match tag {
-                            // What an operation is called as a record of Clojure.
-                            "jepsen.history.Op" | "jepsen.history/Op" => value,
-                            _ => Datum::Tagged(tag.to_string(), Box::new(value)),
-                        })
+                        Ok(tagged(tag, value))
                     }
                     Some('#') => {
                         self.next();
@@ -178,7 +173,7 @@ impl<'a> Reader<'a> {
     fn map(&mut self) -> Result<Datum, Misread> {
         let place = self.place;
         self.next();
-        let mut fields: Vec<(Datum, Datum)> = Vec::with_capacity(8);
+        let mut fields: Vec<(Datum, Place, Datum)> = Vec::with_capacity(8);
         loop {
             self.skip_blanks()?;
             let here = self.place;
@@ -186,14 +181,18 @@ impl<'a> Reader<'a> {
                 None => return Err(unclosed(place, '}')),
                 Some('}') => {
                     self.next();
-                    return Ok(Datum::map(fields));
+                    fields.sort();
+                    if let Some(two) = fields.windows(2).find(|two| two[0].0 == two[1].0) {
+                        let (key, place, _) = &two[1];
+                        let what = format!("the key {key} is there twice; keep one");
+                        return Err(Misread::at(*place, what));
+                    }
+                    let fields = fields.into_iter().map(|(key, _, value)| (key, value));
+                    return Ok(Datum::Map(fields.collect()));
                 }
                 Some(_) => {}
             }
             let key = self.inner("a key")?;
-            if fields.iter().any(|(other, _)| *other == key) {
-                return Err(Misread::at(here, format!("the key {key} is there twice; keep one")));
-            }
             self.skip_blanks()?;
             if self.peek() == Some('}') {
                 return Err(Misread::at(
@@ -202,7 +201,7 @@ impl<'a> Reader<'a> {
                 ));
             }
             let value = self.inner(format_args!("a value for {key}"))?;
-            fields.push((key, value));
+            fields.push((key, here, value));
         }
     }
 
@@ -270,20 +269,17 @@ impl<'a> Reader<'a> {
         self.next();
         let mut name = self.next().map(String::from).unwrap_or_default();
         name.push_str(self.token());
-        Ok(Datum::Text(match name.as_str() {
-            "newline" => "\n".to_string(),
-            "space" => " ".to_string(),
-            "tab" => "\t".to_string(),
-            "return" => "\r".to_string(),
-            "backspace" => "\u{8}".to_string(),
-            "formfeed" => "\u{c}".to_string(),
-            _ => match name.strip_prefix('u').filter(|digits| digits.len() == 4) {
-                Some(digits) => u32::from_str_radix(digits, 16)
-                    .ok()
-                    .and_then(char::from_u32)
-                    .map_or_else(|| name.clone(), String::from),
-                None => name,
-            },
+        let code = name.strip_prefix('u').filter(|digits| digits.len() == 4);
+        let code = code.and_then(|digits| char::from_u32(u32::from_str_radix(digits, 16).ok()?));
+        let name = code.map_or(name, String::from);
+        Ok(Datum::character(match name.as_str() {
+            "\n" => "newline".to_string(),
+            " " => "space".to_string(),
+            "\t" => "tab".to_string(),
+            "\r" => "return".to_string(),
+            "\u{8}" => "backspace".to_string(),
+            "\u{c}" => "formfeed".to_string(),
+            _ => name,
         }))
     }
 
@@ -314,8 +310,7 @@ impl<'a> Reader<'a> {
             ":" => Err(Misread::at(place, "expected a keyword behind `:`, such as :read")),
             _ if first == Some(':') => Ok(Datum::Name(token[1..].to_string())),
             _ if digit(first) || (matches!(first, Some('-' | '+')) && digit(second)) => {
-                let plain = token.strip_suffix('N').unwrap_or(token);
-                Ok(plain.parse().map_or_else(|_| Datum::Number(token.to_string()), Datum::Int))
+                Ok(number(token))
             }
             _ => Ok(Datum::Name(token.to_string())),
         }
@@ -329,6 +324,18 @@ impl<'a> Reader<'a> {
             ),
         )
     }
+}
+
+/// Interprets the tags that EDN and Jepsen define.
+fn tagged(tag: &str, value: Datum) -> Datum {
+    let value = match (tag, value) {
+        // An event printed as a Clojure record.
+        ("jepsen.history.Op" | "jepsen.history/Op", value) => return value,
+        ("inst", Datum::Text(text)) => Datum::Text(instant(&text).unwrap_or(text)),
+        ("uuid", Datum::Text(text)) => Datum::Text(text.to_ascii_lowercase()),
+        (_, value) => value,
+    };
+    Datum::Tagged(tag.to_string(), Box::new(value))
 }
 
 pub(super) fn unclosed(begun: Place, end: char) -> Misread {
@@ -362,11 +369,11 @@ mod tests {
             (":read\n  :a/b sym - -a", vec!["1:1 read", "2:3 a/b", "2:8 sym", "2:12 -", "2:14 -a"]),
             (
                 r#""a\n\"é\u0041" \a \newline"#,
-                vec![r#"1:1 "a\n\"éA""#, r#"1:16 "a""#, r#"1:19 "\n""#],
+                vec![r#"1:1 "a\n\"éA""#, r"1:16 \a", r"1:19 \newline"],
             ),
             ("[1 (2 #{3}) {:a 1, :b [nil]}]", vec!["1:1 [1 [2 #{3}] {a 1, b [nil]}]"]),
             ("#{2 1 2} {:b 1 :a 2}", vec!["1:1 #{1 2}", "1:10 {a 2, b 1}"]),
-            ("#:a{:b 1 :_/c 2} \\u0041", vec!["1:1 {a/b 1, c 2}", "1:18 \"A\""]),
+            ("#:a{:b 1 :_/c 2} \\u0041", vec!["1:1 {a/b 1, c 2}", "1:18 \\A"]),
             ("#_ 1 2 [#_{:a 1} 3 #_4]", vec!["1:6 2", "1:8 [3]"]),
             ("#jepsen.history.Op{:a 1} #inst \"x\"", vec!["1:1 {a 1}", "1:26 #inst \"x\""]),
         ] {
@@ -389,7 +396,7 @@ mod tests {
             ("# 1", "line 1, column 1: expected a tag or a set behind `#`"),
             ("#inst", "line 1, column 6: expected a value behind #inst, and the text ends"),
             ("[:]", "line 1, column 2: expected a keyword behind `:`"),
-            (&"[".repeat(100), "line 1, column 66: values are nested more than 64 deep"),
+            (&"[".repeat(200), "line 1, column 129: values are nested more than 128 deep"),
         ] {
             let refused = read(text).expect_err(text);
             assert!(refused.starts_with(expected), "{text}: {refused}");

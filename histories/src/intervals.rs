@@ -1,114 +1,216 @@
-//! Operations written as one record each, with their beginning and their end, as programs that use
-//! Porcupine keep them: taken apart into events.
+//! Operations written as one record each, with a start and an end, as programs that use Porcupine keep
+//! them.
+
+use std::collections::BTreeMap;
 
 use super::datum::Datum;
+use super::function::{Function, field, is_one_of};
+use super::record::{
+    Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, process_of,
+};
 use super::time::moment;
 use super::{Misread, Place};
 
-const BEGUN: [&str; 4] = ["call", "start", "begin", "invoke"];
-const ENDED: [&str; 4] = ["return", "end", "finish", "complete"];
+const BEGUN: &[&str] = &["call", "start", "begin", "invoke"];
+const ENDED: &[&str] = &["return", "end", "finish", "complete"];
+const FUNCTION: &[&str] = &["f", "op", "operation"];
+const UNKNOWN: &[&str] = &["unknown", "timed-out"];
+/// Either a flag, or the time that the client was prepared to wait.
+const TIMEOUT: &[&str] = &["timeout"];
+const STATUS: &[&str] = &["status", "outcome"];
+const OK: &[&str] = &["ok", "success", "succeeded", "swapped"];
+const ERROR: &[&str] = &["error", "err"];
+const EXISTS: &[&str] = &["exists", "found"];
 
-/// Whether a record is a whole operation: it has a beginning and no type.
+const SHAPE: &str = "an operation with its start and its end needs an op and both times";
+
+/// Returns whether a record is a whole operation: it has a start and no type.
 pub(super) fn is_interval(event: &Datum) -> bool {
-    of(event, &["type"]).is_none() && of(event, &BEGUN).is_some()
+    field(event, &["type"]).is_none() && field(event, BEGUN).is_some()
 }
 
-/// A field by one of its names, in large or small letters.
-fn of<'a>(event: &'a Datum, names: &[&str]) -> Option<&'a Datum> {
-    let Datum::Map(fields) = event else { return None };
-    let is = |key: &Datum| {
-        key.word().is_some_and(|key| names.iter().any(|name| key.eq_ignore_ascii_case(name)))
-    };
-    fields.iter().find(|(key, _)| is(key)).map(|(_, value)| value)
+/// How a file uses `"ok": false`, which shows what else it could mean.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct OkUsage {
+    /// A cas, an acquire or a release has it.
+    pub(crate) on_conditional: bool,
+    /// A read or a dequeue has it.
+    pub(crate) on_fetch: bool,
+    /// Another operation has it, or a read or a dequeue that also has a value.
+    pub(crate) on_completed: bool,
+    /// An operation that is not conditional has `"ok": true`.
+    pub(crate) true_elsewhere: bool,
 }
 
-/// What a record says of the operation's outcome: `ok`, `fail` if it had no effect, or `info` if nobody
-/// knows. Fields that say nothing of it are an `ok`.
-fn outcome(f: &str, operation: &Datum, output: Option<&Datum>) -> Result<&'static str, String> {
-    let says = |names: &[&str]| {
-        let in_output = output.and_then(|output| of(output, names));
-        in_output.or_else(|| of(operation, names)).filter(|said| **said != Datum::Nil)
-    };
-    if matches!(says(&["unknown", "timeout", "timedout"]), Some(Datum::Bool(true))) {
-        return Ok("info");
+/// The fields of a record that say how its operation ended.
+struct Response<'a> {
+    operation: &'a Datum,
+    output: Option<&'a Datum>,
+    value: Option<&'a Datum>,
+}
+
+impl<'a> Response<'a> {
+    /// Returns the values of these fields, in the output and beside it.
+    fn all(&self, names: &'a [&'a str]) -> impl Iterator<Item = &'a Datum> {
+        let maps = self.output.into_iter().chain([self.operation]);
+        let values = maps.flat_map(move |map| names.iter().filter_map(move |it| field(map, &[it])));
+        values.filter(|value| **value != Datum::Nil)
     }
-    if let Some(status) = says(&["status", "outcome"]) {
-        let word = status.word().unwrap_or_default().to_ascii_lowercase();
-        return match word.as_str() {
-            "ok" | "success" | "succeeded" | "done" | "committed" => Ok("ok"),
-            "fail" | "failed" | "rejected" | "refused" | "aborted" => Ok("fail"),
-            "info" | "unknown" | "error" | "timeout" | "indeterminate" => Ok("info"),
+
+    /// Returns whether one of these fields is `wanted`.
+    fn has(&self, names: &'a [&'a str], wanted: bool) -> Result<bool, String> {
+        let mut found = false;
+        for value in self.all(names) {
+            match value {
+                Datum::Bool(value) => found |= *value == wanted,
+                _ => return Err(format!("true or false as `{}`, found {value}", names[0])),
+            }
+        }
+        Ok(found)
+    }
+
+    fn status(&self) -> Result<Option<Type>, String> {
+        let Some(status) = self.all(STATUS).next() else { return Ok(None) };
+        match status.word().unwrap_or_default().to_ascii_lowercase().as_str() {
+            "ok" | "success" | "succeeded" | "done" | "committed" => Ok(Some(Type::Ok)),
+            "fail" | "failed" | "rejected" | "refused" | "aborted" => Ok(Some(Type::Fail)),
+            "info" | "unknown" | "error" | "timeout" | "indeterminate" => Ok(Some(Type::Info)),
             _ => Err(format!("ok, fail or unknown as the status, found {status}")),
-        };
-    }
-    match (says(&["ok", "success"]), says(&["error", "err"])) {
-        // A cas that was refused has changed nothing; of others that is not known.
-        (Some(Datum::Bool(false)), _) if f == "cas" => Ok("fail"),
-        (Some(Datum::Bool(false)), _) | (_, Some(_)) => Ok("info"),
-        _ => Ok("ok"),
-    }
-}
-
-/// The events of these operations, by their times.
-pub(super) fn as_events(
-    mut operations: Vec<(Place, Datum)>,
-) -> Result<Vec<(Place, Datum)>, Misread> {
-    let mut events = Vec::new();
-    // Of one client, the earlier operation comes first, so that equal times do not part them.
-    let begun = |(_, operation): &(Place, Datum)| {
-        of(operation, &BEGUN).and_then(|time| moment(time).ok().flatten())
-    };
-    operations.sort_by_cached_key(begun);
-    for (place, operation) in operations {
-        let missing = |what: &str| {
-            let how =
-                "an operation with its start and its end needs a client, an op, and both times";
-            Misread::at(place, format!("expected {what}: {how}"))
-        };
-        let at = |names: &[&str]| match of(&operation, names) {
-            None => Ok(None),
-            Some(time) => {
-                let known = moment(time).map_err(|what| Misread::at(place, what))?;
-                Ok(known.map(|moment| (moment, time)))
-            }
-        };
-        let client = of(&operation, &["process", "client", "clientid", "client_id"]);
-        let client = client.ok_or_else(|| missing("a client"))?;
-        let asked = of(&operation, &["input"]).unwrap_or(&operation);
-        let f = of(asked, &["f", "op", "operation"]).ok_or_else(|| missing("an op"))?;
-        // Who keeps one `value` for each operation has what was read there.
-        let reads =
-            matches!(f.word(), Some("read" | "get")) && of(&operation, &["input"]).is_none();
-        let value = of(&operation, &["value"]).filter(|_| reads);
-        let output = of(&operation, &["output"]).or(value);
-        let kind = outcome(f.word().unwrap_or_default(), &operation, output);
-        let kind = kind.map_err(|what| missing(&what))?;
-        let answered = match output {
-            Some(output @ Datum::Map(_)) => of(output, &["value"]),
-            output => output,
-        };
-        let event = |kind: &str, value: Option<&Datum>, time: &Datum| {
-            let text = |text: &str| Datum::Name(text.to_string());
-            let fields = [
-                ("process", Some(client.clone())),
-                ("type", Some(text(kind))),
-                ("f", Some(f.clone())),
-                ("key", of(asked, &["key"]).cloned()),
-                ("value", value.cloned()),
-                ("time", Some(time.clone())),
-            ];
-            let there = fields.into_iter().filter_map(|(name, value)| Some((text(name), value?)));
-            (place, Datum::Map(there.collect()))
-        };
-        let (begun, from) = at(&BEGUN)?.ok_or_else(|| missing("a start"))?;
-        events.push((begun, event("invoke", of(asked, &["value"]).filter(|_| !reads), from)));
-        if let Some((ended, to)) = at(&ENDED)? {
-            if ended < begun {
-                return Err(missing(&format!("an end behind its start {from}, found {to}")));
-            }
-            events.push((ended, event(kind, answered.filter(|_| kind == "ok"), to)));
         }
     }
-    events.sort_by_key(|(time, _)| *time);
-    Ok(events.into_iter().map(|(_, event)| event).collect())
+}
+
+impl Records {
+    /// Returns how an operation ended, and why its answer cannot be checked.
+    fn outcome(
+        &mut self,
+        function: Function,
+        response: &Response<'_>,
+    ) -> Result<(Type, Option<Unchecked>), String> {
+        let has_error = response.all(ERROR).any(is_error);
+        let timed_out = response.all(TIMEOUT).any(|value| *value == Datum::Bool(true));
+        match (timed_out || response.has(UNKNOWN, true)?, response.status()?) {
+            (true, _) | (_, Some(Type::Info)) => return Ok((Type::Info, None)),
+            (_, Some(Type::Fail)) => {
+                return Ok((Type::Fail, has_error.then_some(Unchecked::Error)));
+            }
+            (_, None) if has_error => return Ok((Type::Info, Some(Unchecked::Error))),
+            _ => {}
+        }
+        let is_conditional = function.is_conditional();
+        let usage = &mut self.ok_usage;
+        usage.true_elsewhere |= !is_conditional && response.has(OK, true)?;
+        if response.has(OK, false)? {
+            usage.on_conditional |= is_conditional;
+            usage.on_fetch |= function.fetches();
+            usage.on_completed |=
+                !is_conditional && (!function.fetches() || response.value.is_some());
+            match self.dialect.ok_false {
+                Some(OkFalse::Failed) => return Ok((Type::Fail, Some(Unchecked::OkFalse))),
+                Some(OkFalse::Unknown) => return Ok((Type::Info, Some(Unchecked::OkFalse))),
+                _ if is_conditional => return Ok((Type::Negative, None)),
+                Some(OkFalse::Missing) if function.fetches() => return Ok((Type::Negative, None)),
+                Some(OkFalse::Unused) => {}
+                Some(OkFalse::Missing) | None => return Ok((Type::Info, Some(Unchecked::OkFalse))),
+            }
+        }
+        let is_negative = function.fetches() && response.has(EXISTS, false)?
+            || is_conditional && response.value == Some(&Datum::Bool(false));
+        Ok((if is_negative { Type::Negative } else { Type::Ok }, None))
+    }
+
+    /// Adds the start of a whole operation and, if it has one, its end.
+    pub(super) fn add_interval(&mut self, place: Place, operation: &Datum) -> Result<(), Misread> {
+        let missing = |what: &str| Misread::at(place, format!("expected {what}: {SHAPE}"));
+        let time = |names| {
+            field(operation, names)
+                .map_or(Ok(None), moment)
+                .map_err(|what| Misread::at(place, what))
+        };
+        let (begun, ended) = (time(BEGUN)?.ok_or_else(|| missing("a start"))?, time(ENDED)?);
+        if ended.is_some_and(|ended| ended < begun) {
+            let [from, to] = [BEGUN, ENDED].map(|it| field(operation, it).expect("it has a time"));
+            return Err(missing(&format!("an end after its start {from}, found {to}")));
+        }
+        let client = field(operation, PROCESS);
+        if client.and_then(Datum::word) == Some("nemesis") {
+            self.add_fault(place, None, Some(begun));
+            if ended.is_some() {
+                self.add_fault(place, None, ended);
+            }
+            return Ok(());
+        }
+        let input = field(operation, &["input"]);
+        // A field of the request may be in the input or beside it.
+        let asked =
+            |names| input.and_then(|it| field(it, names)).or_else(|| field(operation, names));
+        let f = asked(FUNCTION).and_then(Datum::word).ok_or_else(|| missing("an op"))?;
+        let function = Function::of(f);
+        // A record with a single `value` holds there what was read.
+        let shared = field(operation, &["value"]);
+        let shared = shared.filter(|_| function.fetches() || function == Function::Transaction);
+        let output = field(operation, &["output"]);
+        let value = match output {
+            Some(output @ Datum::Map(_)) => field(output, &["value"]).or(shared),
+            Some(Datum::Nil) if function.fetches() => shared.or(output),
+            Some(_) => output,
+            None => shared,
+        };
+        self.note_unused(operation, input, output);
+        let outcome = self.outcome(function, &Response { operation, output, value });
+        let (kind, unchecked) = outcome.map_err(|what| missing(&what))?;
+        let start = Record {
+            place,
+            process: process_of(client).map_err(|what| Misread::at(place, what))?,
+            lane: Lane::Own(self.records.len()),
+            is_session: client.is_some_and(|client| *client != Datum::Nil),
+            kind: Type::Invoke,
+            function,
+            f: f.into(),
+            value: asked(&["value"]).filter(|_| !function.fetches()).cloned(),
+            key: asked(&["key"]).cloned(),
+            unchecked: (ended.is_none() && value.is_some_and(|value| *value != Datum::Nil))
+                .then_some(Unchecked::NoEnd),
+            index: None,
+            time: Some(begun),
+        };
+        let value = value.filter(|_| kind == Type::Ok).cloned();
+        let end = Record { kind, value, unchecked, time: ended, ..start.clone() };
+        self.push(start)?;
+        if ended.is_some() { self.push(end) } else { Ok(()) }
+    }
+
+    /// Records the fields of a whole operation that nothing reads.
+    fn note_unused(&mut self, operation: &Datum, input: Option<&Datum>, output: Option<&Datum>) {
+        let request = [FUNCTION, &["key", "value"]].concat();
+        let response = [UNKNOWN, TIMEOUT, STATUS, OK, ERROR, EXISTS, &["value"]].concat();
+        let outer = [BEGUN, ENDED, PROCESS, &["input", "output"], &request, &response].concat();
+        for (map, known) in [(Some(operation), outer), (input, request), (output, response)] {
+            let Some(Datum::Map(fields)) = map else { continue };
+            let names = fields.iter().filter_map(|(name, _)| name.word());
+            self.ignored.extend(names.filter(|name| !is_one_of(name, &known)).map(String::from));
+        }
+    }
+
+    /// Finds the clients whose whole operations overlap. Such a name identifies no session: Go writes
+    /// `ClientId` 0 where none was set.
+    pub(super) fn find_shared_clients(&mut self) {
+        let mut spans: BTreeMap<&Process, Vec<(Option<i128>, Option<i128>)>> = BTreeMap::new();
+        for two in self.records.windows(2) {
+            if two[0].lane == two[1].lane && matches!(two[0].lane, Lane::Own(_)) {
+                spans.entry(&two[0].process).or_default().push((two[0].time, two[1].time));
+            }
+        }
+        let mut shared = Vec::new();
+        for (process, mut spans) in spans {
+            spans.sort_unstable();
+            self.touching += spans.windows(2).filter(|two| two[0].1 >= two[1].0).count();
+            if spans.windows(2).any(|two| two[0].1 > two[1].0) {
+                shared.push(process.clone());
+            }
+        }
+        for record in &mut self.records {
+            record.is_session &= shared.binary_search(&record.process).is_err();
+        }
+    }
 }

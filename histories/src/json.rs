@@ -7,6 +7,7 @@ use serde_json::{Deserializer, Value};
 
 use super::datum::Datum;
 use super::edn::unclosed;
+use super::number::number;
 use super::{Misread, Place};
 
 /// Whether the first value is an object of JSON: its first key is in quotation marks.
@@ -75,6 +76,10 @@ pub(super) fn each(
                 // Its own words end with the place in the text that is left.
                 let said = error.to_string();
                 let said = said.split(" at line ").next().unwrap_or_default();
+                // The limit of serde_json is `MAX_DEPTH`.
+                if said == "recursion limit exceeded" {
+                    return Err(Misread::too_deep(place));
+                }
                 return Err(Misread::at(place, format!("expected events as JSON objects: {said}")));
             }
             None => return Ok(()),
@@ -83,9 +88,6 @@ pub(super) fn each(
         skip(&mut rest, &mut place, read);
     }
 }
-
-/// No program prints more digits of a double than these, unless it is told to.
-const DIGITS_OF_A_DOUBLE: usize = 17;
 
 /// Whether a number in it was read as a double, and so may be rounded.
 fn has_double(value: &Value) -> bool {
@@ -97,7 +99,7 @@ fn has_double(value: &Value) -> bool {
     }
 }
 
-/// Reads a value so that long numbers stay as they are written: two ids of 128 bits are not one.
+/// Reads a value so that long numbers keep their digits: two ids of 128 bits are not one.
 fn unrounded(text: &str) -> serde_json::Result<Datum> {
     if text.starts_with('[') {
         let items = serde_json::from_str::<Vec<&RawValue>>(text)?.into_iter();
@@ -109,9 +111,7 @@ fn unrounded(text: &str) -> serde_json::Result<Datum> {
         return fields.collect::<Result<_, _>>().map(Datum::map);
     }
     let value: Value = serde_json::from_str(text)?;
-    let digits = text.trim_start_matches(['-', '0', '.']).split(['e', 'E']).next().unwrap_or("");
-    let is_long = digits.bytes().filter(u8::is_ascii_digit).count() > DIGITS_OF_A_DOUBLE;
-    Ok(if value.is_f64() && is_long { Datum::Number(text.to_string()) } else { value.into() })
+    Ok(if value.is_number() { number(text) } else { value.into() })
 }
 
 /// Goes on by so many bytes.

@@ -1,36 +1,34 @@
-//! What the clients of a real system saw: reads it, and asks whether it was linearizable.
+//! Reads the history that the clients of a real system recorded, and checks it for linearizability.
 //!
 //! ```
-//! use splitbrain_histories::calls::Calls;
-//! use splitbrain_histories::objects::{Object, Told, look};
-//! use splitbrain_histories::record::Records;
+//! use splitbrain_histories::objects::{Options, Told, check};
 //!
-//! let records = Records::read(
-//!     "{:process 0, :type :invoke, :f :write, :value 1}
-//!      {:process 0, :type :ok, :f :write, :value 1}
-//!      {:process 1, :type :invoke, :f :read, :value nil}
-//!      {:process 1, :type :ok, :f :read, :value 0}",
-//! )?;
-//! let object = Object::of(&records)?;
-//! let calls = Calls::of(records, None)?;
-//! let looked = look(object, &calls, None, false, &mut |_states| true)?;
-//! assert!(matches!(looked.told, Told::Violated { .. }), "the write was over");
+//! let history = "{:process 0, :type :invoke, :f :write, :value 1}
+//!                {:process 0, :type :ok, :f :write, :value 1}
+//!                {:process 1, :type :invoke, :f :read, :value nil}
+//!                {:process 1, :type :ok, :f :read, :value 0}";
+//! let checked = check(history, &Options::default(), &mut |_states| true)?.expect("not stopped");
+//! assert!(matches!(checked.looked.told, Told::Violated { .. }), "the write had completed");
+//! assert_eq!(checked.answers.checked, 1);
 //! # Ok::<(), splitbrain_histories::Misread>(())
 //! ```
 //!
-//! [`transactions`] asks how well the transactions of a database were isolated. `splitbrain linearize` and
-//! `splitbrain serialize` are the command lines, and errors name their flags.
+//! [`transactions`] checks the isolation of a database's transactions. `splitbrain linearize` and
+//! `splitbrain serialize` are the commands for both, and error messages name their flags.
 
 #![warn(missing_docs)]
 
-// `edn`, `json` and `datum` know values and no histories. `log` finds events in logs, `intervals` takes whole
-// operations apart, and `time` reads their moments.
+// `edn`, `json`, `number` and `datum` know values and no histories. `log` finds events in logs, `intervals`
+// splits whole operations into events, `time` reads their times, and `function` knows the spellings of names.
+// `record` turns each event into a typed record, and later stages see only those.
 pub mod calls;
 mod datum;
 mod edn;
+mod function;
 mod intervals;
 mod json;
 mod log;
+mod number;
 pub mod objects;
 pub mod record;
 mod time;
@@ -40,7 +38,11 @@ use std::fmt;
 
 pub use datum::Datum;
 
-/// One value, as EDN writes it.
+/// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each tag and
+/// each `#_` adds a level.
+pub const MAX_DEPTH: usize = 128;
+
+/// Parses one value in EDN.
 pub fn value(text: &str) -> Result<Datum, Misread> {
     let mut reader = edn::Reader::new(text);
     match (reader.value()?, reader.value()?) {
@@ -79,6 +81,26 @@ impl Misread {
             column: place.column + if place.line == 1 { columns } else { 0 },
         };
         Misread { place: self.place.map(moved), ..self }
+    }
+
+    fn too_deep(place: Place) -> Misread {
+        Misread::at(
+            place,
+            format!("values are nested more than {MAX_DEPTH} deep; this is no history"),
+        )
+    }
+
+    /// Ends the reading because the caller asked for that. It never reaches the caller.
+    fn unless(may_go_on: bool) -> Result<(), Misread> {
+        if may_go_on { Ok(()) } else { Err(Misread::whole("")) }
+    }
+
+    /// Turns the error of [`Misread::unless`] into `None`.
+    fn or_stopped<T>(result: Result<T, Misread>) -> Result<Option<T>, Misread> {
+        match result {
+            Err(misread) if misread.what.is_empty() => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// The whole is wrong.

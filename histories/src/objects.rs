@@ -1,6 +1,7 @@
 //! What the operations of a history mean: which object they are of, what was asked of it, and what
 //! it answered.
 
+mod check;
 mod kinds;
 mod look;
 
@@ -9,11 +10,13 @@ use clap::ValueEnum;
 use super::Misread;
 use super::calls::Call;
 use super::datum::Datum;
+use super::function::Function;
 use super::record::{Record, Records, Type};
 
-pub use look::{Looked, Operation, Situation, Told, look};
+pub use check::{Checked, Options, check};
+pub use look::{Answers, Looked, Operation, Situation, Told, look};
 
-/// The objects that histories are held to.
+/// The objects that a history can be checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Object {
     /// One value: read, write, cas, append, delete
@@ -80,28 +83,21 @@ impl Object {
         }
     }
 
-    /// Its operations, as histories name them: each with the names it goes by.
-    fn operations(self) -> &'static [&'static [&'static str]] {
+    fn functions(self) -> &'static [Function] {
+        use Function::*;
         match self {
-            Object::Register | Object::KeyValue => &[READ, WRITE, CAS, APPEND, DELETE],
-            Object::VersionedRegister => &[READ, WRITE, CAS],
-            Object::Lock | Object::Mutex => &[ACQUIRE, RELEASE],
-            Object::Counter => &[ADD, INCREMENT, DECREMENT, READ],
-            Object::Queue | Object::UnorderedQueue => &[ENQUEUE, DEQUEUE, DRAIN],
-            Object::Set => &[ADD, REMOVE, READ],
-            Object::Bank => &[TRANSFER, READ],
+            Object::Register | Object::KeyValue => &[Read, Write, Cas, Append, Delete],
+            Object::VersionedRegister => &[Read, Write, Cas],
+            Object::Lock | Object::Mutex => &[Acquire, Release],
+            Object::Counter => &[Add, Increment, Decrement, Read],
+            Object::Queue | Object::UnorderedQueue => &[Enqueue, Dequeue, Drain],
+            Object::Set => &[Add, Remove, Delete, Read],
+            Object::Bank => &[Transfer, Read],
         }
     }
 
-    /// Whether what such an operation answers can be wrong.
-    fn tells(f: &str) -> bool {
-        let tells_nothing =
-            [WRITE, APPEND, DELETE, ADD, REMOVE, INCREMENT, DECREMENT, ENQUEUE, TRANSFER];
-        !tells_nothing.iter().any(|names| names.contains(&f))
-    }
-
-    fn has(self, f: &str) -> bool {
-        self.operations().iter().any(|names| names.contains(&f))
+    fn has(self, function: Function) -> bool {
+        self.functions().contains(&function)
     }
 
     /// The object that the operations of a history are of.
@@ -115,12 +111,13 @@ impl Object {
             Object::Bank,
         ];
         let mut possible = all.to_vec();
-        for record in &records.records {
+        // The end of a transaction need not repeat its operation.
+        for record in records.records.iter().filter(|one| one.function != Function::Transaction) {
             let fits: Vec<Object> =
-                possible.iter().copied().filter(|object| object.has(&record.f)).collect();
+                possible.iter().copied().filter(|object| object.has(record.function)).collect();
             if fits.is_empty() {
                 let so_far: Vec<&str> = possible.iter().map(|object| object.name()).collect();
-                let known = all.iter().any(|object| object.has(&record.f));
+                let known = all.iter().any(|object| object.has(record.function));
                 let what = match known {
                     true => format!(
                         "`{}` is no operation of a {}, which the ones before are of; say what it \
@@ -187,25 +184,9 @@ const KNOWN: &str = "the known ones are read, write, cas, append and delete; acq
                      increment, decrement and read; add, remove and read; enqueue, dequeue and \
                      drain; transfer and read";
 
-pub(crate) const READ: &[&str] = &["read", "get", "r"];
-pub(crate) const WRITE: &[&str] = &["write", "put", "set", "w"];
-const CAS: &[&str] = &["cas", "compare-and-set", "compare-and-swap"];
-const ACQUIRE: &[&str] = &["acquire", "lock"];
-const RELEASE: &[&str] = &["release", "unlock"];
-const ADD: &[&str] = &["add"];
-const REMOVE: &[&str] = &["remove", "delete"];
-pub(crate) const APPEND: &[&str] = &["append"];
-const DELETE: &[&str] = &["delete", "del"];
-const INCREMENT: &[&str] = &["increment", "inc"];
-const DECREMENT: &[&str] = &["decrement", "dec"];
-pub(crate) const ENQUEUE: &[&str] = &["enqueue"];
-pub(crate) const DEQUEUE: &[&str] = &["dequeue"];
-pub(crate) const DRAIN: &[&str] = &["drain"];
-const TRANSFER: &[&str] = &["transfer"];
-
 /// That an object has no such operation.
 fn unknown(object: Object, call: &Call) -> Misread {
-    let names: Vec<&str> = object.operations().iter().map(|names| names[0]).collect();
+    let names: Vec<&str> = object.functions().iter().map(|function| function.name()).collect();
     Misread::at(
         call.begun,
         format!(

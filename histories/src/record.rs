@@ -1,12 +1,17 @@
-//! An event of a history: a process begins an operation, or hears what became of it.
+//! The events of a history. Each is normalised once, into a typed operation and outcome.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod order;
+
+use std::collections::BTreeSet;
 use std::fmt;
+
+use clap::ValueEnum;
 
 use super::datum::Datum;
 use super::edn::Reader;
-use super::intervals::{as_events, is_interval};
-use super::time::{in_units, moment};
+use super::function::{Function, field, is_one_of};
+use super::intervals::{OkUsage, is_interval};
+use super::time::moment;
 use super::{Misread, Place, json, log};
 
 /// Who asks for operations, one at a time.
@@ -27,15 +32,80 @@ impl fmt::Display for Process {
     }
 }
 
+/// What `"ok": false` means in a record of a whole operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+#[non_exhaustive]
+pub enum OkFalse {
+    /// The outcome is unknown
+    Unknown,
+    /// The operation had no effect
+    Failed,
+    /// A read or dequeue found nothing; a cas, acquire or release was refused
+    Missing,
+    /// A cas, acquire or release was refused; other operations do not use the field
+    Unused,
+}
+
+/// Conventions that a file does not reveal.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Dialect {
+    /// By default a conditional operation was refused, and any other has an unknown outcome.
+    pub(crate) ok_false: Option<OkFalse>,
+    /// Whether a conditional operation or a dequeue that failed without an error was refused.
+    pub(crate) fail_is_refusal: bool,
+}
+
+/// Why an answer was not compared with the specification.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Unchecked {
+    /// The record has an error.
+    Error,
+    /// The record has `"ok": false`, which was not read as an answer.
+    OkFalse,
+    /// An operation that can be refused failed, perhaps for another reason.
+    Failed,
+    /// A read returned nil, which was declared to mean nothing.
+    Nil,
+    /// The record has an output and no end time.
+    NoEnd,
+    /// An update returned a value that the specification does not define.
+    Undefined,
+}
+
+impl fmt::Display for Unchecked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Unchecked::Error => "field `error` is set",
+            Unchecked::OkFalse => "field `ok` is false (see --ok-false)",
+            Unchecked::Failed => "a failure may not be a refusal (see --fail-is-refusal)",
+            Unchecked::Nil => "a read returned nil (--nil-is-unknown)",
+            Unchecked::NoEnd => "the operation has no end time",
+            Unchecked::Undefined => "the object defines no result for an add or an enqueue",
+        })
+    }
+}
+
 /// What an event is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Type {
     Invoke,
     Ok,
-    /// It had no effect.
+    /// The object answered with a refusal, or found nothing.
+    Negative,
+    /// The operation had no effect.
     Fail,
-    /// Nobody knows.
+    /// The outcome is unknown.
     Info,
+}
+
+/// Pairs an end with its start: both have the same process and the same lane.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Lane {
+    /// Shared by consecutive operations of a process.
+    Shared(usize),
+    /// The lane of one whole operation.
+    Own(usize),
 }
 
 /// An event of a process.
@@ -43,12 +113,19 @@ pub(crate) enum Type {
 pub(crate) struct Record {
     pub(crate) place: Place,
     pub(crate) process: Process,
+    pub(crate) lane: Lane,
+    /// Whether `process` identifies one sequential client.
+    pub(crate) is_session: bool,
     pub(crate) kind: Type,
-    pub(crate) f: String,
-    /// Nothing where the field is not there at all.
+    pub(crate) function: Function,
+    /// The spelling of the function, for messages only.
+    pub(crate) f: Box<str>,
+    /// `None` if the field is absent.
     pub(crate) value: Option<Datum>,
     pub(crate) key: Option<Datum>,
-    /// Its number in the history, and its time, where the event says them.
+    /// Why the answer of the operation, if it has one, cannot be checked.
+    pub(crate) unchecked: Option<Unchecked>,
+    /// Its number in the history and its time, if the event has them.
     pub(super) index: Option<i64>,
     pub(super) time: Option<i128>,
 }
@@ -64,11 +141,11 @@ pub struct Records {
     faults: Vec<Fault>,
     /// Whether a transaction is one operation, as `serialize` takes it.
     whole: bool,
+    pub(crate) dialect: Dialect,
+    pub(crate) ok_usage: OkUsage,
+    /// How many operations count as concurrent with the previous one of their own client.
+    pub(crate) touching: usize,
 }
-
-/// So many operations may end without an answer between two events of the nemesis, and nothing is said of it: each of
-/// its acts has two events, often milliseconds apart.
-const FEW: usize = 10;
 
 /// An event of the nemesis: where it is, in the file and among the others.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -80,22 +157,11 @@ struct Fault {
     time: Option<i128>,
 }
 
-/// What events may say; `error` and `exception` say why, which decides nothing.
-const FIELDS: [&str; 13] = [
-    "process",
-    "client",
-    "type",
-    "f",
-    "value",
-    "key",
-    "index",
-    "time",
-    "ts",
-    "timestamp",
-    "error",
-    "exception",
-    "node",
-];
+pub(crate) const PROCESS: &[&str] = &["client", "process", "client-id"];
+const TIME: &[&str] = &["time", "ts", "timestamp"];
+const ERROR: &[&str] = &["error", "exception"];
+/// The other fields of an event that need no note.
+const FIELDS: &[&str] = &["type", "f", "value", "key", "index", "node"];
 
 /// An event as it is to be written.
 const SHAPE: &str =
@@ -106,234 +172,213 @@ impl Records {
     /// Reads a history: events in JSON or in EDN, one after the other or in a list; or a log with
     /// events in it, as Jepsen writes them.
     pub fn read(text: &str) -> Result<Records, Misread> {
-        Records::read_into(Records::default(), text)
+        Records::read_operations(text, Dialect::default(), &mut || true)
     }
 
-    /// The same for a history of transactions. Their events need no `f`.
+    /// Reads a history of transactions, whose events need no `f`.
     pub fn read_transactions(text: &str) -> Result<Records, Misread> {
-        Records::read_into(Records { whole: true, ..Records::default() }, text)
+        Records { whole: true, ..Records::default() }.fill(text, &mut || true)
     }
 
-    fn read_into(mut records: Records, text: &str) -> Result<Records, Misread> {
+    /// Like [`read_transactions`](Records::read_transactions), but calls `may_go_on` for each event and
+    /// returns `None` as soon as that returns `false`.
+    pub fn read_transactions_while(
+        text: &str,
+        may_go_on: &mut dyn FnMut() -> bool,
+    ) -> Result<Option<Records>, Misread> {
+        Misread::or_stopped(Records { whole: true, ..Records::default() }.fill(text, may_go_on))
+    }
+
+    pub(crate) fn read_operations(
+        text: &str,
+        dialect: Dialect,
+        may_go_on: &mut dyn FnMut() -> bool,
+    ) -> Result<Records, Misread> {
+        Records { dialect, ..Records::default() }.fill(text, may_go_on)
+    }
+
+    fn fill(mut self, text: &str, may_go_on: &mut dyn FnMut() -> bool) -> Result<Records, Misread> {
         let text = text.trim_end();
-        let mut intervals = Vec::new();
-        let mut add = |place, event: Datum| match is_interval(&event) {
-            true => {
-                intervals.push((place, event));
-                Ok(())
+        let mut add = |place, event: Datum| {
+            Misread::unless(may_go_on())?;
+            match is_interval(&event) {
+                true => self.add_interval(place, &event),
+                false => self.add_event(place, &event),
             }
-            false => records.add(place, event),
         };
         if json::looks_like_it(text) {
             json::each(text, &mut add)?;
         } else if log::looks_like_it(text) {
-            records.skipped += log::each(text, &mut add)?;
+            self.skipped += log::each(text, &mut add)?;
         } else {
             each_of_edn(text, &mut add)?;
         }
-        if !intervals.is_empty() {
-            for (place, event) in as_events(intervals)? {
-                records.add(place, event)?;
-            }
-            records.sort_by_time();
+        let events = || self.records.iter().filter(|one| matches!(one.lane, Lane::Shared(_)));
+        let named = events().find(|one| one.is_session);
+        if let Some((named, unnamed)) = named.zip(events().find(|one| !one.is_session)) {
+            let what = format!(
+                "the event has no `process`, and that of line {} has one; expected a process in \
+                 every event or in none",
+                named.place.line
+            );
+            return Err(Misread::at(unnamed.place, what));
         }
-        Ok(records)
+        if events().count() < self.records.len() {
+            if let Some(untimed) = events().find(|one| one.time.is_none()) {
+                let what = "this event has no `time`, which is needed to order it among the whole \
+                            operations of this file";
+                return Err(Misread::at(untimed.place, what));
+            }
+            self.find_shared_clients();
+            self.sort_by_time();
+        }
+        Ok(self)
     }
 
-    fn add(&mut self, place: Place, event: Datum) -> Result<(), Misread> {
+    fn add_event(&mut self, place: Place, event: &Datum) -> Result<(), Misread> {
         let wrong = |what: String| Misread::at(place, what);
         let shape = if self.whole { SHAPE_OF_TRANSACTIONS } else { SHAPE };
-        let Datum::Map(fields) = &event else {
+        let Datum::Map(fields) = event else {
             return Err(wrong(format!("expected a map, found {event}; {shape}")));
         };
         for name in fields.iter().filter_map(|(name, _)| name.word()) {
-            if !FIELDS.contains(&name) && !self.ignored.contains(name) {
+            let is_known = [FIELDS, PROCESS, TIME, ERROR].iter().any(|it| is_one_of(name, it));
+            if !is_known && !self.ignored.contains(name) {
                 self.ignored.insert(name.to_string());
             }
         }
-        let field = |name: &str| {
-            let missing = || wrong(format!("the event has no `{name}`; {shape}"));
-            event.field(name).ok_or_else(missing)
+        let missing = |name: &str| wrong(format!("the event has no `{name}`; {shape}"));
+        let (client, value) = (field(event, PROCESS), field(event, &["value"]));
+        if client.and_then(Datum::word) == Some("nemesis") {
+            self.add_fault(place, index_of(event), time_of(event).unwrap_or(None));
+            return Ok(());
+        }
+        let process = process_of(client).map_err(wrong)?;
+        let kind = field(event, &["type"]).ok_or_else(|| missing("type"))?;
+        let f = match field(event, &["f"]) {
+            None | Some(Datum::Nil) if self.whole => "txn",
+            None if value.is_some_and(is_transaction) => "txn",
+            None if client.is_none() => return Err(missing("process` and no `f")),
+            None => return Err(missing("f")),
+            Some(f) => f.word().ok_or_else(|| {
+                wrong(format!("the f is {f}; expected the name of an operation: {shape}"))
+            })?,
         };
-        let process = match event.field("client").map_or_else(|| field("process"), Ok)? {
-            Datum::Int(number) if *number >= 0 => Process::Number(number.unsigned_abs()),
-            other => match other.word() {
-                Some("nemesis") => {
-                    self.skipped += 1;
-                    let (index, time) = (index_of(&event), time_of(&event).unwrap_or(None));
-                    self.faults.push(Fault { place, behind: self.records.len(), index, time });
-                    return Ok(());
-                }
-                Some(name) => Process::Name(name.to_string()),
-                None => {
-                    return Err(wrong(format!(
-                        "the process is {other}; expected a number from 0 or a name"
-                    )));
-                }
-            },
-        };
-        let kind = field("type")?;
-        let kind = match kind.word() {
-            Some("invoke") => Type::Invoke,
-            Some("ok") => Type::Ok,
-            Some("fail") => Type::Fail,
-            Some("info") => Type::Info,
-            Some(_) | None => {
+        let function = Function::of(f);
+        let is = |name| kind.word().is_some_and(|kind| kind.eq_ignore_ascii_case(name));
+        let (kind, unchecked) = match () {
+            () if is("invoke") => (Type::Invoke, None),
+            () if is("ok") => (Type::Ok, None),
+            () if is("fail") => {
+                (Type::Fail, field(event, ERROR).is_some_and(is_error).then_some(Unchecked::Error))
+            }
+            () if is("info") => (Type::Info, None),
+            () => {
                 return Err(wrong(format!(
                     "the type is {kind}; expected invoke, ok, fail (it had no effect) or info \
-                     (nobody knows)"
+                     (its outcome is unknown)"
                 )));
             }
         };
-        let f = match event.field("f") {
-            None | Some(Datum::Nil) if self.whole => "txn",
-            None if event.field("value").is_some_and(is_transaction) => "txn",
-            _ => {
-                let f = field("f")?;
-                let what = || format!("the f is {f}; expected the name of an operation: {shape}");
-                f.word().ok_or_else(|| wrong(what()))?
-            }
-        };
-        let (f, key, value) = match f {
-            "txn" if !self.whole => single(event.field("value")).map_err(wrong)?,
-            f => (f, event.field("key"), event.field("value")),
-        };
-        let (index, time) = (index_of(&event), time_of(&event).map_err(wrong)?);
-        self.records.push(Record {
+        self.push(Record {
             place,
             process,
+            lane: Lane::Shared(0),
+            is_session: client.is_some_and(|client| *client != Datum::Nil),
             kind,
-            f: f.to_string(),
+            function,
+            f: f.into(),
             value: value.cloned(),
-            key: key.filter(|key| **key != Datum::Nil).cloned(),
-            index,
-            time,
+            key: field(event, &["key"]).cloned(),
+            unchecked,
+            index: index_of(event),
+            time: time_of(event).map_err(wrong)?,
+        })
+    }
+
+    /// Returns notes on the parts of the file that were ignored, and on lost order within a client.
+    pub fn notes(&self) -> Vec<String> {
+        let ignored: Vec<&str> = self.ignored.iter().map(String::as_str).collect();
+        let ignored =
+            (!ignored.is_empty()).then(|| format!("not looked at: {}", ignored.join(", ")));
+        let touching = (self.touching > 0).then(|| {
+            format!(
+                "operations that touch or overlap are concurrent in real time, also within one client \
+                 ({} here)",
+                self.touching
+            )
         });
+        ignored.into_iter().chain(touching).collect()
+    }
+
+    /// A failure without a stated cause is an answer if the dialect says that it is a refusal.
+    fn interpret_failure(&self, record: &mut Record) {
+        if !record.function.is_conditional() && record.function != Function::Dequeue {
+            record.unchecked.take_if(|reason| *reason == Unchecked::Error);
+        } else if record.unchecked.is_none() && self.dialect.fail_is_refusal {
+            record.kind = Type::Negative;
+        } else {
+            record.unchecked.get_or_insert(Unchecked::Failed);
+        }
+    }
+
+    pub(crate) fn add_fault(&mut self, place: Place, index: Option<i64>, time: Option<i128>) {
+        self.skipped += 1;
+        self.faults.push(Fault { place, behind: self.records.len(), index, time });
+    }
+
+    /// Adds a record. Outside a history of transactions, a transaction stands for its one operation.
+    pub(crate) fn push(&mut self, mut record: Record) -> Result<(), Misread> {
+        let is_bare_end =
+            record.kind != Type::Invoke && matches!(record.value, None | Some(Datum::Nil));
+        if record.function == Function::Transaction && !self.whole && !is_bare_end {
+            let value = record.value.take();
+            let (f, key, value) =
+                single(value.as_ref()).map_err(|it| Misread::at(record.place, it))?;
+            (record.function, record.f) = (Function::of(f), f.into());
+            (record.key, record.value) = (key.cloned(), value.cloned());
+        }
+        if record.kind == Type::Fail {
+            self.interpret_failure(&mut record);
+        }
+        record.key.take_if(|key| *key == Datum::Nil);
+        self.records.push(record);
         Ok(())
     }
+}
 
-    /// Puts the events into the order of their numbers, if all have one, else of their times.
-    pub fn sort(&mut self) -> Result<(), Misread> {
-        let lacking = |has: fn(&Record) -> bool| {
-            self.records.iter().find(|record| !has(record)).map(|record| record.place)
-        };
-        match (lacking(|record| record.index.is_some()), lacking(|record| record.time.is_some())) {
-            (None, _) => {
-                self.records.sort_by_key(|record| record.index);
-                for fault in &mut self.faults {
-                    fault.behind = self.records.partition_point(|one| one.index < fault.index);
-                }
-            }
-            (_, None) => self.sort_by_time(),
-            (Some(place), Some(_)) => {
-                let what = "this event has no `index` or no `time` to sort it by; give it one";
-                return Err(Misread::at(place, what));
-            }
-        }
-        Ok(())
+/// Reads the process of a record. Records without one share a placeholder.
+pub(crate) fn process_of(client: Option<&Datum>) -> Result<Process, String> {
+    match client {
+        None | Some(Datum::Nil) => Ok(Process::Name("?".to_string())),
+        Some(Datum::Int(number)) if *number >= 0 => Ok(Process::Number(number.unsigned_abs())),
+        Some(Datum::Text(name) | Datum::Name(name)) => Ok(Process::Name(name.clone())),
+        Some(other) => Err(format!("the process is {other}; expected a number from 0 or a name")),
     }
+}
 
-    /// Puts the events into the order of their times. At equal times, operations begin before those of
-    /// other processes end: whether they touch is not known.
-    fn sort_by_time(&mut self) {
-        self.records.sort_by_key(|record| record.time);
-        let mut at = None;
-        // How many events of each process there were at this time, beginnings being even.
-        let mut turns: BTreeMap<Process, usize> = BTreeMap::new();
-        let mut places: Vec<(Option<i128>, usize)> = Vec::with_capacity(self.records.len());
-        for record in &self.records {
-            if at != record.time {
-                turns.clear();
-                at = record.time;
-            }
-            let first = usize::from(record.kind != Type::Invoke);
-            let turn = turns.entry(record.process.clone()).or_insert(first);
-            places.push((record.time, *turn));
-            *turn += 1;
+/// Returns whether the value of an `error` field reports an error. Many encoders write a zero value
+/// for no error. Go writes most errors as `{}`, so that is one.
+pub(crate) fn is_error(value: &Datum) -> bool {
+    match value {
+        Datum::Nil | Datum::Bool(false) | Datum::Int(0) => false,
+        Datum::List(errors) => !errors.is_empty(),
+        Datum::Text(text) | Datum::Name(text) => {
+            !["", "ok", "<nil>"].iter().any(|none| text.eq_ignore_ascii_case(none))
         }
-        let mut placed: Vec<_> = places.into_iter().zip(self.records.drain(..)).collect();
-        placed.sort_by_key(|(place, _)| *place);
-        self.records.extend(placed.into_iter().map(|(_, record)| record));
-        for fault in &mut self.faults {
-            fault.behind = self.records.partition_point(|one| one.time < fault.time);
-        }
-    }
-
-    /// That between two events of the nemesis more than ten operations ended, and none of them was ok:
-    /// then no answer can have been wrong, whatever its faults did.
-    pub fn unanswered(&self) -> Option<String> {
-        let stretches = self.faults.windows(2).filter_map(|two| {
-            let between = self.records.get(two[0].behind..two[1].behind)?;
-            let ended = between.iter().filter(|one| one.kind != Type::Invoke).count();
-            let answered = between.iter().any(|one| one.kind == Type::Ok);
-            (ended > FEW && !answered).then_some((ended, two[0].place.line, two[1].place.line))
-        });
-        let stretches: Vec<(usize, usize, usize)> = stretches.collect();
-        let (ended, from, to) = stretches.iter().max_by_key(|one| one.0)?;
-        let more = match stretches.len() - 1 {
-            0 => String::new(),
-            1 => ", nor in 1 other such time".to_string(),
-            more => format!(", nor in {more} other such times"),
-        };
-        Some(format!(
-            "between the nemesis's events of lines {from} and {to} no operation was ok ({ended} \
-             ended){more}: what its faults did then is not tested"
-        ))
-    }
-
-    /// How long half of the operations take, at most.
-    fn typical(&self) -> i128 {
-        let mut begun: BTreeMap<&Process, i128> = BTreeMap::new();
-        let mut lasted: Vec<i128> = Vec::new();
-        for record in &self.records {
-            match (record.kind, record.time) {
-                (Type::Invoke, Some(time)) => drop(begun.insert(&record.process, time)),
-                (_, Some(time)) => {
-                    let from = begun.remove(&record.process);
-                    lasted.extend(from.map(|from| time.saturating_sub(from)));
-                }
-                (_, None) => {}
-            }
-        }
-        lasted.sort_unstable();
-        lasted.get(lasted.len() / 2).copied().unwrap_or(0)
-    }
-
-    /// Refuses events that say themselves that they stand in another order than in the file. Clocks
-    /// that differ a little are told of.
-    pub fn in_order(&self) -> Result<Option<String>, Misread> {
-        if let Some((first, second)) = back(&self.records, |record| record.index.map(i128::from)) {
-            return Err(disorder(first, second, "index"));
-        }
-        let times = || self.records.iter().filter_map(|record| record.time);
-        let span = times().max().unwrap_or(0).saturating_sub(times().min().unwrap_or(0));
-        let Some((first, second)) = back(&self.records, |record| record.time) else {
-            return Ok(None);
-        };
-        let by = first.time.unwrap_or(0).saturating_sub(second.time.unwrap_or(0));
-        // A hundredth of the whole is no order of logs put together, but what clocks differ by; unless
-        // whole operations are out of place.
-        if by > span / 100 || by > self.typical() {
-            return Err(disorder(first, second, "time"));
-        }
-        Ok(Some(format!(
-            "times go back by up to {} (line {}); the order is that of the file, and --sort goes by time",
-            in_units(by),
-            second.place.line
-        )))
+        _ => true,
     }
 }
 
 fn index_of(event: &Datum) -> Option<i64> {
-    match event.field("index") {
+    match field(event, &["index"]) {
         Some(Datum::Int(number)) => Some(*number),
         _ => None,
     }
 }
 
 fn time_of(event: &Datum) -> Result<Option<i128>, String> {
-    let time = ["time", "ts", "timestamp"].iter().find_map(|name| event.field(name));
-    time.map_or(Ok(None), moment)
+    field(event, TIME).map_or(Ok(None), moment)
 }
 
 /// Whether a value is a list of lists, as a transaction is.
@@ -359,36 +404,6 @@ fn single(value: Option<&Datum>) -> Result<(&str, Option<&Datum>, Option<&Datum>
          `serialize` checks those",
         operations.len()
     ))
-}
-
-/// Where a number goes back the furthest, behind which event it does.
-fn back(records: &[Record], of: fn(&Record) -> Option<i128>) -> Option<(&Record, &Record)> {
-    let mut highest: Option<(i128, &Record)> = None;
-    let mut worst: Option<(i128, &Record, &Record)> = None;
-    for record in records {
-        let Some(number) = of(record) else { continue };
-        match highest {
-            Some((most, before)) if number < most => {
-                let by = most.saturating_sub(number);
-                if worst.is_none_or(|(worst, ..)| by > worst) {
-                    worst = Some((by, before, record));
-                }
-            }
-            _ => highest = Some((number, record)),
-        }
-    }
-    worst.map(|(_, before, record)| (before, record))
-}
-
-fn disorder(first: &Record, second: &Record, field: &str) -> Misread {
-    Misread::at(
-        second.place,
-        format!(
-            "by its `{field}` this event comes before that of line {}, and it stands behind it; sort \
-             the history with --sort",
-            first.place.line
-        ),
-    )
 }
 
 fn each_of_edn(

@@ -3,9 +3,11 @@
 use toml_datetime::{Datetime, Offset};
 
 use super::datum::Datum;
+use super::number::Decimal;
 
 /// The least part that is told apart: so many are one of the history's own units, or a second.
 const PARTS: i128 = 1_000_000_000;
+const DAY: i128 = 86_400 * PARTS;
 
 /// The moment that a field says, in parts; nothing if it says none.
 pub(super) fn moment(said: &Datum) -> Result<Option<i128>, String> {
@@ -13,7 +15,7 @@ pub(super) fn moment(said: &Datum) -> Result<Option<i128>, String> {
         Datum::Nil => return Ok(None),
         Datum::Int(number) => Some(i128::from(*number) * PARTS),
         Datum::Number(text) | Datum::Text(text) | Datum::Name(text) => {
-            decimal(text).or_else(|| date(text))
+            Decimal::parse(text).and_then(|number| number.scaled(9)).or_else(|| date(text))
         }
         Datum::Tagged(_, value) => return moment(value),
         _ => None,
@@ -28,14 +30,25 @@ pub(super) fn in_units(parts: i128) -> String {
     text.trim_end_matches('0').trim_end_matches('.').to_string()
 }
 
-fn decimal(text: &str) -> Option<i128> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |text: &str| text.bytes().all(|digit| digit.is_ascii_digit());
-    if whole.is_empty() || !digits(whole) || !digits(fraction) {
-        return None;
-    }
-    let nine: String = fraction.chars().chain("000000000".chars()).take(9).collect();
-    Some(whole.parse::<i64>().ok()? as i128 * PARTS + nine.parse::<i128>().ok()?)
+/// Returns the text of an `#inst` in UTC and without trailing zeros, if it is a date.
+pub(super) fn instant(text: &str) -> Option<String> {
+    // EDN readers complete a timestamp that ends early.
+    const EARLIEST: &str = "0000-01-01T00:00:00Z";
+    let moment = date(text).or_else(|| date(&format!("{text}{}", EARLIEST.get(text.len()..)?)))?;
+    let (days, rest) = (moment.div_euclid(DAY), moment.rem_euclid(DAY));
+    let year = (0..=days / 365 + 1).rev().find(|year| day_of(*year, 1) < days)?;
+    let month = (1..=12).rev().find(|month| day_of(year, *month) < days)?;
+    let (day, minutes) = (days - day_of(year, month), rest / PARTS / 60);
+    let seconds = in_units(100 * PARTS + rest % (60 * PARTS));
+    let (hour, minute, seconds) = (minutes / 60, minutes % 60, &seconds[1..]);
+    Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{seconds}Z"))
+}
+
+/// Returns the number of the day before the first of a month.
+fn day_of(year: i128, month: i128) -> i128 {
+    // Years begin in March here, so that a leap day is the last of its year.
+    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
+    365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5
 }
 
 fn date(text: &str) -> Option<i128> {
@@ -46,11 +59,7 @@ fn date(text: &str) -> Option<i128> {
         Some(Offset::Custom { minutes }) => i128::from(minutes),
         Some(Offset::Z) | None => 0,
     };
-    // Years begin in March here, so that a leap day is the last of its year.
-    let (year, month) = (i128::from(date.year), i128::from(date.month));
-    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
-    let leaps = year / 4 - year / 100 + year / 400;
-    let days = 365 * year + leaps + (153 * month + 2) / 5 + i128::from(date.day);
+    let days = day_of(date.year.into(), date.month.into()) + i128::from(date.day);
     let hours = days * 24 + i128::from(time.hour);
     let seconds = (hours * 60 + i128::from(time.minute) - minutes) * 60;
     let seconds = seconds + i128::from(time.second.unwrap_or(0));
@@ -81,5 +90,18 @@ mod tests {
         assert_eq!(moment(&Datum::Nil), Ok(None));
         assert!(moment(&text("soon")).is_err() && moment(&Datum::Bool(true)).is_err());
         assert_eq!([in_units(3 * PARTS), in_units(PARTS / 8)], ["3", "0.125"]);
+    }
+
+    #[test]
+    fn instants_are_written_in_utc() {
+        for (text, expected) in [
+            ("2026-01-01T00:00:00.000-00:00", "2026-01-01T00:00:00Z"),
+            ("2026-01-01T01:30:05.250+02:00", "2025-12-31T23:30:05.25Z"),
+            ("2024-02-29T23:00:10-01:00", "2024-03-01T00:00:10Z"),
+            ("2024-02", "2024-02-01T00:00:00Z"),
+        ] {
+            assert_eq!(instant(text).as_deref(), Some(expected));
+        }
+        assert_eq!(instant("soon"), None);
     }
 }

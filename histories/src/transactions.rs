@@ -15,16 +15,22 @@
 //! # Ok::<(), splitbrain_histories::Misread>(())
 //! ```
 
+mod levels;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use clap::ValueEnum;
-use splitbrain_invariants::{Access, Fate, Isolation, Serialization, Transaction, serialize};
+use splitbrain_invariants::{
+    Access, Fate, Isolation, IsolationChecker, Serialization, Timing, Transaction, Unfit,
+};
 
 use super::datum::Datum;
-use super::objects::{APPEND, READ, WRITE};
-use super::record::{Process, Record, Records, Type};
+use super::function::Function;
+use super::record::{Lane, Process, Record, Records, Type};
 use super::{Misread, Place};
+
+pub use levels::{Finding, Findings};
 
 /// The levels of isolation, as a flag of the command line takes them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -36,6 +42,20 @@ pub enum Level {
     SnapshotIsolation,
     /// Each read sees only what was committed
     ReadCommitted,
+    /// Serializable, in an order that agrees with real time
+    StrictSerializable,
+    /// Serializable, in an order that agrees with the order within each process
+    StrongSessionSerializable,
+    /// Each snapshot includes all transactions that completed earlier
+    StrongSnapshotIsolation,
+    /// Each snapshot includes the earlier transactions of its process
+    StrongSessionSnapshotIsolation,
+    /// Serializable, except that a transaction may miss its own writes
+    RepeatableRead,
+    /// Each sees all or none of the writes of another
+    ReadAtomic,
+    /// All keys order the committed writes in the same way
+    ReadUncommitted,
 }
 
 impl From<Level> for Isolation {
@@ -44,17 +64,31 @@ impl From<Level> for Isolation {
             Level::Serializable => Isolation::Serializable,
             Level::SnapshotIsolation => Isolation::SnapshotIsolation,
             Level::ReadCommitted => Isolation::ReadCommitted,
+            Level::StrictSerializable => Isolation::StrictSerializable,
+            Level::StrongSessionSerializable => Isolation::StrongSessionSerializable,
+            Level::StrongSnapshotIsolation => Isolation::StrongSnapshotIsolation,
+            Level::StrongSessionSnapshotIsolation => Isolation::StrongSessionSnapshotIsolation,
+            Level::RepeatableRead => Isolation::RepeatableRead,
+            Level::ReadAtomic => Isolation::ReadAtomic,
+            Level::ReadUncommitted => Isolation::ReadUncommitted,
         }
     }
 }
 
-/// Something that reasons show as people read it.
+/// Reports show at most this many characters of a key or a value.
+const LONGEST: usize = 60;
+
+/// A key or a value as reports show it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Shown<T>(T);
 
 impl<T: fmt::Display> fmt::Debug for Shown<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        let text = self.0.to_string();
+        match text.char_indices().nth(LONGEST) {
+            Some((cut, _)) => write!(f, "{}…", &text[..cut]),
+            None => f.write_str(&text),
+        }
     }
 }
 
@@ -81,6 +115,11 @@ pub struct Listing {
 pub struct Transactions {
     listings: Vec<Listing>,
     transactions: Vec<Transaction<Shown<String>, Shown<Datum>, Shown<Datum>>>,
+    timings: Vec<Timing>,
+    /// The field that gives real time, if the order of the file does not.
+    clock: Option<&'static str>,
+    /// Whether the order of the file is contradicted, and no field gives real time.
+    is_unordered: bool,
     /// Events of the nemesis, and lines of a log, which are no transactions.
     pub skipped: usize,
 }
@@ -90,14 +129,34 @@ struct Events {
     number: usize,
     last: Record,
     invoke: Option<Record>,
+    /// The positions of the first and the last event among all events.
+    span: (usize, usize),
 }
 
 impl Transactions {
     /// The transactions of events that [`Records::read_transactions`] has read. A read of `initial` finds a
     /// register as it was at first.
     pub fn of(records: Records, initial: Option<&Datum>) -> Result<Transactions, Misread> {
-        let mut skipped = records.skipped;
-        let mut all = paired(records.records, &mut skipped)?;
+        Transactions::assemble(records, initial, &mut || true)
+    }
+
+    /// Like [`of`](Transactions::of), but calls `may_go_on` for each transaction and returns `None` as soon
+    /// as that returns `false`.
+    pub fn of_while(
+        records: Records,
+        initial: Option<&Datum>,
+        may_go_on: &mut dyn FnMut() -> bool,
+    ) -> Result<Option<Transactions>, Misread> {
+        Misread::or_stopped(Transactions::assemble(records, initial, may_go_on))
+    }
+
+    fn assemble(
+        records: Records,
+        initial: Option<&Datum>,
+        may_go_on: &mut dyn FnMut() -> bool,
+    ) -> Result<Transactions, Misread> {
+        let (mut skipped, ranks) = (records.skipped, records.ranks());
+        let mut all = paired(records.records, &mut skipped, may_go_on)?;
         if all.is_empty() {
             return Err(Misread::whole(match skipped {
                 0 => "there is no transaction in it; expected events with a process, a type and a \
@@ -115,26 +174,52 @@ impl Transactions {
         if order.iter().all(|(time, _)| time.is_some()) {
             order.sort_unstable();
         }
-        let mut history = Transactions { listings: Vec::new(), transactions: Vec::new(), skipped };
-        for events in order.into_iter().filter_map(|(_, at)| all[at].take()) {
-            history.add(events, initial)?;
+        let mut history = Transactions {
+            listings: Vec::new(),
+            transactions: Vec::new(),
+            timings: Vec::new(),
+            clock: ranks.as_ref().and_then(|(_, clock)| *clock),
+            is_unordered: ranks.is_none(),
+            skipped,
+        };
+        let mut sessions = BTreeMap::new();
+        for mut events in order.into_iter().filter_map(|(_, at)| all[at].take()) {
+            Misread::unless(may_go_on())?;
+            let part = events.take_independent_key()?;
+            let (Events { last, span, .. }, next) = (&events, sessions.len());
+            // Jepsen checks the parts of an independent history separately, so no session spans two.
+            let session = *sessions.entry((last.process.clone(), part.clone())).or_insert(next);
+            let rank = |at: usize| ranks.as_ref().map(|(ranks, _)| ranks[at]);
+            let has_invoke = events.invoke.is_some() || last.kind == Type::Invoke;
+            let position = rank(span.0).filter(|_| history.clock == Some("index"));
+            history.timings.push(Timing {
+                session: last.is_session.then_some((session, position.unwrap_or(span.0))),
+                begun: rank(span.0).filter(|_| has_invoke),
+                ended: rank(span.1),
+            });
+            history.add(events, part.as_ref(), initial)?;
         }
         Ok(history)
     }
 
-    fn add(&mut self, events: Events, initial: Option<&Datum>) -> Result<(), Misread> {
-        let Events { number, mut last, invoke } = events;
+    fn add(
+        &mut self,
+        events: Events,
+        part: Option<&Datum>,
+        initial: Option<&Datum>,
+    ) -> Result<(), Misread> {
+        let Events { number, mut last, invoke, .. } = events;
         let fate = match last.kind {
             Type::Ok => Fate::Committed,
-            Type::Fail => Fate::Aborted,
+            Type::Fail | Type::Negative => Fate::Aborted,
             Type::Invoke | Type::Info => Fate::Unknown,
         };
         let (begun, ended) = match &invoke {
             Some(invoke) => (invoke.place, Some(last.place).filter(|end| *end != invoke.place)),
             None => (last.place, None),
         };
-        let mut accesses = operations(&mut last, initial)?;
-        let asked = invoke.map(|mut invoke| operations(&mut invoke, initial)).transpose()?;
+        let mut accesses = operations(&mut last, part, initial)?;
+        let asked = invoke.map(|mut invoke| operations(&mut invoke, part, initial)).transpose()?;
         let asked = asked.unwrap_or_default();
         let reads = asked.iter().any(is_read);
         // An end may leave out what says nothing new.
@@ -164,21 +249,71 @@ impl Transactions {
         Ok(())
     }
 
-    /// Whether they have that isolation; see [`serialize`]. Transactions are known by their places in
-    /// [`listings`](Transactions::listings).
+    /// Checks one level; see [`serialize`](splitbrain_invariants::serialize). The result identifies
+    /// transactions by their indices in [`listings`](Transactions::listings).
+    ///
+    /// # Errors
+    /// The history does not show whose write a read saw, or it shows no anomaly but lacks the sessions or
+    /// the times that the level considers.
     pub fn judge(
         &self,
         level: Isolation,
         may_go_on: &mut dyn FnMut(u64) -> bool,
     ) -> Result<Serialization, Misread> {
-        serialize(&self.transactions, level, may_go_on).map_err(|unfit| {
-            let [first, second] = unfit.transactions.map(|at| &self.listings[at]);
-            let what = format!(
-                "{unfit} ({} begins in line {}); {OWN_VALUES}, and each key is a list or a register",
-                first.name, first.begun.line
-            );
-            Misread::at(second.begun, what)
-        })
+        let mut may_go_on = |steps: Option<u64>| steps.is_none_or(&mut *may_go_on);
+        let checker = IsolationChecker::new(&self.transactions, &self.timings, &mut may_go_on);
+        let found = checker.expect("only the search stops").check(level, &mut may_go_on);
+        let found = found.map_err(|unfit| self.misread(&unfit))?.expect("only the search stops");
+        match (found, self.lacks(level)) {
+            (Serialization::Holds { .. }, Some(reason)) => Err(Misread::whole(reason)),
+            (found, _) => Ok(found),
+        }
+    }
+
+    fn misread(&self, unfit: &Unfit) -> Misread {
+        let [first, second] = unfit.transactions.map(|at| &self.listings[at]);
+        let what = format!(
+            "{unfit} ({} begins in line {}); {OWN_VALUES}, and each key is a list or a register",
+            first.name, first.begun.line
+        );
+        Misread::at(second.begun, what)
+    }
+
+    /// Returns what the history lacks for a complete check of `level`.
+    fn lacks(&self, level: Isolation) -> Option<String> {
+        let lacking = |what: &str, has: fn(&Timing) -> bool| {
+            let all = self.listings.iter().zip(&self.timings);
+            let lacking = all.filter(|(one, timing)| one.fate != Fate::Aborted && !has(timing));
+            let lines: Vec<usize> = lacking.map(|(one, _)| one.begun.line).collect();
+            let (first, all) = (lines.iter().min()?, self.listings.len());
+            Some(format!("{what} in {} of {all} transactions, first in line {first}", lines.len()))
+        };
+        if level.orders_real_time() && self.is_unordered {
+            let why = "real time is unknown: `index` or `time` contradicts the order of the file, and \
+                       neither orders all events";
+            Some(why.to_string())
+        } else if level.orders_real_time() {
+            lacking("real time is unknown: the invoke is missing", |it| it.begun.is_some())
+        } else if level.orders_sessions() {
+            let what =
+                "sessions are unknown: the process is missing or runs several transactions at once";
+            lacking(what, |it| it.session.is_some())
+        } else {
+            None
+        }
+    }
+
+    /// Returns notes on what a check of `level` assumes or cannot see in this history.
+    pub fn notes(&self, level: Isolation) -> Vec<String> {
+        let clock = self.clock.filter(|_| level.orders_real_time()).map(|field| {
+            format!("real time is taken from `{field}`, which contradicts the order of the file")
+        });
+        let mut accesses = self.transactions.iter().flat_map(|one| &one.accesses);
+        let is_blind = level == Isolation::ReadUncommitted
+            && accesses.any(|it| matches!(it, Access::Write(..)));
+        let blind =
+            "registers do not show the order of their writes, so G0 can be found only in lists";
+        clock.into_iter().chain(is_blind.then(|| blind.to_string())).collect()
     }
 
     /// All of them.
@@ -197,11 +332,11 @@ impl Transactions {
             Access::Read(key, None) if is_answered => format!("r {key:?} → nil"),
             Access::ReadList(key, list) if is_answered => {
                 let (more, last) = list.split_at(list.len().saturating_sub(SHOWN));
-                let last: Vec<String> = last.iter().map(|value| value.0.to_string()).collect();
+                let last: Vec<String> = last.iter().map(|value| format!("{value:?}")).collect();
                 let more = if more.is_empty() { "" } else { "… " };
                 format!("r {key:?} → [{more}{}]", last.join(" "))
             }
-            _ => format!("r {}", key_of(access)),
+            _ => format!("r {:?}", Shown(key_of(access))),
         };
         self.transactions[at].accesses.iter().map(told).collect()
     }
@@ -222,16 +357,47 @@ impl Transactions {
     }
 }
 
+impl Events {
+    /// Removes the key from values of the form `[key transaction]`, which `jepsen.independent` writes.
+    fn take_independent_key(&mut self) -> Result<Option<Datum>, Misread> {
+        let take = |record: &mut Record| {
+            let (key, value) = record.value.as_ref()?.pair()?;
+            let is_list = |value: &Datum| matches!(value, Datum::List(_));
+            let is_transaction = match value {
+                Datum::List(operations) => operations.iter().all(is_list),
+                _ => *value == Datum::Nil && record.function == Function::Transaction,
+            };
+            let (key, value) = is_transaction.then(|| (key.clone(), value.clone()))?;
+            record.value = Some(value);
+            Some(key)
+        };
+        match (self.invoke.as_mut().and_then(take), take(&mut self.last)) {
+            (Some(one), Some(other)) if one != other => {
+                let what =
+                    format!("the transaction begins with key {one} and ends with key {other}");
+                Err(Misread::at(self.last.place, what))
+            }
+            (one, other) => Ok(one.or(other)),
+        }
+    }
+}
+
 const OWN_VALUES: &str =
     "reads show whose writes they saw only if each write of a key has a value of its own";
 
 /// Puts each invoke with its end, in the order of the ends. An end may stand alone.
-fn paired(records: Vec<Record>, skipped: &mut usize) -> Result<Vec<Option<Events>>, Misread> {
+fn paired(
+    records: Vec<Record>,
+    skipped: &mut usize,
+    may_go_on: &mut dyn FnMut() -> bool,
+) -> Result<Vec<Option<Events>>, Misread> {
     let (mut all, mut number) = (Vec::new(), 0);
-    let mut open: BTreeMap<Process, Events> = BTreeMap::new();
-    for record in records {
+    let mut open: BTreeMap<(Process, Lane), Events> = BTreeMap::new();
+    for (at, record) in records.into_iter().enumerate() {
+        Misread::unless(may_go_on())?;
+        let lane = (record.process.clone(), record.lane);
         let is_list = matches!(record.value, Some(Datum::List(_)));
-        match (open.remove(&record.process), record.kind) {
+        match (open.remove(&lane), record.kind) {
             (Some(begun), Type::Invoke) => {
                 let what = format!(
                     "process {} begins a transaction while that of line {} has not ended; end that \
@@ -240,8 +406,13 @@ fn paired(records: Vec<Record>, skipped: &mut usize) -> Result<Vec<Option<Events
                 );
                 return Err(Misread::at(record.place, what));
             }
-            (Some(Events { number, last, .. }), _) => {
-                all.push(Some(Events { number, last: record, invoke: Some(last) }));
+            (Some(Events { number, last, span, .. }), _) => {
+                all.push(Some(Events {
+                    number,
+                    last: record,
+                    invoke: Some(last),
+                    span: (span.0, at),
+                }));
             }
             // Jepsen logs what its processes have to say as info.
             (None, Type::Info) if !is_list => *skipped += 1,
@@ -252,10 +423,10 @@ fn paired(records: Vec<Record>, skipped: &mut usize) -> Result<Vec<Option<Events
             }
             (None, kind) => {
                 number += 1;
-                let events = Events { number, last: record, invoke: None };
+                let events = Events { number, last: record, invoke: None, span: (at, at) };
                 match kind {
-                    Type::Invoke => drop(open.insert(events.last.process.clone(), events)),
-                    Type::Ok | Type::Fail | Type::Info => all.push(Some(events)),
+                    Type::Invoke => drop(open.insert(lane, events)),
+                    _ => all.push(Some(events)),
                 }
             }
         }
@@ -264,11 +435,15 @@ fn paired(records: Vec<Record>, skipped: &mut usize) -> Result<Vec<Option<Events
     Ok(all)
 }
 
-/// The operations that an event lists.
-fn operations(record: &mut Record, initial: Option<&Datum>) -> Result<Vec<Operation>, Misread> {
+/// Returns the operations that an event lists. In an independent history, each key is paired with `part`.
+fn operations(
+    record: &mut Record,
+    part: Option<&Datum>,
+    initial: Option<&Datum>,
+) -> Result<Vec<Operation>, Misread> {
     let wrong = |found: &dyn fmt::Display| {
-        let other = match record.f.as_str() {
-            "txn" => "",
+        let other = match record.function {
+            Function::Transaction => "",
             _ => "; the command `linearize` checks single operations",
         };
         let what = format!(
@@ -286,16 +461,18 @@ fn operations(record: &mut Record, initial: Option<&Datum>) -> Result<Vec<Operat
     let mut operations = Vec::with_capacity(listed.len());
     for operation in listed {
         let Datum::List(mut parts) = operation else { return wrong(&operation) };
-        let is = |names: &[&str]| {
-            parts.first().and_then(Datum::word).is_some_and(|f| names.contains(&f))
-        };
-        let (reads, writes, appends) = (is(READ), is(WRITE), is(APPEND));
+        let function = parts.first().and_then(Datum::word).map(Function::of);
+        let [reads, writes, appends] =
+            [Function::Read, Function::Write, Function::Append].map(|it| function == Some(it));
         // Before it is answered, a read has found nothing.
         if reads && parts.len() == 2 && record.kind != Type::Ok {
             parts.push(Datum::Nil);
         }
         let (key, value) = match <[Datum; 3]>::try_from(parts) {
-            Ok([_, key, value]) if reads || writes || appends => (Shown(key), value),
+            Ok([_, key, value]) if reads || writes || appends => match part {
+                Some(part) => (Shown(Datum::List(vec![part.clone(), key])), value),
+                None => (Shown(key), value),
+            },
             Ok(parts) => return wrong(&Datum::List(parts.into())),
             Err(parts) => return wrong(&Datum::List(parts)),
         };

@@ -18,6 +18,7 @@ use splitbrain::catalog::Request;
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::Preset;
 use splitbrain_histories::objects::Object;
+use splitbrain_histories::record::OkFalse;
 use splitbrain_histories::transactions::Level;
 
 use crate::values;
@@ -81,9 +82,9 @@ pub(crate) enum Command {
     Follow(Follow),
     /// Make tests for a real system: few runs through all that its model does
     Cover(Cover),
-    /// Hold a recorded history of a real system to the object it is of
+    /// Check a recorded history for linearizability
     Linearize(Linearize),
-    /// Hold the recorded transactions of a real database to a level of isolation
+    /// Check recorded transactions against an isolation level
     Serialize(Serialize),
     /// Measure exploration side by side with other checkers
     Bench(Bench),
@@ -401,16 +402,23 @@ pub(crate) struct Play {
 pub(crate) struct Linearize {
     /// The history: events in JSON, or in EDN or a log as Jepsen writes them; - is standard input
     pub(crate) history: PathBuf,
-    /// The object it is of [default: what its operations show]
+    /// The object to check against [default: inferred from the operations]
     #[arg(long = "as", value_name = "OBJECT", value_enum)]
     pub(crate) object: Option<Object>,
-    /// What a register, or each key, or a counter has at first [default: nil, or 0 for a counter]
+    /// The initial value of a register, of each key or of a counter [default: nil, or 0 for a counter]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
-    /// A read of nil tells nothing, as in Knossos; else it says that nothing was there
+    /// Ignore reads of nil, as Knossos does; by default nil means that there was no value
     #[arg(long)]
     pub(crate) nil_is_unknown: bool,
-    /// Put the events into the order of their `index`, or else of their `time`
+    /// What `"ok": false` means in a whole operation [default: a cas, acquire or release was refused;
+    /// any other operation has an unknown outcome]
+    #[arg(long, value_name = "MEANING", value_enum)]
+    pub(crate) ok_false: Option<OkFalse>,
+    /// Check that a cas, acquire, release or dequeue that failed without an error was rightly refused
+    #[arg(long)]
+    pub(crate) fail_is_refusal: bool,
+    /// Sort the events by `index`, or else by `time`
     #[arg(long)]
     pub(crate) sort: bool,
     /// Visit at most that many states
@@ -428,7 +436,7 @@ pub(crate) struct Serialize {
     /// The level that the database promises
     #[arg(long = "as", value_name = "LEVEL", value_enum, default_value_t = Level::Serializable)]
     pub(crate) level: Level,
-    /// What each register has at first [default: nil]
+    /// The initial value of each register [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
     /// Search at most that many steps for an order of the writes, at each level; 0 asks only what the

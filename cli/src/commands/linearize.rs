@@ -1,105 +1,95 @@
-//! `linearize`: a recorded history of a real system, held to the object it is of.
+//! `linearize`: checks a recorded history for linearizability.
 
 use std::io::{self, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
 use splitbrain::counterexample::{FileError, decoded};
-use splitbrain_histories::calls::Calls;
-use splitbrain_histories::objects::{Looked, Object, Told, has_keys_before_versions, look};
-use splitbrain_histories::record::Records;
-use splitbrain_histories::{Datum, Misread, value};
+use splitbrain::{Evidence, Omission};
+use splitbrain_histories::objects::{Options, check};
+use splitbrain_histories::{Datum, value};
 
 use super::Answer;
 use crate::arguments::Linearize;
 use crate::files::{is_standard, standard_input};
-use crate::print::linearize::{in_json, looked_at};
+use crate::print::linearize::{heading, report};
 use crate::print::{Page, count};
 use crate::progress::Watch;
-use crate::session::{Problem, Session, exit};
+use crate::session::{Problem, Session};
 
-/// Looks at a history.
+/// Checks a history and prints the verdict.
 pub(super) fn linearize(session: &mut Session<'_>, asked: &Linearize) -> Result<u8, Problem> {
     let (name, text) = text_of(&asked.history)?;
-    let problem = |misread: Misread| Problem(format!("{name}: {misread}"));
-    let initial = initial(asked.initial.as_deref())?;
-    let mut records = Records::read(&text).map_err(problem)?;
-    if asked.sort {
-        records.sort().map_err(problem)?;
-    }
-    let note = records.in_order().map_err(problem)?;
-    let unanswered = records.unanswered();
-    let ignored = ignored(&records);
-    let object = match asked.object {
-        Some(object) => object,
-        None => Object::of(&records).map_err(problem)?,
-    };
-    let keyed = match (object, asked.object) {
-        (Object::VersionedRegister, _) => Some(has_keys_before_versions(&records)),
-        (_, Some(Object::Register)) => Some(false),
-        (_, Some(Object::KeyValue)) => Some(true),
-        _ => None,
-    };
-    let calls = Calls::of(records, keyed).map_err(problem)?;
-    // Registers of several keys are a store.
-    let object = match (object, calls.keyed) {
-        (Object::Register, true) => Object::KeyValue,
-        (object, _) => object,
-    };
-    let mut watch = Watch::new("linearize", &asked.ends, session.progress)?;
-    let mut ended_by = None;
-    let mut may_go_on = |states| {
-        if ended_by.is_none() {
-            ended_by = match asked.states.filter(|most| states >= *most) {
-                Some(most) => Some(format!("at the limit of states (--states {})", count(most))),
-                None => watch.placing(states, "state"),
-            };
+    let mut options = Options::default();
+    options.object = asked.object;
+    options.initial = initial(asked.initial.as_deref())?;
+    options.nil_is_unknown = asked.nil_is_unknown;
+    options.sort = asked.sort;
+    options.ok_false = asked.ok_false;
+    options.fail_is_refusal = asked.fail_is_refusal;
+    let mut limits = Limits::new(Watch::new("linearize", &asked.ends, session.progress)?, "state");
+    let checked = check(&text, &options, &mut |states| {
+        if let Some(most) = asked.states.filter(|most| states >= Some(*most)) {
+            limits
+                .reached
+                .get_or_insert(format!("at the limit of states (--states {})", count(most)));
         }
-        ended_by.is_none()
+        limits.allow(states)
+    });
+    let why = limits.finish().unwrap_or_default();
+    let Some(checked) = checked.map_err(|misread| Problem(format!("{name}: {misread}")))? else {
+        return stopped_reading(session, &name, "linearizable", &why);
     };
-    let mut look_as = |object| {
-        look(object, &calls, initial.as_ref(), asked.nil_is_unknown, &mut may_go_on)
-            .map_err(problem)
-    };
-    let looked = look_as(object)?;
-    // What keeps an order is also a queue without one.
-    let may_differ = object != Object::Queue || matches!(looked.told, Told::Violated { .. });
-    let other = object.alike().filter(|_| asked.object.is_none() && may_differ);
-    let other = other.map(look_as).transpose()?;
-    drop(watch);
-    let unanswered = unanswered.filter(|_| matches!(looked.told, Told::Holds));
-    let notes = [note, ignored, other.and_then(|other| differs(&looked, &other)), unanswered];
-    let notes: Vec<String> = notes.into_iter().flatten().collect();
-    let note = (!notes.is_empty()).then(|| notes.join("; "));
-    let why = ended_by.unwrap_or_default();
-    let code = code_of(&looked);
     let mut page = Page::new(session.colour);
-    looked_at(&mut page, &name, &looked, &why, note.as_deref());
-    let mut value = in_json(&name, &looked, &why, code);
-    if let Some(note) = note {
-        value["note"] = note.into();
-    }
+    let (value, code) = report(&mut page, &name, &checked, &why);
     Answer { page, value, code, unsaved: None }.print(session)
 }
 
-fn code_of(looked: &Looked) -> u8 {
-    match looked.told {
-        Told::Holds => exit::HOLDS,
-        Told::Violated { .. } => exit::VIOLATED,
-        Told::Inconclusive { .. } => exit::INCONCLUSIVE,
-        Told::Vacuous { .. } => exit::VACUOUS,
+/// Applies `--time` and `--memory` to all phases of a check. A limit that was reached stays reached.
+pub(super) struct Limits {
+    watch: Watch,
+    /// What the search counts.
+    unit: &'static str,
+    count: u64,
+    reached: Option<String>,
+}
+
+impl Limits {
+    pub(super) fn new(watch: Watch, unit: &'static str) -> Limits {
+        Limits { watch, unit, count: 0, reached: None }
+    }
+
+    /// Returns whether the check may continue. `count` is `None` outside the search.
+    pub(super) fn allow(&mut self, count: Option<u64>) -> bool {
+        self.count = count.unwrap_or(self.count);
+        if self.reached.is_none() {
+            self.reached = self.watch.placing(self.count, self.unit);
+        }
+        self.reached.is_none()
+    }
+
+    /// Clears the progress line, and returns the limit that was reached.
+    pub(super) fn finish(self) -> Option<String> {
+        self.reached
     }
 }
 
-/// What to know where the history holds as one object and not as another that has the same operations.
-fn differs(looked: &Looked, other: &Looked) -> Option<String> {
-    let verdict = match (&looked.told, &other.told) {
-        (Told::Holds, Told::Violated { .. }) => "is violated",
-        (Told::Violated { .. }, Told::Holds) => "holds",
-        _ => return None,
-    };
-    let (words, name) = (other.object.words(), other.object.name());
-    Some(format!("as a {words} it {verdict}; if that is what it is: --as {name}"))
+/// Reports that a limit was reached before the history had been read.
+pub(super) fn stopped_reading(
+    session: &mut Session<'_>,
+    name: &str,
+    property: &str,
+    limit: &str,
+) -> Result<u8, Problem> {
+    let why = format!("{limit}, while reading the history");
+    let omitted = vec![Omission::Stopped(why.clone())];
+    let verdict = Evidence { omitted, ..Evidence::default() }.verdict();
+    let mut page = Page::new(session.colour);
+    let mut value = heading(&mut page, &format!("{name}, {property}"), &verdict);
+    page.row("why", &why);
+    value["history"] = name.into();
+    value["why"] = why.into();
+    Answer { page, value, code: verdict.exit_code(), unsaved: None }.print(session)
 }
 
 /// The value that `--initial` gives.
@@ -107,12 +97,6 @@ pub(super) fn initial(text: Option<&str>) -> Result<Option<Datum>, Problem> {
     text.map(value).transpose().map_err(|misread| {
         Problem(format!("--initial: {misread}; write one value, such as 0 or \"a\""))
     })
-}
-
-/// A note on the fields that nobody looks at.
-pub(super) fn ignored(records: &Records) -> Option<String> {
-    let ignored: Vec<String> = records.ignored.iter().cloned().collect();
-    (!ignored.is_empty()).then(|| format!("not looked at: {}", ignored.join(", ")))
 }
 
 /// The names that Jepsen gives histories in the folder of a test.

@@ -1,7 +1,8 @@
-//! A history that was held to an object.
+//! The report of `linearize`.
 
 use serde_json::{Value, json};
-use splitbrain_histories::objects::{Looked, Operation, Situation, Told};
+use splitbrain::{Evidence, Omission, Verdict, Violation};
+use splitbrain_histories::objects::{Checked, Looked, Operation, Situation, Told};
 use splitbrain_histories::record::Process;
 
 use super::lanes::{Bar, picture};
@@ -12,52 +13,95 @@ const WIDEST: usize = 96;
 /// Operations that the picture may show.
 const MOST: usize = 10;
 
-/// Prints what came of a history; `why` says what ended the search early, `note` what else there is to
-/// know.
-pub(crate) fn looked_at(
-    page: &mut Page,
-    name: &str,
-    looked: &Looked,
-    why: &str,
-    note: Option<&str>,
-) {
-    let (mood, sign, word) = match &looked.told {
-        Told::Holds => (Mood::Good, "✓", "holds"),
-        Told::Violated { .. } => (Mood::Bad, "✗", "violated"),
-        Told::Inconclusive { .. } => (Mood::Unsure, "?", "inconclusive"),
-        Told::Vacuous { .. } => (Mood::Unsure, "∅", "vacuous"),
+/// Prints the headline of a verdict, and returns the verdict and its exit code as JSON.
+pub(crate) fn heading(page: &mut Page, subject: &str, verdict: &Verdict) -> Value {
+    let (mood, sign, word) = match verdict {
+        Verdict::Holds { .. } => (Mood::Good, "✓", "holds"),
+        Verdict::Violated { .. } => (Mood::Bad, "✗", "violated"),
+        Verdict::Inconclusive { .. } => (Mood::Unsure, "?", "inconclusive"),
+        Verdict::Vacuous { .. } => (Mood::Unsure, "∅", "vacuous"),
     };
-    let object = looked.object.words();
-    page.headline(mood, &format!("{sign} {name}, as a {object}, linearizable: {word}"));
+    page.headline(mood, &format!("{sign} {subject}: {word}"));
+    json!({ "verdict": word, "exit_code": verdict.exit_code() })
+}
+
+/// Collects what a check found and left out. `limit` is what ended the search early.
+fn evidence(checked: &Checked, limit: &str) -> Evidence {
+    let looked = &checked.looked;
     let places = Places::of(looked);
+    let mut evidence = Evidence { covered: covered(checked), ..Evidence::default() };
     match &looked.told {
         Told::Holds => {}
         Told::Violated { operation, key, situations, .. } => {
-            page.row("broken", &broken(looked, &places, *operation, key.as_deref(), situations));
+            let reason = broken(looked, &places, *operation, key.as_deref(), situations);
+            evidence.violation = Some(Violation { invariant: "linearizable".to_string(), reason });
         }
         Told::Inconclusive { reached, key } => {
             let (key, one) = (of_key(key.as_deref()), &looked.operations[*reached]);
-            page.row(
-                "why",
-                &format!(
-                    "{why}, about to place {} by process {}{key} ({})",
-                    told(one),
-                    one.process,
-                    places.of_operation(one)
-                ),
-            );
+            evidence.omitted.push(Omission::Stopped(format!(
+                "{limit}, about to place {} by process {}{key} ({})",
+                told(one),
+                one.process,
+                places.of_operation(one)
+            )));
         }
-        Told::Vacuous { ended } => page.row("why", vacuous(*ended)),
+        Told::Vacuous { ended } => evidence.unreached.push(vacuous(checked, *ended).to_string()),
     }
-    page.row("covered", &covered(looked));
-    if let Some(note) = note {
-        page.row("note", note);
+    evidence.omitted.extend(checked.ambiguity.clone().map(Omission::Unchecked));
+    evidence
+}
+
+/// Prints the result of a check, and returns it as JSON with its exit code. `limit` is what ended the
+/// search early.
+pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str) -> (Value, u8) {
+    let (looked, evidence) = (&checked.looked, evidence(checked, limit));
+    let verdict = evidence.verdict();
+    let subject = format!("{name}, as a {}, linearizable", looked.object.words());
+    let mut value = heading(page, &subject, &verdict);
+    let (why, end) = match &verdict {
+        Verdict::Holds { .. } => (String::new(), ": every operation that ended has a place"),
+        Verdict::Violated { reason, .. } => {
+            page.row("broken", reason);
+            (String::new(), "")
+        }
+        Verdict::Inconclusive { why, .. } => (why.clone(), ""),
+        Verdict::Vacuous { missing } => (missing.join("; "), ""),
+    };
+    let note = checked.notes.join("; ");
+    page.row("why", &why);
+    page.row("covered", &format!("{}{end}", evidence.covered));
+    page.row("answers", &answers(checked));
+    page.row("note", &note);
+    explain(page, looked);
+    let why = if matches!(looked.told, Told::Inconclusive { .. }) { limit } else { &why };
+    for (key, text) in [("history", name), ("why", why), ("note", &note)] {
+        if !text.is_empty() {
+            value[key] = json!(text);
+        }
     }
+    add_details(&mut value, checked);
+    (value, verdict.exit_code())
+}
+
+/// Describes how many answers were checked and ignored.
+fn answers(checked: &Checked) -> String {
+    let is_stopped = matches!(checked.looked.told, Told::Inconclusive { .. });
+    let verb = if is_stopped { "to check" } else { "checked" };
+    let mut said = format!("{} {verb}", count(checked.answers.checked as u64));
+    for (reason, number) in &checked.answers.unchecked {
+        said += &format!("; {} ignored: {reason}", of(*number as u64, "answer"));
+    }
+    if checked.answers.unchecked.is_empty() { said + ", none ignored" } else { said }
+}
+
+/// Prints the surroundings of a violation.
+fn explain(page: &mut Page, looked: &Looked) {
     let Told::Violated { operation, own, placed, situations, others, undecided, key } =
         &looked.told
     else {
         return;
     };
+    let places = Places::of(looked);
     page.list("could be", &states(situations), " · ");
     if let Some(hint) = hint(&looked.operations[*operation], situations) {
         page.row("perhaps", &hint);
@@ -106,8 +150,11 @@ fn besides(violated: usize, undecided: usize) -> Vec<String> {
 }
 
 /// Why nothing can be wrong, so many operations having ended.
-fn vacuous(ended: usize) -> &'static str {
+fn vacuous(checked: &Checked, ended: usize) -> &'static str {
     match ended {
+        _ if !checked.answers.unchecked.is_empty() => {
+            "every answer was ignored, so none can be wrong"
+        }
         0 => "no operation has ended, so none can be wrong",
         _ => "nothing was read, so nothing can be wrong",
     }
@@ -161,10 +208,15 @@ fn broken(
 /// What a client's habits may have to do with an answer that has no place.
 fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
     let answer = one.answered.as_deref()?;
-    if answer == "nil" {
+    if answer == "nil" && one.asked == "read" {
         let how =
             "if your clients write nil for a read that they know nothing of: --nil-is-unknown";
         return Some(how.to_string());
+    }
+    if ["0", "\"\""].contains(&answer) && situations.iter().any(|other| other.answer == "nil") {
+        return Some(format!(
+            "if your clients read {answer} where nothing was written: --initial '{answer}'"
+        ));
     }
     let bare = |text: &str| {
         let text = text.trim_matches('"');
@@ -188,8 +240,9 @@ fn states(situations: &[Situation]) -> Vec<String> {
     states
 }
 
-fn covered(looked: &Looked) -> String {
-    let mut said = of(looked.operations.len() as u64, "operation");
+fn covered(checked: &Checked) -> String {
+    let looked = &checked.looked;
+    let mut said = of(checked.operations as u64, "operation");
     said.push_str(&format!(" of {}", many(looked.processes as u64, "process", "processes")));
     if let Some(keys) = looked.keys {
         said.push_str(&format!(" on {}", of(keys as u64, "key")));
@@ -206,11 +259,7 @@ fn covered(looked: &Looked) -> String {
     if looked.skipped > 0 {
         said.push_str(&format!("; {} skipped", of(looked.skipped as u64, "other event")));
     }
-    let end = match &looked.told {
-        Told::Holds => ": every operation that ended has a place",
-        Told::Violated { .. } | Told::Inconclusive { .. } | Told::Vacuous { .. } => "",
-    };
-    format!("{said}; {} visited{end}", of(looked.states, "state"))
+    format!("{said}; {} visited", of(looked.states, "state"))
 }
 
 pub(super) fn many(number: u64, one: &str, more: &str) -> String {
@@ -227,9 +276,11 @@ struct Places {
 
 impl Places {
     fn of(looked: &Looked) -> Places {
-        let mut lines: Vec<usize> = looked.operations.iter().map(|one| one.begun.line).collect();
-        lines.dedup();
-        Places { columns: lines.len() < looked.operations.len() }
+        // The dequeues of a drain have the same place.
+        let share_line = |two: &[Operation]| {
+            two[0].begun.line == two[1].begun.line && two[0].begun != two[1].begun
+        };
+        Places { columns: looked.operations.windows(2).any(share_line) }
     }
 
     fn of_operation(&self, one: &Operation) -> String {
@@ -317,8 +368,9 @@ fn draw(
     picture(&bars.collect::<Vec<_>>())
 }
 
-/// The same as data.
-pub(crate) fn in_json(name: &str, looked: &Looked, why: &str, code: u8) -> Value {
+/// Adds the counts and the witness to the JSON report.
+fn add_details(value: &mut Value, checked: &Checked) {
+    let looked = &checked.looked;
     let one = |number: usize| {
         let one = &looked.operations[number];
         let process = match &one.process {
@@ -331,27 +383,33 @@ pub(crate) fn in_json(name: &str, looked: &Looked, why: &str, code: u8) -> Value
             "ended_line": one.ended.map(|place| place.line),
         })
     };
-    let mut value = json!({
-        "history": name, "object": looked.object.name(),
-        "operations": looked.operations.len(), "processes": looked.processes,
-        "keys": looked.keys, "unknown": looked.unknown, "failed": looked.failed,
-        "skipped": looked.skipped, "states": looked.states, "exit_code": code,
-    });
+    let unchecked = &checked.answers.unchecked;
+    value["object"] = json!(looked.object.name());
+    value["keys"] = json!(looked.keys);
+    value["states"] = json!(looked.states);
+    for (key, number) in [
+        ("operations", checked.operations),
+        ("processes", looked.processes),
+        ("unknown", looked.unknown),
+        ("failed", looked.failed),
+        ("skipped", looked.skipped),
+        ("answers_checked", checked.answers.checked),
+        ("answers_ignored", unchecked.values().sum()),
+    ] {
+        value[key] = json!(number);
+    }
+    let reasons = unchecked
+        .iter()
+        .map(|(why, answers)| json!({ "reason": why.to_string(), "answers": answers }));
+    value["ignored"] = reasons.collect();
     match &looked.told {
-        Told::Holds => value["verdict"] = json!("holds"),
-        Told::Vacuous { ended } => {
-            value["verdict"] = json!("vacuous");
-            value["why"] = json!(vacuous(*ended));
-        }
+        Told::Holds | Told::Vacuous { .. } => {}
         Told::Inconclusive { reached, key } => {
-            value["verdict"] = json!("inconclusive");
-            value["why"] = json!(why);
             value["key"] = json!(key);
             value["reached"] = one(*reached);
         }
         Told::Violated { operation, key, own, placed, situations, others, undecided } => {
             let window = Window::around(looked, *operation, own, placed);
-            value["verdict"] = json!("violated");
             value["key"] = json!(key);
             value["unplaceable"] = one(*operation);
             value["placed"] = placed.iter().map(|&number| one(number)).collect();
@@ -367,5 +425,4 @@ pub(crate) fn in_json(name: &str, looked: &Looked, why: &str, code: u8) -> Value
             }
         }
     }
-    value
 }

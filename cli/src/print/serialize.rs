@@ -1,117 +1,142 @@
-//! A history of transactions that was held to a level of isolation.
+//! The report of `serialize`.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use splitbrain::invariants::{Anomaly, Fate, Isolation, Phenomenon, Serialization};
+use splitbrain::invariants::{Anomaly, Fate, Isolation, Phenomenon};
+use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::record::Process;
-use splitbrain_histories::transactions::{Listing, Transactions};
+use splitbrain_histories::transactions::{Finding, Findings, Listing, Transactions};
 
-use super::linearize::many;
-use super::{Mood, Page, count, of};
-use crate::session::exit;
+use super::linearize::{heading, many};
+use super::{Page, count, of};
 
-/// A history, and what was found of it.
+/// A history and the results of checking it.
 pub(crate) struct Judged {
     pub(crate) name: String,
     pub(crate) history: Transactions,
-    /// The level that was asked for, and the weaker ones down to the first that holds.
-    pub(crate) levels: Vec<(Isolation, Serialization)>,
-    /// What ended a search early.
+    pub(crate) findings: Findings,
+    /// The limit that ended a check early, if any did.
     pub(crate) why: String,
     pub(crate) note: String,
 }
 
-/// What the levels come to.
-enum Verdict<'a> {
-    Holds,
-    /// By the anomaly of the weakest level that has one.
-    Violated(&'a Anomaly),
-    /// The order of the writes of so many keys is open.
-    Inconclusive(usize),
-    Vacuous,
-}
+/// The text report shows at most this many transactions of a cycle, and operations of a transaction.
+const MOST: usize = 12;
 
 const VACUOUS: &str = "no transaction that committed has read anything, so nothing can be wrong";
 const SHOWN: &str =
     "no single read is wrong, and the dependencies that the reads show form no forbidden cycle";
 
 impl Judged {
-    fn verdict(&self) -> Verdict<'_> {
-        let anomaly = self.levels.iter().rev().find_map(|(_, found)| match found {
-            Serialization::Violated(anomaly) => Some(anomaly),
-            Serialization::Holds { .. } | Serialization::Open { .. } => None,
-        });
-        match (anomaly, &self.levels[0].1) {
-            (Some(anomaly), _) => Verdict::Violated(anomaly),
-            (None, Serialization::Open { keys }) => Verdict::Inconclusive(*keys),
-            (None, _) if self.history.reads() == 0 => Verdict::Vacuous,
-            (None, _) => Verdict::Holds,
-        }
-    }
-
-    /// The verdict as a mood, a sign, a word and an exit code.
-    fn told(&self) -> (Mood, &'static str, &'static str, u8) {
-        match self.verdict() {
-            Verdict::Holds => (Mood::Good, "✓", "holds", exit::HOLDS),
-            Verdict::Violated(_) => (Mood::Bad, "✗", "violated", exit::VIOLATED),
-            Verdict::Inconclusive(_) => (Mood::Unsure, "?", "inconclusive", exit::INCONCLUSIVE),
-            Verdict::Vacuous => (Mood::Unsure, "∅", "vacuous", exit::VACUOUS),
-        }
-    }
-
-    pub(crate) fn code(&self) -> u8 {
-        self.told().3
-    }
-
-    /// The weaker levels, each with its verdict.
-    fn weaker(&self) -> impl Iterator<Item = (Isolation, &'static str)> {
-        self.levels[1..].iter().map(|(level, found)| match found {
-            Serialization::Holds { .. } => (*level, "holds"),
-            Serialization::Violated(_) => (*level, "violated"),
-            Serialization::Open { .. } => (*level, "inconclusive"),
-        })
-    }
-
-    pub(crate) fn print(&self, page: &mut Page) {
-        let ((mood, sign, word, _), verdict) = (self.told(), self.verdict());
-        let level = self.levels[0].0.words();
-        page.headline(mood, &format!("{sign} {}, {level}: {word}", self.name));
-        match verdict {
-            Verdict::Holds => {}
-            Verdict::Violated(anomaly) => {
-                page.row("broken", &format!("{}: {}", anomaly.phenomenon.words(), anomaly.reason));
+    fn evidence(&self) -> Evidence {
+        let level = self.findings.level();
+        let mut evidence = Evidence { covered: self.covered(), ..Evidence::default() };
+        match self.findings.at(level) {
+            Finding::Holds => {}
+            Finding::Violated(anomaly) => {
+                let (invariant, reason) = (flag(level), self.summary(anomaly));
+                evidence.violation = Some(Violation { invariant, reason });
             }
-            Verdict::Inconclusive(keys) => {
-                page.row("why", &self.why);
-                page.row("shown", SHOWN);
-                page.row("not shown", &not_shown(keys));
-            }
-            Verdict::Vacuous => page.row("why", VACUOUS),
+            Finding::Unchecked(why) => evidence.omitted.push(Omission::Unchecked(why.clone())),
+            _ => evidence.omitted.push(Omission::Stopped(self.why.clone())),
         }
-        let holds = matches!(verdict, Verdict::Holds);
-        let end = if holds { ": one order of the commits explains every read" } else { "" };
-        page.row("covered", &format!("{}{end}", self.covered()));
-        let weaker = self.weaker().map(|(level, word)| format!("{}: {word}", level.words()));
+        evidence.unreached.extend((self.history.reads() == 0).then(|| VACUOUS.to_string()));
+        evidence
+    }
+
+    /// Prints the result, and returns it as JSON with its exit code.
+    pub(crate) fn report(&self, page: &mut Page) -> (Value, u8) {
+        let (evidence, level) = (self.evidence(), self.findings.level());
+        let (verdict, finding) = (evidence.verdict(), self.findings.at(level));
+        let mut value = heading(page, &format!("{}, {}", self.name, level.words()), &verdict);
+        let mut row = |page: &mut Page, label: &str, text: &str| {
+            page.row(label, text);
+            if !text.is_empty() {
+                value[label.replace(' ', "_")] = json!(text);
+            }
+        };
+        match &verdict {
+            Verdict::Holds { .. } => {}
+            Verdict::Violated { reason, .. } => page.row("broken", reason),
+            Verdict::Inconclusive { why, .. } => row(page, "why", why),
+            Verdict::Vacuous { missing } => row(page, "why", &missing.join("; ")),
+        }
+        if let Finding::Open(keys) = finding {
+            row(page, "shown", SHOWN);
+            row(page, "not shown", &not_shown(*keys));
+        }
+        let end =
+            if verdict.holds() { ": one order of the commits explains every read" } else { "" };
+        page.row("covered", &format!("{}{end}", evidence.covered));
+        if verdict.holds() {
+            row(page, "scope", scope(level));
+        }
+        if evidence.unreached.is_empty() {
+            self.print_levels(page);
+        }
+        row(page, "note", &self.note);
+        if let Finding::Violated(anomaly) = finding {
+            row(page, "perhaps", hint(anomaly).unwrap_or_default());
+            self.explain(page, anomaly);
+            self.add_anomaly(&mut value, anomaly);
+        }
+        self.add_details(&mut value);
+        (value, verdict.exit_code())
+    }
+
+    /// Returns the verdict at a level as a word.
+    fn word(&self, level: Isolation) -> &'static str {
+        match self.findings.at(level) {
+            Finding::Holds if self.history.reads() == 0 => "vacuous",
+            Finding::Holds => "holds",
+            Finding::Violated(_) => "violated",
+            _ => "inconclusive",
+        }
+    }
+
+    fn print_levels(&self, page: &mut Page) {
+        let weaker = self.findings.weaker().map(|it| format!("{}: {}", it.words(), self.word(it)));
         page.list("weaker", &weaker.collect::<Vec<_>>(), " · ");
-        page.row("note", &self.note);
-        let Verdict::Violated(anomaly) = verdict else { return };
-        page.row("perhaps", hint(anomaly).unwrap_or_default());
+        for (label, levels) in
+            [("strongest", self.findings.strongest()), ("undecided", self.findings.undecided())]
+        {
+            let words: Vec<String> = levels.iter().map(|level| level.words().to_string()).collect();
+            page.list(label, &words, " · ");
+        }
+    }
+
+    /// Describes an anomaly in one sentence.
+    fn summary(&self, anomaly: &Anomaly) -> String {
+        let (words, cycle) = (anomaly.phenomenon.words(), &anomaly.cycle);
+        if cycle.len() <= MOST {
+            return format!("{words}: {}", anomaly.reason);
+        }
+        let names = cycle.iter().map(|it| self.history.listings()[it.from].name.clone());
+        let names = shortened(names.collect(), "transaction");
+        format!("{words}: {} → {}", names.join(" → "), names[0])
+    }
+
+    /// Prints the transactions and the dependencies of an anomaly.
+    fn explain(&self, page: &mut Page, anomaly: &Anomaly) {
         let listings = self.history.listings();
         let (columns, width) = (self.share_lines(), format!("T{}", listings.len()).len());
         page.gap();
-        for &at in &anomaly.transactions {
-            let (one, did) = (&listings[at], self.history.operations(at).join(", "));
+        for &at in anomaly.transactions.iter().take(MOST) {
+            let (one, did) = (&listings[at], shortened(self.history.operations(at), "operation"));
             let (fate, place) = (fate(one.fate), place(one, columns));
-            let told = format!("process {}, {fate} ({place}): {did}", one.process);
+            let told = format!("process {}, {fate} ({place}): {}", one.process, did.join(", "));
             page.row_of(width + 2, &one.name, &told);
         }
-        if !anomaly.cycle.is_empty() {
-            page.gap();
-        }
-        for it in &anomaly.cycle {
+        let Some(kind) = anomaly.cycle.iter().map(|it| it.kind.len()).max() else { return };
+        page.gap();
+        for it in anomaly.cycle.iter().take(MOST) {
             let (from, to) = (&listings[it.from].name, &listings[it.to].name);
-            page.row_of(2 * width + 9, &format!("{from} ─{}→ {to}", it.kind), &it.reason);
+            page.row_of(2 * width + kind + 7, &format!("{from} ─{}→ {to}", it.kind), &it.reason);
+        }
+        if anomaly.transactions.len() > MOST {
+            let more = of((anomaly.transactions.len() - MOST) as u64, "more transaction");
+            page.line(&format!("  … {more}; --json has the whole cycle"));
         }
     }
 
@@ -150,48 +175,41 @@ impl Judged {
         format!("{said}; {}", of(self.history.reads() as u64, "read"))
     }
 
-    /// The same as data.
-    pub(crate) fn in_json(&self) -> Value {
-        let ((_, _, word, code), listings) = (self.told(), self.history.listings());
-        let flag = |level: Isolation| level.words().replace(' ', "-");
-        let mut value = json!({
-            "history": self.name, "level": flag(self.levels[0].0), "verdict": word,
-            "exit_code": code, "transactions": listings.len(), "processes": self.processes(),
-            "keys": self.history.keys(), "reads": self.history.reads(),
-            "failed": self.with(Fate::Aborted), "unknown": self.with(Fate::Unknown),
-            "skipped": self.history.skipped, "weaker": {},
+    /// Adds the counts and the other levels to the JSON report.
+    fn add_details(&self, value: &mut Value) {
+        value["history"] = json!(self.name);
+        value["level"] = json!(flag(self.findings.level()));
+        let reads = self.history.reads();
+        for (key, number) in [
+            ("transactions", self.history.listings().len()),
+            ("processes", self.processes()),
+            ("keys", self.history.keys()),
+            ("reads", reads),
+            ("failed", self.with(Fate::Aborted)),
+            ("unknown", self.with(Fate::Unknown)),
+            ("skipped", self.history.skipped),
+        ] {
+            value[key] = json!(number);
+        }
+        let entry = |level: Isolation| (flag(level), json!(self.word(level)));
+        value["weaker"] = Value::Object(self.findings.weaker().map(entry).collect());
+        value["levels"] = Value::Object(Isolation::ALL.iter().copied().map(entry).collect());
+        value["strongest"] =
+            self.findings.strongest().into_iter().filter(|_| reads > 0).map(flag).collect();
+    }
+
+    fn add_anomaly(&self, value: &mut Value, anomaly: &Anomaly) {
+        let listings = self.history.listings();
+        let cycle = anomaly.cycle.iter().map(|it| {
+            json!({
+                "from": listings[it.from].name, "to": listings[it.to].name,
+                "kind": it.kind, "inferred": it.inferred, "reason": it.reason,
+            })
         });
-        for (level, word) in self.weaker() {
-            value["weaker"][flag(level)] = json!(word);
-        }
-        if !self.note.is_empty() {
-            value["note"] = json!(self.note);
-        }
-        match self.verdict() {
-            Verdict::Holds => {}
-            Verdict::Vacuous => value["why"] = json!(VACUOUS),
-            Verdict::Inconclusive(keys) => {
-                value["why"] = json!(self.why);
-                value["shown"] = json!(SHOWN);
-                value["not_shown"] = json!(not_shown(keys));
-            }
-            Verdict::Violated(anomaly) => {
-                let cycle = anomaly.cycle.iter().map(|it| {
-                    json!({
-                        "from": listings[it.from].name, "to": listings[it.to].name,
-                        "kind": it.kind, "inferred": it.inferred, "reason": it.reason,
-                    })
-                });
-                value["anomaly"] = json!(anomaly.phenomenon.name());
-                value["reason"] = json!(anomaly.reason);
-                value["cycle"] = cycle.collect();
-                value["among"] = anomaly.transactions.iter().map(|at| self.one(*at)).collect();
-                if let Some(hint) = hint(anomaly) {
-                    value["perhaps"] = json!(hint);
-                }
-            }
-        }
-        value
+        value["anomaly"] = json!(anomaly.phenomenon.name());
+        value["reason"] = json!(anomaly.reason);
+        value["cycle"] = cycle.collect();
+        value["among"] = anomaly.transactions.iter().map(|at| self.one(*at)).collect();
     }
 
     fn one(&self, at: usize) -> Value {
@@ -207,6 +225,30 @@ impl Judged {
             "ended_line": one.ended.map(|place| place.line),
         })
     }
+}
+
+/// Returns the name of a level on the command line.
+fn flag(level: Isolation) -> String {
+    level.words().replace(' ', "-")
+}
+
+/// Says what a pass at `level` leaves open.
+fn scope(level: Isolation) -> &'static str {
+    match (level.orders_sessions(), level.orders_real_time()) {
+        (_, true) => "",
+        (true, false) => "this level does not consider real time",
+        (false, false) => "this level does not consider real time or sessions",
+    }
+}
+
+/// Replaces all but the first few of `things` with their number.
+fn shortened(mut things: Vec<String>, thing: &str) -> Vec<String> {
+    if things.len() > MOST {
+        let more = of((things.len() - MOST) as u64, &format!("more {thing}"));
+        things.truncate(MOST);
+        things.push(format!("… {more}"));
+    }
+    things
 }
 
 fn not_shown(keys: usize) -> String {

@@ -44,6 +44,39 @@ fn every_history_is_told_as_its_golden_says() {
     }
 }
 
+#[test]
+fn no_spelling_or_file_shape_decides_a_verdict() {
+    for (arguments, code, words) in [
+        ("drain-loses.edn", 1, "end of drain → nil (lines 5 and 6) cannot be placed: 2 would fit"),
+        ("drain-backwards.edn", 1, "dequeue → 2 (lines 5 and 6) cannot be placed: 1 would fit"),
+        ("empty-error.jsonl", 1, "2 would fit"),
+        ("refused-compare-and-set.jsonl", 1, "cas 1 to 2 → refused"),
+        ("refused-compare-and-set.jsonl --ok-false failed", 1, "read → 2"),
+        ("refused-cas.jsonl", 1, "it holds; if that is what it is: --ok-false failed"),
+        ("refused-cas.jsonl --ok-false failed", 0, "1 checked; 1 answer ignored: field `ok`"),
+        ("only-nil-reads.edn --nil-is-unknown", 4, "0 checked; 1 answer ignored"),
+        ("cas-timed-out.jsonl", 0, "1 checked; 1 answer ignored: field `error` is set"),
+        ("touching.jsonl", 0, "2 checked, none ignored"),
+        ("edn-floats.edn", 0, "holds"),
+        ("edn-inst.edn", 0, "holds"),
+        ("edn-char.edn", 1, r#"read → \a (lines 3 and 4) cannot be placed: "a" would fit"#),
+        ("no-client-ids.jsonl", 0, "1 checked"),
+        ("etcd.jsonl", 3, "it is violated; if that is what it is: --ok-false unused"),
+        ("etcd.jsonl --ok-false unused", 1, "read → 1"),
+        ("failed-cas.edn", 0, "--fail-is-refusal"),
+        ("failed-cas.edn --fail-is-refusal", 1, "swapped would fit"),
+        ("touching.jsonl --memory 1K", 3, "out of memory (--memory 1K), while reading the history"),
+    ] {
+        let asked = format!("linearize DIR/operations/{arguments}");
+        let (answered, out, err) = answer(histories(), &asked);
+        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(answered == code && line.contains(words), "{arguments}: {answered}, {out}{err}");
+        let (answered, out, _) = answer(histories(), &format!("{asked} --json"));
+        let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        assert!(answered == code && report["exit_code"] == code, "{arguments}: {out}");
+    }
+}
+
 /// What is said of a history whose last event is not whole, in JSON and in EDN.
 const CUT_OFF: &str = "what begins here has no `}` at its end; is the file cut off?";
 
@@ -418,7 +451,13 @@ fn histories_are_read_as_people_have_them() {
         ("lists", edn("[1 2]", "[2 1]").into(), "", 1, "violated"),
         ("text for a number", edn("1", "\"1\"").into(), "", 1, "write both alike"),
         ("nil for anything", edn("1", "nil").into(), "", 1, "--nil-is-unknown"),
-        ("nil, which is unknown", edn("1", "nil").into(), "--nil-is-unknown", 0, "holds"),
+        (
+            "nil, which is unknown",
+            edn("1", "nil").into(),
+            "--nil-is-unknown",
+            4,
+            "1 answer ignored",
+        ),
         ("only writes", events[..2].join("\n").into(), "", 4, "nothing was read"),
         ("a set", edn("1", "#{1}").replace("write", "add").into(), "", 0, "as a set"),
         ("a set that lacks one", edn("1", "#{}").replace("write", "add").into(), "", 1, "#{1}"),

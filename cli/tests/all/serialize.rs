@@ -100,6 +100,64 @@ fn histories_mean_what_the_manual_says() {
 }
 
 #[test]
+fn each_level_forbids_what_elle_forbids() {
+    for (file, level, code, words) in [
+        ("no-process", "serializable", 0, "strongest strict serializable"),
+        ("independent", "strict-serializable", 0, "on 2 keys"),
+        ("session-cycle", "serializable", 0, "does not consider real time or sessions"),
+        ("session-cycle", "strong-session-serializable", 1, "G1c-process"),
+        ("session-cycle", "strong-session-snapshot-isolation", 1, "T2 ─process→ T3"),
+        ("session-cycle", "strong-snapshot-isolation", 1, "strongest serializable"),
+        ("session-cycle", "strict-serializable", 1, "G1c-process"),
+        ("every-read-empty", "serializable", 0, "strongest serializable"),
+        ("every-read-empty", "strong-session-serializable", 1, "G-single-process"),
+        ("every-read-empty", "strict-serializable", 1, "G-single"),
+        ("interleaved-writes", "read-uncommitted", 0, "G0 can be found only in lists"),
+        ("interleaved-writes", "read-committed", 1, "G1b"),
+        ("buffered-writes", "read-committed", 0, "holds"),
+        ("buffered-writes", "repeatable-read", 0, "holds"),
+        ("buffered-writes", "read-atomic", 1, "internal"),
+        ("own-write-rc", "read-committed", 0, "holds"),
+        ("own-write-rc", "snapshot-isolation", 1, "internal"),
+    ] {
+        let asked = format!("serialize DIR/transactions/{file}.edn --as {level}");
+        let (answered, out, err) = answer(histories(), &asked);
+        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(answered == code && line.contains(words), "{asked}: {answered}, {out}{err}");
+        let (_, out, _) = answer(histories(), &format!("{asked} --json"));
+        let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        assert_eq!(
+            (&report["level"], &report["levels"][level]),
+            (&level.into(), &report["verdict"])
+        );
+    }
+}
+
+#[test]
+fn a_check_that_was_not_done_is_inconclusive() {
+    let ends = "0 :ok :txn [[:w :x 1]]\n1 :ok :txn [[:r :x nil]]";
+    for (flags, words) in [
+        ("--as strict-serializable", "the invoke is missing in 2 of 2 transactions"),
+        ("--memory 1K", "out of memory (--memory 1K), while reading"),
+    ] {
+        let (code, said) = judged(ends, flags);
+        assert!(code == 3 && said.contains(words), "{flags}: {said}");
+    }
+}
+
+#[test]
+fn long_cycles_and_values_are_cut_in_the_text_report() {
+    let long = "v".repeat(5_000);
+    let link =
+        |at: usize| format!("{at} :ok :txn [[:w {at} \"{long}\"] [:r {} nil]]\n", (at + 1) % 500);
+    let ring: String = (0..500).map(link).collect();
+    let (code, said) = judged(&ring, "");
+    assert!(code == 1 && said.contains("488 more transactions") && said.len() < 5_000, "{said}");
+    let report: serde_json::Value = serde_json::from_str(&judged(&ring, "--json").1).expect("JSON");
+    assert_eq!(report["cycle"].as_array().map(Vec::len), Some(500));
+}
+
+#[test]
 fn numbers_of_json_keep_digits_that_a_double_has_no_room_for() {
     for (written, read, code) in [
         ("18446744073709551617", "18446744073709551618", 1),

@@ -1,17 +1,17 @@
-//! A history held to the object it is of, and what came of that, in words.
+//! Checks the operations of a history against an object, and describes the result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain_invariants::{History, Part, Placement, Unplaceable, linearize_together};
+use splitbrain_invariants::{History, Part, Placement, linearize_together};
 
-use super::super::calls::{Calls, End};
+use super::super::calls::{Call, Calls, End};
 use super::super::datum::Datum;
-use super::super::record::Process;
+use super::super::record::{Process, Unchecked};
 use super::super::{Misread, Place};
 use super::Object;
 use super::kinds::{
-    Atom, Atoms, Banks, Counters, Documents, Kind, Locks, Mutexes, Queues, Sets, Stores,
-    UnorderedQueues, VersionedRegisters,
+    Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, Queues, Sets,
+    Stores, UnorderedQueues, VersionedRegisters,
 };
 
 /// An operation in words.
@@ -73,7 +73,7 @@ pub enum Told {
         /// The key that it is about, where there are several.
         key: Option<String>,
     },
-    /// Nothing that ended has an answer that could be wrong.
+    /// No answer was compared with the specification.
     Vacuous {
         /// How many operations ended.
         ended: usize,
@@ -103,7 +103,38 @@ pub struct Looked {
     pub told: Told,
 }
 
-/// Holds a history to its object. `initial` is what a register, or a counter, has at first;
+/// How many answers were compared with the specification. An *answer* is a response that depends on the
+/// state of the object; the acknowledgement of a write is none.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Answers {
+    /// The number of answers that the search has to explain.
+    pub checked: usize,
+    /// The numbers of answers that it ignores, by reason.
+    pub unchecked: BTreeMap<Unchecked, usize>,
+}
+
+impl Answers {
+    fn count<K: Kind>(&mut self, call: &Call, is_compared: bool) {
+        let unchecked = match &call.end {
+            End::Ok(_) | End::Refused if K::has_answer(call.function) => {
+                self.checked += usize::from(is_compared);
+                (!is_compared).then_some(Unchecked::Nil)
+            }
+            End::Ok(None | Some(Datum::Nil | Datum::Bool(true))) | End::Refused => None,
+            End::Ok(Some(value)) => (*value != call.value).then_some(Unchecked::Undefined),
+            End::Fail | End::Unknown => call.unchecked.filter(|_| K::has_answer(call.function)),
+        };
+        if let Some(reason) = unchecked {
+            *self.unchecked.entry(reason).or_default() += 1;
+        }
+    }
+}
+
+/// Checks a history against an object. [`check`](super::check()) also reads the history, and counts the
+/// answers that were ignored.
+///
+/// `initial` is what a register, or a counter, has at first;
 /// `nil_is_unknown` says that a read of nil tells nothing. `may_go_on` is told now and then how many states were
 /// visited, and ends the search with `false`.
 pub fn look(
@@ -113,6 +144,18 @@ pub fn look(
     nil_is_unknown: bool,
     may_go_on: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Looked, Misread> {
+    let mut may_go_on = |states: Option<u64>| states.is_none_or(&mut *may_go_on);
+    look_and_count(object, calls, initial, nil_is_unknown, &mut may_go_on).map(|(looked, _)| looked)
+}
+
+/// Like [`look()`]. `may_go_on` is also called before the search, with `None`.
+pub(super) fn look_and_count(
+    object: Object,
+    calls: &Calls,
+    initial: Option<&Datum>,
+    nil_is_unknown: bool,
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<(Looked, Answers), Misread> {
     let mut atoms = Atoms::default();
     let value = initial.filter(|value| **value != Datum::Nil);
     match (object, initial) {
@@ -163,12 +206,13 @@ fn look_at<K: Kind>(
     kind: &mut K,
     mut atoms: Atoms,
     calls: &Calls,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
-) -> Result<Looked, Misread> {
-    let mut history = History::new();
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<(Looked, Answers), Misread> {
+    let (mut history, mut answers) = (History::new(), Answers::default());
     let mut operations: Vec<Operation> = Vec::new();
     let mut processes: BTreeMap<&Process, u64> = BTreeMap::new();
     for &number in &calls.events {
+        Misread::unless(may_go_on(None))?;
         let call = &calls.calls[number];
         if number == operations.len() {
             let key = atoms.atom(call.key.as_ref().unwrap_or(&Datum::Nil));
@@ -176,7 +220,15 @@ fn look_at<K: Kind>(
             let from = history.events();
             let next = processes.len() as u64;
             let process = *processes.entry(&call.process).or_insert(next);
-            history.invoke(process, asked.operation);
+            let guard = match (&call.end, call.turn) {
+                (End::Refused, _) => kind.refusal().map_or(Guard::None, Guard::Refused),
+                (_, Some(turn)) => Guard::Turn(turn),
+                (_, None) => Guard::None,
+            };
+            history.invoke(process, (asked.operation, guard));
+            if matches!(call.end, End::Fail | End::Unknown) {
+                answers.count::<K>(call, false);
+            }
             let failed = call.end == End::Fail;
             if failed {
                 history.never_happened(number);
@@ -191,28 +243,37 @@ fn look_at<K: Kind>(
                 to: None,
                 failed,
             });
-        } else if let End::Ok(value) = &call.end {
-            let answer = kind.answered(call, value.as_ref(), &mut atoms)?;
+        } else {
+            let answer = match &call.end {
+                End::Ok(value) => kind.answered(call, value.as_ref(), &mut atoms)?,
+                _ => kind.refusal(),
+            };
+            answers.count::<K>(call, answer.is_some());
             let operation = &mut operations[number];
             operation.to = Some(history.events());
             match answer {
                 Some(answer) => {
-                    operation.answered = Some(kind.answer(&answer, &atoms));
-                    history.answer(number, answer);
+                    operation.answered = Some(match call.end {
+                        End::Refused => "refused".to_string(),
+                        _ => kind.answer(&answer, &atoms),
+                    });
+                    history.answer(number, Some(answer));
                 }
                 None => history.end(number),
             }
         }
     }
-    let parts = linearize_together(|key| kind.initial(*key), &history, may_go_on);
+    let initial = |key: &Atom| Guarded::new(kind.initial(*key));
+    let parts = linearize_together(initial, &history, &mut |states| may_go_on(Some(states)));
     let states = parts.iter().map(|part| part.linearization.states).sum();
     let count = |end: &dyn Fn(&End) -> bool| calls.calls.iter().filter(|one| end(&one.end)).count();
-    let ended = || calls.calls.iter().filter(|one| matches!(one.end, End::Ok(_)));
-    let told = match ended().any(|one| Object::tells(&one.f)) {
-        false => Told::Vacuous { ended: ended().count() },
-        true => told(kind, &atoms, calls, &operations, parts),
+    let told = match told(kind, &atoms, calls, &operations, parts) {
+        Told::Holds if answers.checked == 0 => {
+            Told::Vacuous { ended: count(&|end| matches!(end, End::Ok(_))) }
+        }
+        told => told,
     };
-    Ok(Looked {
+    let looked = Looked {
         object,
         processes: processes.len(),
         keys: calls.keyed.then(|| {
@@ -224,7 +285,8 @@ fn look_at<K: Kind>(
         operations,
         states,
         told,
-    })
+    };
+    Ok((looked, answers))
 }
 
 /// What came of the parts together: the operation without a place that ended first, if there is one.
@@ -233,10 +295,10 @@ fn told<K: Kind>(
     atoms: &Atoms,
     calls: &Calls,
     operations: &[Operation],
-    parts: Vec<Part<K::Spec>>,
+    parts: Vec<Part<Guarded<K::Spec>>>,
 ) -> Told {
     let name = |key: Atom| calls.keyed.then(|| atoms.value(key).to_string());
-    let mut broken: Vec<(Atom, Vec<usize>, Unplaceable<K::Spec>)> = Vec::new();
+    let mut broken = Vec::new();
     let mut unsure: Vec<(Atom, usize)> = Vec::new();
     for part in parts {
         match part.linearization.placement {
@@ -251,9 +313,9 @@ fn told<K: Kind>(
         let situations: BTreeSet<Situation> = one
             .situations
             .iter()
-            .map(|(state, output)| Situation {
-                state: kind.state(state, key, atoms),
-                answer: kind.answer(output, atoms),
+            .filter_map(|(state, output)| {
+                let answer = kind.answer(output.as_ref()?, atoms);
+                Some(Situation { state: kind.state(state.object(), key, atoms), answer })
             })
             .collect();
         return Told::Violated {

@@ -6,7 +6,8 @@ use super::{Asked, Atom, Atoms, Kind, done, ended_wrong};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{Object, READ, TRANSFER, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Accounts that money moves between.
 pub(in crate::objects) struct Banks {
@@ -59,12 +60,11 @@ impl Kind for Banks {
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        if READ.contains(&f) {
+        if call.function == Function::Read {
             let operation = (key, BankOperation::Read);
             return Ok(Asked { operation, text: "read".to_string() });
         }
-        if !TRANSFER.contains(&f) {
+        if call.function != Function::Transfer {
             return Err(unknown(Object::Bank, call));
         }
         let field = |name| call.value.field(name);
@@ -90,7 +90,7 @@ impl Kind for Banks {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<BankOutput<Atom>>, Misread> {
-        if !READ.contains(&call.f.as_str()) {
+        if call.function != Function::Read {
             done(call, value)?;
             return Ok(Some(BankOutput::Transferred));
         }

@@ -2,11 +2,12 @@
 
 use splitbrain_invariants::{Keyed, Sum, SumOperation};
 
-use super::{Asked, Atom, Atoms, Kind, ended_wrong, needed, number};
+use super::{Asked, Atom, Atoms, Kind, accepted, ended_wrong, needed, number};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{ADD, DECREMENT, INCREMENT, Object, READ, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Numbers that are added to.
 pub(in crate::objects) struct Counters {
@@ -26,20 +27,19 @@ impl Kind for Counters {
         key: Atom,
         _atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
         let by = |call: &Call| match &call.value {
             Datum::Nil => Ok(1),
             value => number(call, value),
         };
-        let more = match () {
-            () if READ.contains(&f) => {
+        let more = match call.function {
+            Function::Read => {
                 let operation = (key, SumOperation::Read);
                 return Ok(Asked { operation, text: "read".to_string() });
             }
-            () if ADD.contains(&f) => number(call, needed(call, "how much to add")?)?,
-            () if INCREMENT.contains(&f) => by(call)?,
-            () if DECREMENT.contains(&f) => by(call)?.wrapping_neg(),
-            () => return Err(unknown(Object::Counter, call)),
+            Function::Add => number(call, needed(call, "how much to add")?)?,
+            Function::Increment => by(call)?,
+            Function::Decrement => by(call)?.wrapping_neg(),
+            _ => return Err(unknown(Object::Counter, call)),
         };
         Ok(Asked { operation: (key, SumOperation::Add(more)), text: format!("add {more}") })
     }
@@ -50,7 +50,8 @@ impl Kind for Counters {
         value: Option<&Datum>,
         _atoms: &mut Atoms,
     ) -> Result<Option<i64>, Misread> {
-        if !READ.contains(&call.f.as_str()) {
+        if call.function != Function::Read {
+            accepted(call, value)?;
             return Ok(None);
         }
         match value {

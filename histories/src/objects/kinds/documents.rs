@@ -8,7 +8,7 @@ use super::{Asked, Atom, Atoms, Kind, Stores, done, needed};
 use crate::Misread;
 use crate::calls::{Call, End};
 use crate::datum::Datum;
-use crate::objects::{APPEND, DELETE, READ};
+use crate::function::Function;
 
 /// A value that may grow.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -57,8 +57,7 @@ pub(in crate::objects) struct Documents {
 impl Documents {
     /// Whether a history needs them.
     pub(in crate::objects) fn are_in(calls: &[Call]) -> bool {
-        let names = [APPEND, DELETE].concat();
-        calls.iter().any(|call| names.contains(&call.f.as_str()))
+        calls.iter().any(|call| matches!(call.function, Function::Append | Function::Delete))
     }
 
     /// What is read says how values grow.
@@ -67,10 +66,10 @@ impl Documents {
         calls: &[Call],
         atoms: &mut Atoms,
     ) -> Result<Documents, Misread> {
-        let is = |names: &[&str], call: &Call| names.contains(&call.f.as_str());
-        let finds_list =
-            |call: &Call| is(READ, call) && matches!(call.end, End::Ok(Some(Datum::List(_))));
-        let growth = match calls.iter().any(|call| is(APPEND, call)) {
+        let finds_list = |call: &Call| {
+            call.function == Function::Read && matches!(call.end, End::Ok(Some(Datum::List(_))))
+        };
+        let growth = match calls.iter().any(|call| call.function == Function::Append) {
             false => Growth::None,
             true if calls.iter().any(finds_list) => Growth::List,
             true => Growth::Text,
@@ -118,12 +117,11 @@ impl Kind for Documents {
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
         let wrong = |what: String| Misread::at(call.begun, what);
-        let f = call.f.as_str();
-        if DELETE.contains(&f) {
+        if call.function == Function::Delete {
             let operation = (key, DocumentOperation::Delete);
             return Ok(Asked { operation, text: "delete".to_string() });
         }
-        if APPEND.contains(&f) {
+        if call.function == Function::Append {
             let value = needed(call, "the one to append")?;
             let atom = match self.growth {
                 Growth::List => atoms.atom(&Datum::List(vec![value.clone()])),
@@ -159,8 +157,7 @@ impl Kind for Documents {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<DocumentOutput<Piece>>, Misread> {
-        let f = call.f.as_str();
-        if APPEND.contains(&f) || DELETE.contains(&f) {
+        if call.function == Function::Append || call.function == Function::Delete {
             done(call, value)?;
             return Ok(None);
         }
@@ -172,6 +169,10 @@ impl Kind for Documents {
             }
             Some(_) => Some(DocumentOutput::Done),
         })
+    }
+
+    fn refusal(&self) -> Option<DocumentOutput<Piece>> {
+        Some(DocumentOutput::Differs(None))
     }
 
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {

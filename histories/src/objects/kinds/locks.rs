@@ -8,7 +8,8 @@ use super::{Asked, Atom, Atoms, Kind, ended_wrong};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{ACQUIRE, Object, RELEASE, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Locks that know their holder: it is the process, or the value that it gives as its name.
 pub(in crate::objects) struct Locks;
@@ -37,13 +38,18 @@ impl Kind for Locks {
     ) -> Result<Asked<Self::Spec>, Misread> {
         let holder = Locks::holder(call);
         let own = call.value == Datum::Nil;
+        if own && !call.is_session {
+            let what = "the holder of the lock is unknown, because the operation has no process or \
+                        its process runs several at once; write the holder as the value, or use \
+                        --as mutex";
+            return Err(Misread::at(call.begun, what));
+        }
         let by = if own { String::new() } else { format!(" by {holder}") };
         let holder = atoms.atom(&holder);
-        let f = call.f.as_str();
-        let (operation, text) = match (ACQUIRE.contains(&f), RELEASE.contains(&f)) {
-            (true, _) => (LockOperation::Acquire(holder), "acquire"),
-            (_, true) => (LockOperation::Release(holder), "release"),
-            (false, false) => return Err(unknown(Object::Lock, call)),
+        let (operation, text) = match call.function {
+            Function::Acquire => (LockOperation::Acquire(holder), "acquire"),
+            Function::Release => (LockOperation::Release(holder), "release"),
+            _ => return Err(unknown(Object::Lock, call)),
         };
         Ok(Asked { operation: (key, operation), text: format!("{text}{by}") })
     }
@@ -88,11 +94,10 @@ impl Kind for Mutexes {
         key: Atom,
         _atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        let (operation, text) = match (ACQUIRE.contains(&f), RELEASE.contains(&f)) {
-            (true, _) => (MutexOperation::Acquire, "acquire"),
-            (_, true) => (MutexOperation::Release, "release"),
-            (false, false) => return Err(unknown(Object::Mutex, call)),
+        let (operation, text) = match call.function {
+            Function::Acquire => (MutexOperation::Acquire, "acquire"),
+            Function::Release => (MutexOperation::Release, "release"),
+            _ => return Err(unknown(Object::Mutex, call)),
         };
         Ok(Asked { operation: (key, operation), text: text.to_string() })
     }
@@ -132,7 +137,7 @@ fn heard(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
             );
         }
     };
-    Ok(match (ACQUIRE.contains(&call.f.as_str()), done) {
+    Ok(match (call.function == Function::Acquire, done) {
         (true, true) => LockOutput::Granted,
         (true, false) => LockOutput::Refused,
         (false, true) => LockOutput::Released,

@@ -3,6 +3,7 @@
 mod banks;
 mod counters;
 mod documents;
+mod guarded;
 mod locks;
 mod queues;
 mod sets;
@@ -16,10 +17,12 @@ use splitbrain_invariants::{Product, Specification};
 use super::super::Misread;
 use super::super::calls::Call;
 use super::super::datum::Datum;
+use super::super::function::Function;
 
 pub(super) use banks::Banks;
 pub(super) use counters::Counters;
 pub(super) use documents::Documents;
+pub(super) use guarded::{Guard, Guarded};
 pub(super) use locks::{Locks, Mutexes};
 pub(super) use queues::{Queues, UnorderedQueues};
 pub(super) use sets::Sets;
@@ -83,6 +86,14 @@ pub(super) trait Kind {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<<Self::Spec as Specification>::Output>, Misread>;
+    /// Returns whether the response to `function` depends on the state.
+    fn has_answer(function: Function) -> bool {
+        function.has_answer()
+    }
+    /// Returns one of the outputs of a refused cas, if the object has a cas.
+    fn refusal(&self) -> Option<<Self::Spec as Specification>::Output> {
+        None
+    }
     /// A state of the object of that key.
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String;
     /// An answer.
@@ -115,6 +126,11 @@ fn done(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
             ended_wrong(call, format!("the {f} of {asked} is ok with {value}; {how}"))
         }
     }
+}
+
+/// Like [`done`], for an update that may return a value of its own, such as a length.
+fn accepted(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
+    done(call, value.filter(|value| **value == Datum::Bool(false)))
 }
 
 /// A value that is asked with and must be there.

@@ -5,11 +5,12 @@ use splitbrain_invariants::{
     UnorderedQueueOutput,
 };
 
-use super::{Asked, Atom, Atoms, Kind, ended_wrong, needed};
+use super::{Asked, Atom, Atoms, Kind, accepted, ended_wrong, needed};
 use crate::Misread;
 use crate::calls::{Call, End};
 use crate::datum::Datum;
-use crate::objects::{DEQUEUE, ENQUEUE, Object, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Queues: first in, first out.
 pub(in crate::objects) struct Queues;
@@ -27,12 +28,13 @@ impl Kind for Queues {
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        if DEQUEUE.contains(&f) {
+        if call.function == Function::Dequeue {
             let operation = (key, QueueOperation::Dequeue);
-            return Ok(Asked { operation, text: "dequeue".to_string() });
+            let is_last = call.turn.is_some_and(|turn| turn.is_last);
+            let text = if is_last { "end of drain" } else { "dequeue" };
+            return Ok(Asked { operation, text: text.to_string() });
         }
-        if !ENQUEUE.contains(&f) {
+        if call.function != Function::Enqueue {
             return Err(unknown(Object::Queue, call));
         }
         let value = needed(call, "the one to put in")?;
@@ -46,7 +48,8 @@ impl Kind for Queues {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<QueueOutput<Atom>>, Misread> {
-        if ENQUEUE.contains(&call.f.as_str()) {
+        if call.function == Function::Enqueue {
+            accepted(call, value)?;
             return Ok(Some(QueueOutput::Enqueued));
         }
         match value {
@@ -98,9 +101,7 @@ impl Kind for UnorderedQueues {
             (QueueOperation::Dequeue, End::Ok(Some(value))) => {
                 UnorderedQueueOperation::Dequeue(atoms.atom(value))
             }
-            (QueueOperation::Dequeue, End::Ok(None) | End::Fail | End::Unknown) => {
-                UnorderedQueueOperation::DequeueAny
-            }
+            (QueueOperation::Dequeue, _) => UnorderedQueueOperation::DequeueAny,
         };
         Ok(Asked { operation: (key, operation), text })
     }

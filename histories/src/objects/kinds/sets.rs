@@ -8,7 +8,8 @@ use super::{Asked, Atom, Atoms, Kind, done, ended_wrong, needed};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{ADD, Object, READ, REMOVE, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Values that are in or out.
 pub(in crate::objects) struct Sets;
@@ -38,17 +39,15 @@ impl Kind for Sets {
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        if READ.contains(&f) {
+        if call.function == Function::Read {
             let operation = (key, SetOperation::Read);
             return Ok(Asked { operation, text: "read".to_string() });
         }
-        let (of, text): (fn(Atom) -> SetOperation<Atom>, _) =
-            match (ADD.contains(&f), REMOVE.contains(&f)) {
-                (true, _) => (SetOperation::Add, "add"),
-                (_, true) => (SetOperation::Remove, "remove"),
-                (false, false) => return Err(unknown(Object::Set, call)),
-            };
+        let (of, text): (fn(Atom) -> SetOperation<Atom>, _) = match call.function {
+            Function::Add => (SetOperation::Add, "add"),
+            Function::Remove | Function::Delete => (SetOperation::Remove, "remove"),
+            _ => return Err(unknown(Object::Set, call)),
+        };
         let value = needed(call, "the one it is about")?;
         Ok(Asked { operation: (key, of(atoms.atom(value))), text: format!("{text} {value}") })
     }
@@ -59,13 +58,20 @@ impl Kind for Sets {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<SetOutput<Atom>>, Misread> {
-        if !READ.contains(&call.f.as_str()) {
+        if call.function != Function::Read {
             done(call, value)?;
             return Ok(Some(SetOutput::Done));
         }
         match value {
             Some(Datum::Set(values) | Datum::List(values)) => {
-                Ok(Some(SetOutput::Members(values.iter().map(|value| atoms.atom(value)).collect())))
+                let mut members = BTreeSet::new();
+                for value in values {
+                    // No state has a member twice, so a duplicate becomes a member that no state has.
+                    if !members.insert(atoms.atom(value)) {
+                        members.insert(atoms.atom(&Datum::Name(format!("{value} again"))));
+                    }
+                }
+                Ok(Some(SetOutput::Members(members)))
             }
             other => {
                 let found = other.map_or("none".to_string(), Datum::to_string);

@@ -6,7 +6,8 @@ use super::{Asked, Atom, Atoms, Kind, done, ended_wrong, needed};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{CAS, Object, READ, WRITE, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Registers and stores.
 pub(in crate::objects) struct Stores {
@@ -34,16 +35,15 @@ impl Kind for Stores {
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        if READ.contains(&f) {
+        if call.function == Function::Read {
             return Ok(Asked { operation: KeyValueOperation::Get(key), text: "read".to_string() });
         }
-        if WRITE.contains(&f) {
+        if call.function == Function::Write {
             let value = needed(call, "the one to write")?;
             let operation = KeyValueOperation::Put(key, atoms.atom(value));
             return Ok(Asked { operation, text: format!("write {value}") });
         }
-        if !CAS.contains(&f) {
+        if call.function != Function::Cas {
             return Err(unknown(self.object, call));
         }
         let Some((expected, new)) = call.value.pair() else {
@@ -70,12 +70,11 @@ impl Kind for Stores {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<KeyValueOutput<Atom>>, Misread> {
-        let f = call.f.as_str();
-        if CAS.contains(&f) {
+        if call.function == Function::Cas {
             done(call, value)?;
             return Ok(Some(KeyValueOutput::Swapped));
         }
-        if WRITE.contains(&f) {
+        if call.function == Function::Write {
             done(call, value)?;
             return Ok(Some(KeyValueOutput::Written));
         }
@@ -89,6 +88,10 @@ impl Kind for Stores {
                     .to_string(),
             ),
         }
+    }
+
+    fn refusal(&self) -> Option<KeyValueOutput<Atom>> {
+        Some(KeyValueOutput::Differs(None))
     }
 
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {

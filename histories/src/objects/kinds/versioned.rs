@@ -8,7 +8,8 @@ use super::{Asked, Atom, Atoms, Kind, ended_wrong};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
-use crate::objects::{CAS, Object, READ, WRITE, unknown};
+use crate::function::Function;
+use crate::objects::{Object, unknown};
 
 /// Registers whose values are written with their versions.
 pub(in crate::objects) struct VersionedRegisters {
@@ -31,13 +32,12 @@ impl Kind for VersionedRegisters {
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread> {
-        let f = call.f.as_str();
-        if READ.contains(&f) {
+        if call.function == Function::Read {
             let operation = (key, VersionedRegisterOperation::Read);
             return Ok(Asked { operation, text: "read".to_string() });
         }
-        let is_cas = CAS.contains(&f);
-        if !is_cas && !WRITE.contains(&f) {
+        let is_cas = call.function == Function::Cas;
+        if !is_cas && call.function != Function::Write {
             return Err(unknown(Object::VersionedRegister, call));
         }
         let value = call.value.pair().map(|(_, value)| value);
@@ -54,9 +54,9 @@ impl Kind for VersionedRegisters {
             _ => {
                 let shape = if is_cas { "[nil [expected new]]" } else { "[nil value]" };
                 let what = format!(
-                    "a {f} needs a version, which is nil before it is known, and a value: {shape}; \
+                    "a {} needs a version, which is nil before it is known, and a value: {shape}; \
                      found {}",
-                    call.value
+                    call.f, call.value
                 );
                 return Err(Misread::at(call.begun, what));
             }
@@ -70,8 +70,9 @@ impl Kind for VersionedRegisters {
         value: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Option<VersionedRegisterOutput<Atom>>, Misread> {
-        let reads = READ.contains(&call.f.as_str());
-        let Some((version, value)) = value.and_then(Datum::pair) else {
+        let reads = call.function == Function::Read;
+        let nothing = (reads && value == Some(&Datum::Nil)).then_some((&Datum::Nil, &Datum::Nil));
+        let Some((version, value)) = value.and_then(Datum::pair).or(nothing) else {
             return ended_wrong(
                 call,
                 format!("the {} is ok without a version; write [version value]", call.f),
@@ -101,6 +102,15 @@ impl Kind for VersionedRegisters {
                 ended_wrong(call, format!("expected the version as a number from 0, found {other}"))
             }
         }
+    }
+
+    /// A write returns its version.
+    fn has_answer(_function: Function) -> bool {
+        true
+    }
+
+    fn refusal(&self) -> Option<VersionedRegisterOutput<Atom>> {
+        Some(VersionedRegisterOutput::Differs { version: 0, value: None })
     }
 
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {

@@ -1,0 +1,94 @@
+//! Expands drains into dequeues.
+//!
+//! A drain is not atomic. It dequeues its values in order, and ends with a dequeue that finds the queue
+//! empty. Other operations may take effect in between.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::{Call, Calls, End};
+use crate::Misread;
+use crate::datum::Datum;
+use crate::function::Function;
+
+/// The place of a dequeue within a drain.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) struct Turn {
+    /// Identifies the drain.
+    pub(crate) drain: usize,
+    /// How many dequeues of the drain must take effect before this one.
+    pub(crate) after: usize,
+    /// Whether this is the dequeue that finds the queue empty.
+    pub(crate) is_last: bool,
+}
+
+/// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `most` values.
+fn dequeues(call: &Call, drain: usize, most: usize) -> Result<Vec<Call>, Misread> {
+    let wrong = |what: String| Err(Misread::at(call.ended.unwrap_or(call.begun), what));
+    let dequeue = Call { function: Function::Dequeue, end: End::Unknown, ..call.clone() };
+    let (values, are_ordered) = match &call.end {
+        End::Fail | End::Refused => return Ok(vec![Call { end: End::Fail, ..dequeue }]),
+        End::Unknown => {
+            let more = (1..most).map(|_| Call { unchecked: None, ..dequeue.clone() });
+            return Ok(std::iter::once(dequeue.clone()).chain(more).collect());
+        }
+        End::Ok(Some(Datum::Nil)) => (&[][..], true),
+        End::Ok(Some(Datum::List(values))) => (&values[..], true),
+        End::Ok(Some(Datum::Set(values))) => (&values[..], false),
+        End::Ok(other) => {
+            let found = other.as_ref().map_or("no value".to_string(), Datum::to_string);
+            return wrong(format!(
+                "a drain is ok with all that came out, as a list; found {found}"
+            ));
+        }
+    };
+    if values.contains(&Datum::Nil) {
+        return wrong("a drain returned nil among its values, and nil means empty".to_string());
+    }
+    let one = |(at, value): (usize, &Datum)| {
+        let is_last = at == values.len();
+        let turn = Turn { drain, after: if are_ordered || is_last { at } else { 0 }, is_last };
+        Call { end: End::Ok(Some(value.clone())), turn: Some(turn), ..dequeue.clone() }
+    };
+    Ok(values.iter().chain([&Datum::Nil]).enumerate().map(one).collect())
+}
+
+impl Calls {
+    /// Replaces each drain with its dequeues.
+    pub(super) fn without_drains(self) -> Result<Calls, Misread> {
+        // By key: how many values the first drain of unknown outcome may have taken. It may take them at
+        // any later time, so later drains of unknown outcome add nothing.
+        let mut enqueued: BTreeMap<&Option<Datum>, usize> = BTreeMap::new();
+        for call in self.calls.iter().filter(|call| call.function == Function::Enqueue) {
+            *enqueued.entry(&call.key).or_default() += 1;
+        }
+        let mut numbers: BTreeMap<usize, Range<usize>> = BTreeMap::new();
+        let mut calls = Calls { calls: Vec::new(), events: Vec::new(), ..self };
+        for (at, &event) in self.events.iter().enumerate() {
+            if let Some(numbers) = numbers.get(&event) {
+                calls.events.extend(numbers.clone());
+                continue;
+            }
+            let (first, call) = (calls.calls.len(), &self.calls[event]);
+            if call.function == Function::Drain {
+                let most = (call.end == End::Unknown).then(|| enqueued.remove(&call.key));
+                calls.calls.extend(dequeues(call, event, most.flatten().unwrap_or(0))?);
+            } else {
+                calls.calls.push(call.clone());
+            }
+            let added = first..calls.calls.len();
+            // If nothing else starts or ends during a drain, its dequeues need not be open together,
+            // which keeps the search linear.
+            if matches!(call.end, End::Ok(Some(Datum::List(_))))
+                && self.events.get(at + 1) == Some(&event)
+            {
+                calls.events.extend(added.flat_map(|number| [number, number]));
+                numbers.insert(event, 0..0);
+            } else {
+                calls.events.extend(added.clone());
+                numbers.insert(event, added);
+            }
+        }
+        Ok(calls)
+    }
+}

@@ -1,0 +1,182 @@
+//! Checks the text of a history from start to end, and tries the other plausible readings of it.
+
+use super::look::{Answers, Looked, Told, look_and_count};
+use super::{Object, has_keys_before_versions};
+use crate::Misread;
+use crate::calls::Calls;
+use crate::datum::Datum;
+use crate::intervals::OkUsage;
+use crate::record::{Dialect, OkFalse, Records};
+
+/// How to read a history. Each field is a flag of `splitbrain linearize`.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The object. By default it is inferred from the operations.
+    pub object: Option<Object>,
+    /// The initial value of a register, a counter or a bank.
+    pub initial: Option<Datum>,
+    /// Whether a read of nil carries no information.
+    pub nil_is_unknown: bool,
+    /// Whether to sort the events by `index`, or else by `time`.
+    pub sort: bool,
+    /// What `"ok": false` means. By default a cas, an acquire or a release was refused, and any other
+    /// operation has an unknown outcome.
+    pub ok_false: Option<OkFalse>,
+    /// Whether a cas, an acquire, a release or a dequeue that failed without an error was refused.
+    pub fail_is_refusal: bool,
+}
+
+/// The result of [`check`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Checked {
+    /// The operations, and the result of the search.
+    pub looked: Looked,
+    /// How many answers were checked and ignored.
+    pub answers: Answers,
+    /// The number of operations, where a drain counts once for each value that it returned.
+    pub operations: usize,
+    /// Why the history must not pass although the search found an order: an equally plausible reading
+    /// of the file is not linearizable. Names the flag that decides.
+    pub ambiguity: Option<String>,
+    /// What else a user should know, including other readings with another result.
+    pub notes: Vec<String>,
+}
+
+/// Reads a history and checks it for linearizability.
+///
+/// `may_go_on` is called often, with `None` while the history is read and with the number of visited
+/// states during the search. If it returns `false`, the result is `None` in the first case and
+/// [`Told::Inconclusive`] in the second.
+///
+/// # Errors
+/// The text is not a history of the object.
+pub fn check(
+    text: &str,
+    options: &Options,
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, Misread> {
+    let Some((mut checked, readings)) = Misread::or_stopped(check_as(text, options, may_go_on))?
+    else {
+        return Ok(None);
+    };
+    for Reading { options, condition, flag, blocks_pass } in readings {
+        let verdict = match Misread::or_stopped(check_as(text, &options, may_go_on)) {
+            Ok(Some((other, _))) => word(&other.looked.told),
+            Ok(None) => UNDECIDED,
+            // The file cannot be read in that way.
+            Err(_) => continue,
+        };
+        if verdict == word(&checked.looked.told) || verdict == VACUOUS {
+            continue;
+        }
+        let note = format!("{condition} it {verdict}; if that is what it is: {flag}");
+        match blocks_pass && checked.looked.told == Told::Holds {
+            true => checked.ambiguity = Some(format!("{note}; otherwise: --ok-false unknown")),
+            false => checked.notes.push(note),
+        }
+    }
+    Ok(Some(checked))
+}
+
+const UNDECIDED: &str = "was not decided";
+const VACUOUS: &str = "is vacuous";
+
+fn word(told: &Told) -> &'static str {
+    match told {
+        Told::Holds => "holds",
+        Told::Violated { .. } => "is violated",
+        Told::Inconclusive { .. } => UNDECIDED,
+        Told::Vacuous { .. } => VACUOUS,
+    }
+}
+
+/// Another way to read a file.
+struct Reading {
+    options: Options,
+    /// Describes it at the start of a sentence.
+    condition: String,
+    flag: String,
+    /// Whether it is as plausible as the default reading, so that the history must pass in both.
+    blocks_pass: bool,
+}
+
+/// Checks one reading of a history. Also returns the readings that could have another result.
+fn check_as(
+    text: &str,
+    options: &Options,
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<(Checked, Vec<Reading>), Misread> {
+    let dialect = Dialect { ok_false: options.ok_false, fail_is_refusal: options.fail_is_refusal };
+    let mut records = Records::read_operations(text, dialect, &mut || may_go_on(None))?;
+    if options.sort {
+        records.sort()?;
+    }
+    let mut notes: Vec<String> = records.in_order()?.into_iter().chain(records.notes()).collect();
+    let (unanswered, usage) = (records.unanswered(), records.ok_usage);
+    let may_sort = !options.sort && records.depends_on_sorting();
+    let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
+    let keyed = match (object, options.object) {
+        (Object::VersionedRegister, _) => {
+            let has_field = records.records.iter().any(|record| record.key.is_some());
+            Some(has_field || has_keys_before_versions(&records))
+        }
+        (_, Some(Object::Register)) => Some(false),
+        (_, Some(Object::KeyValue)) => Some(true),
+        _ => None,
+    };
+    let calls = Calls::of(records, keyed)?;
+    let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
+    let (initial, nil_is_unknown) = (options.initial.as_ref(), options.nil_is_unknown);
+    let (looked, answers) = look_and_count(object, &calls, initial, nil_is_unknown, may_go_on)?;
+    notes.extend(unanswered.filter(|_| looked.told == Told::Holds));
+    let ends =
+        calls.calls.iter().filter_map(|call| call.turn).filter(|it| it.is_last && it.after > 0);
+    let operations = calls.calls.len() - ends.count();
+    let readings = readings(options, &looked, usage, may_sort);
+    Ok((Checked { looked, answers, operations, ambiguity: None, notes }, readings))
+}
+
+fn readings(options: &Options, looked: &Looked, usage: OkUsage, may_sort: bool) -> Vec<Reading> {
+    let is_violated = match looked.told {
+        Told::Inconclusive { .. } => return Vec::new(),
+        Told::Violated { .. } => true,
+        Told::Holds | Told::Vacuous { .. } => false,
+    };
+    let mut readings = Vec::new();
+    let mut add = |options, condition: &str, flag: &str, blocks_pass| {
+        readings.push(Reading {
+            options,
+            condition: condition.into(),
+            flag: flag.into(),
+            blocks_pass,
+        });
+    };
+    // A history of a queue is also one of an unordered queue.
+    let may_differ = options.object.is_none() && (is_violated || looked.object != Object::Queue);
+    if let Some(object) = looked.object.alike().filter(|_| may_differ) {
+        let other = Options { object: Some(object), ..options.clone() };
+        add(other, &format!("as a {}", object.words()), &format!("--as {}", object.name()), false);
+    }
+    if may_sort && is_violated {
+        let other = Options { sort: true, ..options.clone() };
+        add(other, "with the events ordered by `time`", "--sort", false);
+    }
+    if options.ok_false.is_none() {
+        let with = |meaning| Options { ok_false: Some(meaning), ..options.clone() };
+        if is_violated && usage.on_conditional {
+            let condition = "with `ok: false` as a failure and not a refusal";
+            add(with(OkFalse::Failed), condition, "--ok-false failed", false);
+        }
+        if !is_violated && usage.on_completed && !usage.true_elsewhere {
+            let condition = "with `ok` as a field that only a cas uses";
+            add(with(OkFalse::Unused), condition, "--ok-false unused", true);
+        }
+        if !is_violated && usage.on_fetch {
+            let condition = "with `ok: false` as a missing value";
+            add(with(OkFalse::Missing), condition, "--ok-false missing", false);
+        }
+    }
+    readings
+}

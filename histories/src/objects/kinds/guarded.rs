@@ -1,0 +1,100 @@
+//! Extends a specification with what a history knows beyond operations and outputs.
+
+use std::collections::BTreeMap;
+
+use splitbrain_invariants::{Origins, Outcome, Product, Specification, Told};
+
+use crate::calls::Turn;
+
+/// What else is known of an operation whose output has the type `R`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(in crate::objects) enum Guard<R> {
+    None,
+    /// The object refused the operation, and the record does not say what it found. This output stands
+    /// for every refusal.
+    Refused(R),
+    /// The operation is part of a drain.
+    Turn(Turn),
+}
+
+/// An object, and the progress of each drain. The output is `None` for a dequeue that is out of turn.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(in crate::objects) struct Guarded<S> {
+    object: S,
+    dequeued: BTreeMap<usize, usize>,
+}
+
+impl<S> Guarded<S> {
+    pub(in crate::objects) fn new(object: S) -> Self {
+        Guarded { object, dequeued: BTreeMap::new() }
+    }
+
+    pub(in crate::objects) fn object(&self) -> &S {
+        &self.object
+    }
+}
+
+impl<S: Specification> Specification for Guarded<S> {
+    type Operation = (S::Operation, Guard<S::Output>);
+    type Output = Option<S::Output>;
+
+    fn apply(&mut self, (operation, guard): &Self::Operation) -> Self::Output {
+        match guard {
+            Guard::None => Some(self.object.apply(operation)),
+            Guard::Refused(refusal) => {
+                let output = self.object.clone().apply(operation);
+                Some(if S::observes(operation, &output) { refusal.clone() } else { output })
+            }
+            Guard::Turn(turn) => {
+                if self.dequeued.get(&turn.drain).unwrap_or(&0) < &turn.after {
+                    return None;
+                }
+                let output = self.object.apply(operation);
+                if !S::observes(operation, &output) {
+                    *self.dequeued.entry(turn.drain).or_default() += 1;
+                }
+                Some(output)
+            }
+        }
+    }
+
+    fn reads_only((operation, guard): &Self::Operation) -> bool {
+        matches!(guard, Guard::Refused(_)) || S::reads_only(operation)
+    }
+
+    fn observes(asked: &Self::Operation, output: &Self::Output) -> bool {
+        Self::reads_only(asked) || output.as_ref().is_none_or(|it| S::observes(&asked.0, it))
+    }
+
+    fn related((one, _): &Self::Operation, (other, _): &Self::Operation) -> bool {
+        S::related(one, other)
+    }
+
+    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
+        let plain = |one: &Told<'_, Self>| match one.outcome {
+            _ if one.operation.1 != Guard::None => None,
+            Outcome::Answered { at, output } => {
+                Some(Outcome::Answered { at: *at, output: output.clone()? })
+            }
+            Outcome::Ended { at } => Some(Outcome::Ended { at: *at }),
+            Outcome::Unknown => Some(Outcome::Unknown),
+            Outcome::NeverHappened => Some(Outcome::NeverHappened),
+        };
+        let outcomes: Vec<Outcome<S::Output>> = history.iter().map(plain).collect::<Option<_>>()?;
+        let history = history.iter().zip(&outcomes).map(|(one, outcome)| Told {
+            number: one.number,
+            operation: &one.operation.0,
+            invoked: one.invoked,
+            outcome,
+        });
+        self.object.origins(&history.collect::<Vec<Told<'_, S>>>())
+    }
+}
+
+impl<S: Product> Product for Guarded<S> {
+    type Key = S::Key;
+
+    fn key((operation, _): &Self::Operation) -> S::Key {
+        S::key(operation)
+    }
+}

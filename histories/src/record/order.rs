@@ -1,0 +1,206 @@
+//! The order of the events, and what their times and the nemesis reveal.
+
+use std::collections::BTreeMap;
+
+use super::{Lane, Process, Record, Records, Type};
+use crate::Misread;
+use crate::time::in_units;
+
+/// So many operations may end without an answer between two events of the nemesis, and nothing is said of it: each of
+/// its acts has two events, often milliseconds apart.
+const FEW: usize = 10;
+
+impl Records {
+    /// Puts the events into the order of their numbers, if all have one, else of their times.
+    pub fn sort(&mut self) -> Result<(), Misread> {
+        let lacking = |has: fn(&Record) -> bool| {
+            self.records.iter().find(|record| !has(record)).map(|record| record.place)
+        };
+        match (lacking(|record| record.index.is_some()), lacking(|record| record.time.is_some())) {
+            (None, _) => {
+                self.records.sort_by_key(|record| record.index);
+                for fault in &mut self.faults {
+                    fault.behind = self.records.partition_point(|one| one.index < fault.index);
+                }
+            }
+            (_, None) => self.sort_by_time(),
+            (Some(place), Some(_)) => {
+                let what = "this event has no `index` or no `time` to sort it by; give it one";
+                return Err(Misread::at(place, what));
+            }
+        }
+        Ok(())
+    }
+
+    /// Sorts the events by time. Operations that touch are concurrent: at one time, starts come first.
+    ///
+    /// The events of one process are also ordered by the file. A single sequence can keep that order for
+    /// one process without ordering any others, so it is kept if only one process needs it.
+    pub(super) fn sort_by_time(&mut self) {
+        self.records.sort_by_key(|record| record.time);
+        let mut turns: BTreeMap<Process, usize> = BTreeMap::new();
+        for instant in self.records.chunk_by_mut(|one, other| one.time == other.time) {
+            // By process: whether an operation has ended, and how many have started after that.
+            let mut restarts: BTreeMap<Process, usize> = BTreeMap::new();
+            for record in instant.iter_mut().filter(|one| matches!(one.lane, Lane::Shared(_))) {
+                let turn = turns.entry(record.process.clone()).or_default();
+                record.lane = Lane::Shared(*turn);
+                if record.kind != Type::Invoke {
+                    *turn += 1;
+                    restarts.entry(record.process.clone()).or_default();
+                } else if let Some(count) = restarts.get_mut(&record.process) {
+                    *count += 1;
+                }
+            }
+            restarts.retain(|_, count| *count > 0);
+            if restarts.len() > 1 {
+                self.touching += restarts.into_values().sum::<usize>();
+                restarts = BTreeMap::new();
+            }
+            instant.sort_by_key(|one| match (one.kind, one.lane) {
+                (_, Lane::Shared(_)) if restarts.contains_key(&one.process) => 1,
+                (Type::Invoke, _) => 0,
+                _ => 2,
+            });
+        }
+        for fault in &mut self.faults {
+            fault.behind = self.records.partition_point(|one| one.time < fault.time);
+        }
+    }
+
+    /// Returns whether [`sort`](Records::sort) could make operations overlap or change their order.
+    pub(crate) fn depends_on_sorting(&self) -> bool {
+        let is_unclear = |two: &[Record]| {
+            two[0].time > two[1].time
+                || two[0].time == two[1].time
+                    && two[0].kind != Type::Invoke
+                    && two[1].kind == Type::Invoke
+        };
+        self.records.iter().all(|one| one.time.is_some())
+            && self.records.iter().any(|one| one.index.is_none())
+            && self.records.windows(2).any(is_unclear)
+    }
+
+    /// Returns a rank for each event that increases with real time, and the field that gave it. The order
+    /// of the file is used unless `index` or `time` contradicts it. Returns `None` if the contradiction
+    /// cannot be resolved.
+    pub(crate) fn ranks(&self) -> Option<(Vec<usize>, Option<&'static str>)> {
+        let index: fn(&Record) -> Option<i128> = |record| record.index.map(i128::from);
+        let time: fn(&Record) -> Option<i128> = |record| record.time;
+        let all = |of: fn(&Record) -> Option<i128>| {
+            self.records.iter().map(of).collect::<Option<Vec<_>>>()
+        };
+        let agrees = |of| back(&self.records, of).is_none();
+        let distinct = |values: &[i128]| {
+            let mut sorted = values.to_vec();
+            sorted.sort_unstable();
+            sorted.dedup();
+            sorted
+        };
+        // Indices that repeat count the events of each client.
+        let indices = all(index).filter(|indices| distinct(indices).len() == indices.len());
+        let (values, name) = match (indices, all(time)) {
+            (Some(indices), _) if !agrees(index) => (indices, "index"),
+            (None, Some(times)) if !agrees(time) => (times, "time"),
+            (None, None) if !agrees(index) || !agrees(time) => return None,
+            _ => return Some(((0..self.records.len()).collect(), None)),
+        };
+        let sorted = distinct(&values);
+        let ranks = values.iter().map(|value| sorted.partition_point(|other| other < value));
+        Some((ranks.collect(), Some(name)))
+    }
+
+    /// That between two events of the nemesis more than ten operations ended, and none of them was ok:
+    /// then no answer can have been wrong, whatever its faults did.
+    pub fn unanswered(&self) -> Option<String> {
+        let stretches = self.faults.windows(2).filter_map(|two| {
+            let between = self.records.get(two[0].behind..two[1].behind)?;
+            let ended = between.iter().filter(|one| one.kind != Type::Invoke).count();
+            let answered = between.iter().any(|one| matches!(one.kind, Type::Ok | Type::Negative));
+            (ended > FEW && !answered).then_some((ended, two[0].place.line, two[1].place.line))
+        });
+        let stretches: Vec<(usize, usize, usize)> = stretches.collect();
+        let (ended, from, to) = stretches.iter().max_by_key(|one| one.0)?;
+        let more = match stretches.len() - 1 {
+            0 => String::new(),
+            1 => ", nor in 1 other such time".to_string(),
+            more => format!(", nor in {more} other such times"),
+        };
+        Some(format!(
+            "between the nemesis's events of lines {from} and {to} no operation was ok ({ended} \
+             ended){more}: what its faults did then is not tested"
+        ))
+    }
+
+    /// How long half of the operations take, at most.
+    fn typical(&self) -> i128 {
+        let mut begun: BTreeMap<&Process, i128> = BTreeMap::new();
+        let mut lasted: Vec<i128> = Vec::new();
+        for record in &self.records {
+            match (record.kind, record.time) {
+                (Type::Invoke, Some(time)) => drop(begun.insert(&record.process, time)),
+                (_, Some(time)) => {
+                    let from = begun.remove(&record.process);
+                    lasted.extend(from.map(|from| time.saturating_sub(from)));
+                }
+                (_, None) => {}
+            }
+        }
+        lasted.sort_unstable();
+        lasted.get(lasted.len() / 2).copied().unwrap_or(0)
+    }
+
+    /// Refuses events that say themselves that they stand in another order than in the file. Clocks
+    /// that differ a little are told of.
+    pub fn in_order(&self) -> Result<Option<String>, Misread> {
+        if let Some((first, second)) = back(&self.records, |record| record.index.map(i128::from)) {
+            return Err(disorder(first, second, "index"));
+        }
+        let times = || self.records.iter().filter_map(|record| record.time);
+        let span = times().max().unwrap_or(0).saturating_sub(times().min().unwrap_or(0));
+        let Some((first, second)) = back(&self.records, |record| record.time) else {
+            return Ok(None);
+        };
+        let by = first.time.unwrap_or(0).saturating_sub(second.time.unwrap_or(0));
+        // A hundredth of the whole is no order of logs put together, but what clocks differ by; unless
+        // whole operations are out of place.
+        if by > span / 100 || by > self.typical() {
+            return Err(disorder(first, second, "time"));
+        }
+        Ok(Some(format!(
+            "times go back by up to {} (line {}); the order is that of the file, and --sort goes by time",
+            in_units(by),
+            second.place.line
+        )))
+    }
+}
+
+/// Where a number goes back the furthest, behind which event it does.
+fn back(records: &[Record], of: fn(&Record) -> Option<i128>) -> Option<(&Record, &Record)> {
+    let mut highest: Option<(i128, &Record)> = None;
+    let mut worst: Option<(i128, &Record, &Record)> = None;
+    for record in records {
+        let Some(number) = of(record) else { continue };
+        match highest {
+            Some((most, before)) if number < most => {
+                let by = most.saturating_sub(number);
+                if worst.is_none_or(|(worst, ..)| by > worst) {
+                    worst = Some((by, before, record));
+                }
+            }
+            _ => highest = Some((number, record)),
+        }
+    }
+    worst.map(|(_, before, record)| (before, record))
+}
+
+fn disorder(first: &Record, second: &Record, field: &str) -> Misread {
+    Misread::at(
+        second.place,
+        format!(
+            "by its `{field}` this event comes before that of line {}, and it stands behind it; sort \
+             the history with --sort",
+            first.place.line
+        ),
+    )
+}

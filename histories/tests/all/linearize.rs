@@ -1,0 +1,232 @@
+//! What a record means, which answers count as checked, and what is said about other readings.
+
+use splitbrain_histories::objects::{Object, Options, check};
+use splitbrain_histories::record::{OkFalse, Records, Unchecked};
+use splitbrain_histories::{MAX_DEPTH, value};
+
+use super::{checked, verdict};
+
+fn did(f: &str, asked: &str, answered: &str) -> String {
+    format!("0 :invoke :{f} {asked}\n0 :ok :{f} {answered}\n")
+}
+
+/// Returns whole operations of one client, one after the other. Each is a request and a response.
+fn wholes(operations: &[(&str, &str)]) -> String {
+    let line = |(at, (input, output)): (usize, &(&str, &str))| {
+        let (call, end) = (10 * at, 10 * at + 5);
+        format!(
+            r#"{{"ClientId": 0, "Input": {{{input}}}, "Output": {{{output}}}, "Call": {call}, "Return": {end}}}"#
+        )
+    };
+    operations.iter().enumerate().map(line).collect::<Vec<_>>().join("\n")
+}
+
+const PUT: &str = r#""op": "put", "value": 1"#;
+const CAS: &str = r#""op": "cas", "value": [1, 2]"#;
+const GET: &str = r#""op": "get""#;
+
+#[test]
+fn a_drain_dequeues_in_order_until_the_queue_is_empty() {
+    let queue = [did("enqueue", "1", "1"), did("enqueue", "2", "2")].concat();
+    let during = |others: &str, drained: &str| {
+        format!("1 :invoke :drain nil\n{others}1 :ok :drain {drained}\n")
+    };
+    let (dequeue, enqueue) = (did("dequeue", "nil", "2"), did("enqueue", "3", "3"));
+    let both = |one, other| during(&did("drain", "nil", other), one);
+    for (rest, ordered, unordered) in [
+        (during("", "[1 2]"), "holds", "holds"),
+        (during("", "[2 1]"), "violated", "holds"),
+        (during("", "#{2 1}"), "holds", "holds"),
+        (during("", "#{2}"), "violated", "violated"),
+        (during("", "[1]"), "violated", "violated"),
+        (during("", "[]"), "violated", "violated"),
+        (during("", "nil"), "violated", "violated"),
+        (during(&enqueue, "[1 2]"), "holds", "holds"),
+        (during(&enqueue, "[1 2 3]"), "holds", "holds"),
+        (during(&enqueue, "[2 1 3]"), "violated", "holds"),
+        (during(&enqueue, "[1 3]"), "violated", "violated"),
+        // A drain is not atomic: another client takes the second of three values.
+        (enqueue.clone() + &during(&dequeue, "[1 3]"), "holds", "holds"),
+        (enqueue.clone() + &both("[1 3]", "[2]"), "holds", "holds"),
+        (enqueue.clone() + &both("[3 1]", "[2]"), "violated", "holds"),
+        (both("[1]", "[]"), "violated", "violated"),
+        ("2 :invoke :drain nil\n".to_string() + &during("", "[]"), "holds", "holds"),
+        (during("", "[]") + "2 :invoke :drain nil\n", "violated", "violated"),
+    ] {
+        for (object, expected) in [(Object::Queue, ordered), (Object::UnorderedQueue, unordered)] {
+            let mut options = Options::default();
+            options.object = Some(object);
+            assert_eq!(
+                verdict(&checked(&(queue.clone() + &rest), &options)),
+                expected,
+                "{object:?}: {rest}"
+            );
+        }
+    }
+}
+
+#[test]
+fn drains_of_unknown_outcome_expand_to_a_linear_number_of_operations() {
+    let enqueues: String = (0..50).map(|it| did("enqueue", &it.to_string(), "nil")).collect();
+    let drains: String = (1..=50).map(|it| format!("{it} :invoke :drain nil\n")).collect();
+    let found = checked(&(enqueues + &drains + &did("dequeue", "nil", "nil")), &Options::default());
+    assert_eq!((verdict(&found), found.operations), ("holds", 50 + 50 + 49 + 1));
+}
+
+#[test]
+fn an_answer_is_checked_or_counted_with_its_reason() {
+    let put = (PUT, "");
+    let open = r#"{"op": "get", "output": 7, "start": 50}"#;
+    for (text, expected, answers, reason) in [
+        (wholes(&[put, (GET, r#""value": 7, "error": "eof""#)]), "vacuous", 0, Unchecked::Error),
+        (
+            wholes(&[put, (GET, r#""value": 1"#), (CAS, r#""error": {}"#)]),
+            "holds",
+            1,
+            Unchecked::Error,
+        ),
+        (wholes(&[put, (GET, r#""ok": false"#)]), "vacuous", 0, Unchecked::OkFalse),
+        (wholes(&[put, (CAS, r#""status": "failed""#)]), "vacuous", 0, Unchecked::Failed),
+        (wholes(&[put]) + open, "vacuous", 0, Unchecked::NoEnd),
+        ("0 :invoke :dequeue nil\n0 :fail :dequeue nil".into(), "vacuous", 0, Unchecked::Failed),
+        (did("add", "1", "7") + &did("read", "nil", "1"), "holds", 1, Unchecked::Undefined),
+        (did("enqueue", "1", "7"), "vacuous", 0, Unchecked::Undefined),
+    ] {
+        let found = checked(&text, &Options::default());
+        assert_eq!((verdict(&found), found.answers.checked), (expected, answers), "{text}");
+        assert_eq!(found.answers.unchecked, [(reason, 1)].into(), "{text}");
+    }
+}
+
+#[test]
+fn versions_of_writes_are_answers() {
+    let text = did("write", "[nil 7]", "[1 7]") + &did("write", "[nil 8]", "[1 8]");
+    assert_eq!(verdict(&checked(&text, &Options::default())), "violated");
+}
+
+#[test]
+fn another_reading_with_another_verdict_is_named_with_its_flag() {
+    let no = r#""ok": false"#;
+    // In Porcupine's model of etcd, only a cas sets `ok`.
+    let etcd = wholes(&[(PUT, no), (CAS, r#""ok": true"#), (GET, r#""ok": false, "value": 1"#)]);
+    let refused = wholes(&[(PUT, ""), (CAS, no), (GET, r#""value": 1"#)]);
+    let missing = wholes(&[(PUT, r#""ok": true"#), (GET, r#""value": 1"#), (GET, no)]);
+    for (text, by_default, flag, meaning, with_flag) in [
+        (&etcd, "inconclusive", "--ok-false unused", OkFalse::Unused, "violated"),
+        (&etcd, "inconclusive", "--ok-false unknown", OkFalse::Unknown, "holds"),
+        (&refused, "violated", "--ok-false failed", OkFalse::Failed, "holds"),
+        (&missing, "holds", "--ok-false missing", OkFalse::Missing, "violated"),
+    ] {
+        let mut options = Options::default();
+        let found = checked(text, &options);
+        assert_eq!(verdict(&found), by_default, "{text}");
+        assert!(
+            found.notes.iter().chain(&found.ambiguity).any(|it| it.contains(flag)),
+            "{found:?}"
+        );
+        options.ok_false = Some(meaning);
+        let found = checked(text, &options);
+        assert_eq!((verdict(&found), found.notes.len()), (with_flag, 0), "{text}");
+    }
+}
+
+/// Returns events with these processes, types, functions, values and times.
+fn timed(events: &[&str]) -> String {
+    let event = |event: &&str| {
+        let fields = [":process", ":type", ":f", ":value", ":time"].iter().zip(event.split(' '));
+        format!(
+            "{{{}}}\n",
+            fields.map(|(name, value)| format!("{name} {value} ")).collect::<String>()
+        )
+    };
+    events.iter().map(event).collect()
+}
+
+#[test]
+fn sorting_orders_only_the_events_of_one_process_at_one_time() {
+    let mut sorted = Options::default();
+    sorted.sort = true;
+    let (write, written) = ("1 :invoke :w 1 0", "1 :ok :w 1 10");
+    let reads = ["0 :invoke :r nil 0", "0 :ok :r nil 10", "0 :invoke :r nil 10", "0 :ok :r nil 20"];
+    let touching = timed(&[&[write, reads[0], written], &reads[1..]].concat());
+    let found = checked(&touching, &Options::default());
+    assert!(verdict(&found) == "violated" && found.notes[0].ends_with("--sort"), "{found:?}");
+    assert_eq!(verdict(&checked(&touching, &sorted)), "holds");
+    let own = [write, written, "1 :invoke :r nil 10", "1 :ok :r nil 20"];
+    assert_eq!(verdict(&checked(&timed(&own), &sorted)), "violated");
+    let found = checked(&timed(&[own, reads].concat()), &sorted);
+    assert!(verdict(&found) == "holds" && found.notes[0].contains("(2 here)"), "{found:?}");
+}
+
+#[test]
+fn fields_of_whole_operations_that_nothing_reads_are_named() {
+    let found = checked(&wholes(&[(CAS, r#""applied": false"#)]), &Options::default());
+    assert_eq!(found.notes, ["not looked at: applied"]);
+}
+
+#[test]
+fn records_that_cannot_be_understood_are_refused() {
+    let locks = r#"{"op": "lock", "start": 1, "end": 2} {"op": "lock", "start": 3, "end": 4}"#;
+    for (text, words) in [
+        (locks.to_string(), "the holder of the lock is unknown"),
+        (wholes(&[(CAS, r#""ok": "false""#)]), "true or false as `ok`"),
+        (wholes(&[(CAS, r#""unknown": 1"#)]), "true or false as `unknown`"),
+        (did("enqueue", "1", "false"), "if it was refused, write fail"),
+        (did("increment", "nil", "false"), "if it was refused, write fail"),
+        (did("drain", "nil", ""), "found no value"),
+        (did("drain", "nil", "[nil]"), "nil means empty"),
+        ("{:process 0 :type :invoke :f :w :value 1} {:type :ok :f :w}".into(), "no `process`"),
+        (wholes(&[(PUT, "")]) + r#"{"process": 1, "type": "invoke", "f": "get"}"#, "no `time`"),
+    ] {
+        let error = check(&text, &Options::default(), &mut |_| true).expect_err(&text).to_string();
+        assert!(error.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn values_are_compared_as_edn_defines() {
+    let is_equal = |one, other| value(one).expect("EDN") == value(other).expect("EDN");
+    assert!(is_equal(r"\a", r"\u0061") && is_equal(r"\newline", r"\u000a"));
+    assert!(is_equal(r#"#uuid "AB-0""#, r#"#uuid "ab-0""#) && is_equal("{[1.0] 2}", "{(1.00) 2N}"));
+    assert!(!is_equal(r"\a", r#""a""#) && !is_equal(r"\a", "a") && !is_equal("1", "1.0"));
+}
+
+#[test]
+fn every_reader_has_the_same_depth_limit() {
+    let nested = |depth: usize| format!("{}1{}", "[".repeat(depth), "]".repeat(depth));
+    let edn = |value: &str| format!("{{:process 0 :type :invoke :f :w :value {value}}}");
+    let json =
+        |value: &str| format!(r#"{{"process": 0, "type": "invoke", "f": "w", "value": {value}}}"#);
+    // The event and the number are a level each.
+    for event in [&edn as &dyn Fn(&str) -> String, &json] {
+        assert!(Records::read(&event(&nested(MAX_DEPTH - 2))).is_ok());
+        assert!(Records::read(&event(&nested(MAX_DEPTH - 1))).is_err());
+    }
+    let mut texts = vec![json(&"[".repeat(100_000)), json(&r#"{"a":"#.repeat(100_000))];
+    for opening in ["#_", "#_ ", "[", "(", "#{", "{:a ", "{", "#a ", "#:a{:b ", "#:a #_", "[#_"] {
+        let deep = opening.repeat(100_000);
+        texts.extend([edn(&deep), format!("0 :invoke :w {deep}"), deep]);
+    }
+    for text in texts {
+        let error = Records::read(&text).expect_err(&text[..60]).to_string();
+        assert!(error.contains("nested more than 128 deep"), "{}: {error}", &text[..60]);
+    }
+}
+
+#[test]
+fn a_check_that_is_stopped_at_any_point_does_not_pass() {
+    let text = wholes(&[(PUT, r#""ok": false"#), (CAS, r#""ok": true"#)]);
+    for allowed in 0.. {
+        let mut polls = 0;
+        let mut may_go_on = |_| {
+            polls += 1;
+            polls <= allowed
+        };
+        let found = check(&text, &Options::default(), &mut may_go_on).expect("a history");
+        assert_eq!(found.as_ref().map(verdict) == Some("holds"), polls <= allowed, "{found:?}");
+        if polls <= allowed {
+            assert!(polls >= 8, "both readings poll while they read");
+            break;
+        }
+    }
+}

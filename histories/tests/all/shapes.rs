@@ -1,0 +1,232 @@
+//! The property that no file shape and no spelling hides a wrong answer or changes a verdict.
+
+use serde_json::{Value, json};
+use splitbrain_histories::objects::{Object, Options};
+
+use super::workloads::{Dice, Operation, Outcome, history};
+use super::{checked, verdict};
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Shape {
+    JsonLines,
+    JsonArray,
+    /// One client's events after another's, to be sorted.
+    Concatenated,
+    Edn,
+    /// A vector of tagged records, with keys as `jepsen.independent` writes them.
+    Independent,
+    Log,
+    /// Transactions of one operation.
+    Transactions,
+    /// Whole operations with a status.
+    Flat,
+    /// Whole operations as Go writes them, with zero values in unused fields.
+    Porcupine,
+    /// The same, with `ClientId` 0 throughout.
+    Anonymous,
+}
+
+fn spelled(f: &str, dice: &mut Dice) -> String {
+    let name = dice.pick(match f {
+        "read" => &["read", "get", "r"][..],
+        "write" => &["write", "put", "set", "w"],
+        "cas" => &["cas", "compare-and-set", "compare_and_swap", "CompareAndSwap"],
+        "delete" => &["delete", "del"],
+        "increment" => &["increment", "inc"],
+        "decrement" => &["decrement", "dec"],
+        "acquire" => &["acquire", "lock"],
+        "release" => &["release", "unlock"],
+        _ => std::slice::from_ref(&f),
+    });
+    if dice.below(4) == 0 { name.to_uppercase() } else { name.to_string() }
+}
+
+/// Writes a value in EDN or JSON, with a random spelling of each double.
+fn written(value: &Value, is_edn: bool, dice: &mut Dice) -> String {
+    match value {
+        Value::Null if is_edn => "nil".to_string(),
+        Value::Number(number) if number.is_f64() => {
+            format!("{number}{}", dice.pick(&["", "0", "e0", "00000000000000000000"]))
+        }
+        Value::Array(values) => {
+            let values: Vec<String> = values.iter().map(|it| written(it, is_edn, dice)).collect();
+            format!("[{}]", values.join(", "))
+        }
+        Value::Object(fields) => {
+            let field = |(name, value): (&String, &Value)| match (is_edn, name.parse::<u8>()) {
+                (false, _) => format!("{name:?}: {}", written(value, is_edn, dice)),
+                (true, Ok(_)) => format!("{name} {}", written(value, is_edn, dice)),
+                (true, Err(_)) => format!(":{name} {}", written(value, is_edn, dice)),
+            };
+            format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(", "))
+        }
+        _ => value.to_string(),
+    }
+}
+
+fn events(one: &Operation, shape: Shape, dice: &mut Dice) -> [Value; 2] {
+    let (kind, value) = match &one.outcome {
+        Outcome::Done => ("ok", one.argument.clone()),
+        Outcome::Returned(value) => ("ok", value.clone()),
+        Outcome::Refused if one.f != "cas" && dice.below(2) == 0 => ("ok", json!(false)),
+        Outcome::Refused => ("fail", one.argument.clone()),
+        // A log has no field for the error, which distinguishes a failure from a refusal.
+        Outcome::Failed
+            if shape == Shape::Log
+                && !["cas", "acquire", "release", "dequeue"].contains(&one.f) =>
+        {
+            ("fail", one.argument.clone())
+        }
+        Outcome::Failed if shape == Shape::Log => return [Value::Null, Value::Null],
+        Outcome::Failed => ("fail", one.argument.clone()),
+        Outcome::TimedOut => ("info", one.argument.clone()),
+    };
+    [("invoke", one.argument.clone(), one.start), (kind, value, one.end)].map(
+        |(kind, value, time)| {
+            let f = spelled(one.f, dice);
+            let mut event = json!({"type": kind, "f": f, "value": value});
+            match (shape, one.key) {
+                (Shape::Transactions, key) => {
+                    event = json!({"type": kind, "f": "txn", "value": [[f, key, value]]})
+                }
+                (Shape::Independent | Shape::Log, Some(key)) => {
+                    event["value"] = json!([key, value])
+                }
+                (_, key) => event["key"] = json!(key),
+            }
+            if kind == "fail" {
+                let none = [json!(null), json!(""), json!(false)][dice.below(3)].clone();
+                event["error"] =
+                    if one.outcome == Outcome::Failed { json!("no leader") } else { none };
+            }
+            event["process"] = json!(one.process);
+            event["time"] = json!(time);
+            event
+        },
+    )
+}
+
+fn whole(one: &Operation, shape: Shape, dice: &mut Dice) -> Value {
+    let f = spelled(one.f, dice);
+    let returned = match &one.outcome {
+        Outcome::Returned(value) => value.clone(),
+        _ => Value::Null,
+    };
+    if shape == Shape::Flat {
+        let mut record = json!({"client": one.process, "op": f, "key": one.key, "value": one.argument,
+            "start": one.start, "end": one.end});
+        match one.outcome {
+            Outcome::Refused if dice.below(2) == 0 => record["output"] = json!(false),
+            Outcome::Refused => record["success"] = json!(false),
+            Outcome::Failed => {
+                record["status"] = json!(dice.pick(&["failed", "ABORTED"]));
+                record["error"] = json!("no leader");
+            }
+            Outcome::TimedOut => record["status"] = json!(dice.pick(&["unknown", "timeout"])),
+            _ if one.argument.is_null() => record["value"] = returned,
+            _ => record["output"] = returned,
+        }
+        return record;
+    }
+    let none = [json!(null), json!(""), json!(false), json!(0), json!("OK")][dice.below(5)].clone();
+    let mut output = json!({"Value": returned, "Ok": true, "Unknown": false, "Err": none});
+    match (&one.outcome, dice.below(2)) {
+        (Outcome::Refused, _) => output["Ok"] = json!(false),
+        (Outcome::Failed, _) => output = json!({"Status": "fail", "Err": "no leader"}),
+        (Outcome::TimedOut, 0) => output = json!({"Ok": false, "Unknown": true}),
+        (Outcome::TimedOut, _) => output = json!({"Ok": false, "Error": "timeout"}),
+        (Outcome::Returned(Value::Null), 0) => output = json!({"Value": 0, "Exists": false}),
+        _ => {}
+    }
+    json!({"ClientId": if shape == Shape::Anonymous { 0 } else { one.process }, "Call": one.start,
+        "Input": {"Op": f, "Key": one.key, "Value": one.argument}, "Output": output, "Return": one.end})
+}
+
+fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
+    let mut records: Vec<Value> = match shape {
+        Shape::Flat | Shape::Porcupine | Shape::Anonymous => {
+            history.iter().rev().map(|one| whole(one, shape, dice)).collect()
+        }
+        _ => history.iter().flat_map(|one| events(one, shape, dice)).collect(),
+    };
+    records.retain(|record| !record.is_null());
+    records.sort_by_key(|it| {
+        (it["process"].as_u64().filter(|_| shape == Shape::Concatenated), it["time"].as_u64())
+    });
+    let line = |record: &Value| match shape {
+        Shape::Log => {
+            let [kind, f] = ["type", "f"].map(|name| record[name].as_str().expect("a name"));
+            let value = written(&record["value"], true, dice);
+            format!("INFO  jepsen.util - {}\t:{kind}\t:{f}\t{value}", record["process"])
+        }
+        Shape::Independent => format!("#jepsen.history.Op{}", written(record, true, dice)),
+        _ => written(record, matches!(shape, Shape::Edn | Shape::Transactions), dice),
+    };
+    let lines: Vec<String> = records.iter().map(line).collect();
+    match shape {
+        Shape::JsonArray | Shape::Independent => format!("[{}]", lines.join(",\r\n")),
+        _ => lines.join("\n"),
+    }
+}
+
+/// Returns the verdict and the number of checked answers, on which all shapes must agree.
+fn agreed(history: &[Operation], object: Object, dice: &mut Dice) -> (&'static str, usize) {
+    use Shape::*;
+    // Keys in values are recognised only where some operation has no argument.
+    let has_tuples = history[0].key.is_none()
+        || history.iter().any(|it| it.argument.is_null() && it.outcome != Outcome::Failed)
+        || object == Object::VersionedRegister;
+    let shapes = [
+        JsonLines,
+        JsonArray,
+        Concatenated,
+        Edn,
+        Transactions,
+        Flat,
+        Porcupine,
+        Anonymous,
+        Independent,
+        Log,
+    ];
+    let mut first = None;
+    for shape in &shapes[..if has_tuples { 10 } else { 8 }] {
+        let mut options = Options::default();
+        let is_store = object == Object::Register || object == Object::KeyValue;
+        let store = if history[0].key.is_some() { Object::KeyValue } else { Object::Register };
+        options.object = Some(if is_store { store } else { object });
+        options.initial = (object == Object::Bank)
+            .then(|| splitbrain_histories::value("{0 10 1 10}").expect("EDN"));
+        options.sort = *shape == Concatenated;
+        options.fail_is_refusal = true;
+        let text = file(history, *shape, dice);
+        let checked = checked(&text, &options);
+        let found = (verdict(&checked), checked.answers.checked);
+        assert_eq!(found, *first.get_or_insert(found), "{object:?}, {shape:?}:\n{text}");
+    }
+    first.expect("there are shapes")
+}
+
+#[test]
+fn an_impossible_answer_is_found_in_every_shape_and_spelling() {
+    use clap::ValueEnum;
+    let mut dice = Dice(1);
+    let rounds = if std::env::var_os("THOROUGH").is_some() { 120 } else { 12 };
+    for &object in Object::value_variants() {
+        let mut changed = 0;
+        for round in 0..rounds {
+            let mut history = history(object, round % 2 == 0, &mut dice);
+            let (verdict, answers) = agreed(&history, object, &mut dice);
+            assert_eq!(verdict, if answers == 0 { "vacuous" } else { "holds" }, "{history:#?}");
+            let mut changeable: Vec<_> =
+                history.iter_mut().filter(|it| it.impossible.is_some()).collect();
+            if changeable.is_empty() {
+                continue;
+            }
+            let one = changeable.swap_remove(dice.below(changeable.len()));
+            one.outcome = one.impossible.take().expect("it has one");
+            assert_eq!(agreed(&history, object, &mut dice).0, "violated", "{history:#?}");
+            changed += 1;
+        }
+        assert!(changed >= rounds / 2, "{object:?}: {changed}");
+    }
+}

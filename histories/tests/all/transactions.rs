@@ -1,0 +1,122 @@
+//! Where sessions and real time come from, and what follows if a history lacks them.
+
+use splitbrain_histories::record::Records;
+use splitbrain_histories::transactions::{Finding, Transactions};
+use splitbrain_invariants::Isolation::{self, *};
+
+fn history(text: &str) -> Transactions {
+    Transactions::of(Records::read_transactions(text).expect(text), None).expect(text)
+}
+
+fn result(text: &str, level: Isolation) -> String {
+    match history(text).check(level, &mut |_| true).expect(text).at(level) {
+        Finding::Holds => "holds".to_string(),
+        Finding::Violated(anomaly) => anomaly.phenomenon.name().to_string(),
+        Finding::Unchecked(why) => why.clone(),
+        other => panic!("{other:?}"),
+    }
+}
+
+const WRITE: &str = "[[:w :x 1]]";
+const STALE: &str = "[[:r :x nil]]";
+
+/// Returns the two events of a transaction, with these additional fields.
+fn pair(value: &str, [invoke, ok]: [&str; 2]) -> String {
+    format!("{{:type :invoke :value {value} {invoke}}}\n{{:type :ok :value {value} {ok}}}\n")
+}
+
+#[test]
+fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
+    let of = |process: &str, value| pair(value, [process; 2]);
+    let at = |process: u8, value, field: &str, times: [u8; 2]| {
+        let [invoke, ok] = times.map(|time| format!(":process {process} :{field} {time}"));
+        pair(value, [&invoke, &ok])
+    };
+    let whole = |client: u8, value, [start, end]: [u8; 2]| {
+        format!("{{:client {client} :op :txn :value {value} :start {start} :end {end}}}\n")
+    };
+    let ends = |other: u8| format!("0 :ok :txn {WRITE}\n{other} :ok :txn {STALE}");
+    let (stale, own) = ("G-single-realtime", "G-single-process");
+    let (no_sessions, no_time) = ("sessions are unknown", "real time is unknown");
+    let one = ":process 1";
+    for (text, session, strict) in [
+        (of(one, WRITE) + &of(":process 2", STALE), "holds", stale),
+        (of(one, WRITE) + &of(one, STALE), own, own),
+        (of("", WRITE) + &of("", STALE), no_sessions, stale),
+        // The order in real time covers whatever sessions there are.
+        (of("", STALE) + &of("", WRITE), "holds", "holds"),
+        (ends(1), "holds", no_time),
+        (ends(0), own, own),
+        // A transaction of unknown outcome may commit at any later time.
+        (
+            of(one, WRITE).replace(":ok", ":info") + &of(one, STALE) + &of(one, "[[:r :x 1]]"),
+            "holds",
+            "holds",
+        ),
+        // Two logs, one after the other.
+        (at(1, WRITE, "time", [5, 6]) + &at(2, STALE, "time", [1, 2]), "holds", "holds"),
+        (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 2]), "holds", stale),
+        (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 5]), "holds", "holds"),
+        (at(2, STALE, "index", [5, 6]) + &at(1, WRITE, "index", [1, 2]), "holds", stale),
+        (at(1, WRITE, "index", [0, 1]) + &at(2, STALE, "index", [0, 1]), "holds", no_time),
+        (whole(1, WRITE, [0, 5]) + &whole(2, STALE, [5, 9]), "holds", "holds"),
+        (whole(2, STALE, [6, 9]) + &whole(1, WRITE, [0, 5]), "holds", stale),
+        (whole(1, WRITE, [0, 5]) + &whole(1, STALE, [5, 9]), own, own),
+        (
+            whole(0, WRITE, [0, 5]) + &whole(0, STALE, [1, 4]) + &whole(0, STALE, [6, 9]),
+            no_sessions,
+            stale,
+        ),
+        // Independent keys are separate databases.
+        (of(one, "[0 [[:w :x 1]]]") + &of(one, "[1 [[:r :x nil]]]"), "holds", "holds"),
+        (of(one, "[0 [[:w :x 1]]]") + &of(one, "[0 [[:r :x nil]]]"), own, own),
+    ] {
+        assert_eq!(result(&text, Serializable), "holds", "{text}");
+        for (levels, expected) in [
+            ([StrongSessionSerializable, StrongSessionSnapshotIsolation], session),
+            ([StrictSerializable, StrongSnapshotIsolation], strict),
+        ] {
+            for found in levels.map(|level| result(&text, level)) {
+                assert!(found.starts_with(expected), "{levels:?}: {found}\n{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_strongest_levels_do_not_depend_on_the_requested_one() {
+    let concurrent = |one: &str, other: &str| {
+        format!(
+            "0 :invoke :txn {one}\n1 :invoke :txn {other}\n0 :ok :txn {one}\n1 :ok :txn {other}\n"
+        )
+    };
+    let later = format!("2 :invoke :txn {STALE}\n2 :ok :txn {STALE}");
+    let skew = concurrent("[[:r :y nil] [:w :x 1]]", "[[:r :x nil] [:w :y 1]]");
+    for (text, strongest) in [
+        (concurrent(WRITE, STALE), &[StrictSerializable][..]),
+        (concurrent(WRITE, STALE) + &later, &[StrongSessionSerializable]),
+        (skew.clone(), &[StrongSnapshotIsolation]),
+        (skew + &later, &[StrongSessionSnapshotIsolation]),
+        (concurrent("[[:r :x nil] [:w :x 1]]", "[[:r :x nil] [:w :x 2]]"), &[ReadAtomic]),
+        (concurrent("[[:w :x 1] [:r :x nil]]", STALE), &[RepeatableRead]),
+        (concurrent("[[:w :x 1] [:w :y 1]]", "[[:r :x 1] [:r :y nil]]"), &[ReadCommitted]),
+        (concurrent("[[:w :x 1] [:w :x 2]]", "[[:r :x 1]]"), &[ReadUncommitted]),
+        (concurrent(WRITE, "[[:r :x 7]]"), &[]),
+    ] {
+        for level in Isolation::ALL {
+            let findings = history(&text).check(*level, &mut |_| true).expect("unique values");
+            assert_eq!(findings.strongest(), strongest, "{level:?}: {text}");
+            assert_eq!(findings.undecided(), [], "{level:?}: {text}");
+        }
+    }
+}
+
+#[test]
+fn reading_and_checking_can_be_stopped() {
+    let text = pair(WRITE, [""; 2]) + &pair(STALE, [""; 2]);
+    assert_eq!(Records::read_transactions_while(&text, &mut || false), Ok(None));
+    let records = Records::read_transactions(&text).expect("a history");
+    assert!(Transactions::of_while(records, None, &mut || false).expect("a history").is_none());
+    let findings = history(&text).check(ReadCommitted, &mut |_| false).expect("unique values");
+    assert_eq!(findings.undecided().len(), Isolation::ALL.len());
+}
