@@ -33,6 +33,11 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Returns the text that has not been read.
+    pub(super) fn rest(&self) -> &'a str {
+        self.rest
+    }
+
     /// Whether a vector or a list begins here; if so, steps into it.
     pub(super) fn steps_into_list(&mut self) -> Result<Option<char>, Misread> {
         self.skip_blanks()?;

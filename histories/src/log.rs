@@ -1,5 +1,7 @@
 //! Jepsen's `history.txt`, and what it prints while it runs: a line for each event, with its process,
-//! type, function and value, behind whatever a logger puts in front.
+//! type, function, value and error, after whatever a logger puts in front.
+
+use std::borrow::Cow;
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -11,7 +13,7 @@ const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 pub(super) fn looks_like_it(text: &str) -> bool {
     let first = text.trim_start().chars().next();
     first.is_some_and(|sign| !"{[(#;".contains(sign))
-        && text.lines().any(|line| type_in(line).is_some())
+        && lines(text).any(|line| type_in(&line).is_some())
 }
 
 /// Shows each event. Says how many lines are none.
@@ -20,7 +22,8 @@ pub(super) fn each(
     show: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
 ) -> Result<usize, Misread> {
     let mut others = 0;
-    for (at, line) in text.lines().enumerate() {
+    for (at, line) in lines(text).enumerate() {
+        let line = line.as_ref();
         let Some(kind) = type_in(line) else {
             others += usize::from(!line.trim().is_empty());
             continue;
@@ -41,9 +44,26 @@ pub(super) fn each(
                 fields.push((name(field), value));
             }
         }
+        let mut words = rest.rest().split_whitespace();
+        if words.next().is_some_and(|it| it.parse::<u64>().is_ok())
+            && words.next().is_some_and(|it| TYPES.contains(&it))
+        {
+            return Err(Misread::at(place, "two events are in one line; put each in its own"));
+        }
+        fields.push((name("error"), Datum::Text(rest.rest().trim().to_string())));
         show(place, Datum::Map(fields))?;
     }
     Ok(others)
+}
+
+/// Splits a log at any kind of line break, and removes the escape sequences that colour a terminal.
+fn lines(text: &str) -> impl Iterator<Item = Cow<'_, str>> {
+    text.lines().flat_map(|line| line.split('\r')).map(|line| {
+        let Some((plain, coloured)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
+        let after_code =
+            |part| str::split_once(part, char::is_alphabetic).map_or("", |(_, text)| text);
+        Cow::Owned([plain].into_iter().chain(coloured.split("\x1b[").map(after_code)).collect())
+    })
 }
 
 fn name(field: &str) -> Datum {

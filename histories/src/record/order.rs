@@ -101,6 +101,8 @@ impl Records {
         let indices = all(index).filter(|indices| distinct(indices).len() == indices.len());
         let (values, name) = match (indices, all(time)) {
             (Some(indices), _) if !agrees(index) => (indices, "index"),
+            // Events that were numbered after their logs had been concatenated.
+            (Some(_), Some(times)) if self.in_order().is_err() => (times, "time"),
             (None, Some(times)) if !agrees(time) => (times, "time"),
             (None, None) if !agrees(index) || !agrees(time) => return None,
             _ => return Some(((0..self.records.len()).collect(), None)),

@@ -173,6 +173,7 @@ fn records_that_cannot_be_understood_are_refused() {
         (wholes(&[(CAS, r#""unknown": 1"#)]), "true or false as `unknown`"),
         (did("enqueue", "1", "false"), "if it was refused, write fail"),
         (did("increment", "nil", "false"), "if it was refused, write fail"),
+        (did("write", "1", "1").replace('\n', " "), "two events are in one line"),
         (did("drain", "nil", ""), "found no value"),
         (did("drain", "nil", "[nil]"), "nil means empty"),
         ("{:process 0 :type :invoke :f :w :value 1} {:type :ok :f :w}".into(), "no `process`"),
@@ -180,6 +181,18 @@ fn records_that_cannot_be_understood_are_refused() {
     ] {
         let error = check(&text, &Options::default(), &mut |_| true).expect_err(&text).to_string();
         assert!(error.contains(words), "{text}: {error}");
+    }
+}
+
+#[test]
+fn a_log_is_read_whatever_its_line_breaks_and_colours() {
+    for (read, expected) in [("1", "holds"), ("2", "violated")] {
+        let log = did("write", "1", "1") + &did("read", "nil", read);
+        let coloured = log.replace(":ok", "\x1b[1;32m:ok\x1b[0m").replace('\n', "\x1b[0m\n");
+        for text in [log.replace('\n', "\r"), log.replace('\n', "\r\n"), coloured] {
+            let found = checked(&text, &Options::default());
+            assert_eq!((verdict(&found), found.looked.skipped), (expected, 0), "{text:?}");
+        }
     }
 }
 

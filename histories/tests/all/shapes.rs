@@ -70,14 +70,6 @@ fn events(one: &Operation, shape: Shape, dice: &mut Dice) -> [Value; 2] {
         Outcome::Returned(value) => ("ok", value.clone()),
         Outcome::Refused if one.f != "cas" && dice.below(2) == 0 => ("ok", json!(false)),
         Outcome::Refused => ("fail", one.argument.clone()),
-        // A log has no field for the error, which distinguishes a failure from a refusal.
-        Outcome::Failed
-            if shape == Shape::Log
-                && !["cas", "acquire", "release", "dequeue"].contains(&one.f) =>
-        {
-            ("fail", one.argument.clone())
-        }
-        Outcome::Failed if shape == Shape::Log => return [Value::Null, Value::Null],
         Outcome::Failed => ("fail", one.argument.clone()),
         Outcome::TimedOut => ("info", one.argument.clone()),
     };
@@ -149,7 +141,6 @@ fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
         }
         _ => history.iter().flat_map(|one| events(one, shape, dice)).collect(),
     };
-    records.retain(|record| !record.is_null());
     records.sort_by_key(|it| {
         (it["process"].as_u64().filter(|_| shape == Shape::Concatenated), it["time"].as_u64())
     });
@@ -157,7 +148,8 @@ fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
         Shape::Log => {
             let [kind, f] = ["type", "f"].map(|name| record[name].as_str().expect("a name"));
             let value = written(&record["value"], true, dice);
-            format!("INFO  jepsen.util - {}\t:{kind}\t:{f}\t{value}", record["process"])
+            let error = record["error"].as_str().unwrap_or_default();
+            format!("INFO  jepsen.util - {}\t:{kind}\t:{f}\t{value}\t{error}", record["process"])
         }
         Shape::Independent => format!("#jepsen.history.Op{}", written(record, true, dice)),
         _ => written(record, matches!(shape, Shape::Edn | Shape::Transactions), dice),
@@ -174,7 +166,7 @@ fn agreed(history: &[Operation], object: Object, dice: &mut Dice) -> (&'static s
     use Shape::*;
     // Keys in values are recognised only where some operation has no argument.
     let has_tuples = history[0].key.is_none()
-        || history.iter().any(|it| it.argument.is_null() && it.outcome != Outcome::Failed)
+        || history.iter().any(|it| it.argument.is_null())
         || object == Object::VersionedRegister;
     let shapes = [
         JsonLines,

@@ -59,6 +59,12 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
         (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 5]), "holds", "holds"),
         (at(2, STALE, "index", [5, 6]) + &at(1, WRITE, "index", [1, 2]), "holds", stale),
         (at(1, WRITE, "index", [0, 1]) + &at(2, STALE, "index", [0, 1]), "holds", no_time),
+        (
+            pair(WRITE, [":process 1 :index 0 :time 5", ":process 1 :index 1 :time 6"])
+                + &pair(STALE, [":process 2 :index 2 :time 1", ":process 2 :index 3 :time 2"]),
+            "holds",
+            "holds",
+        ),
         (whole(1, WRITE, [0, 5]) + &whole(2, STALE, [5, 9]), "holds", "holds"),
         (whole(2, STALE, [6, 9]) + &whole(1, WRITE, [0, 5]), "holds", stale),
         (whole(1, WRITE, [0, 5]) + &whole(1, STALE, [5, 9]), own, own),
