@@ -195,7 +195,7 @@ impl Records {
     /// Finds the clients whose whole operations overlap. Such a name identifies no session: Go writes
     /// `ClientId` 0 where none was set.
     pub(super) fn find_shared_clients(&mut self) {
-        let mut spans: BTreeMap<&Process, Vec<(Option<i128>, Option<i128>)>> = BTreeMap::new();
+        let mut spans: BTreeMap<&Process, Vec<_>> = BTreeMap::new();
         for two in self.records.windows(2) {
             if two[0].lane == two[1].lane && matches!(two[0].lane, Lane::Own(_)) {
                 spans.entry(&two[0].process).or_default().push((two[0].time, two[1].time));
