@@ -18,6 +18,30 @@ impl Hosts {
         &self.0[process].1
     }
 
+    /// Returns the addresses of process `me` that all others can reach. `is_local` says whether an
+    /// address belongs to this machine.
+    pub(crate) fn reachable_addresses(
+        &self,
+        me: usize,
+        is_local: impl Fn(IpAddr) -> bool,
+    ) -> Result<Vec<SocketAddr>, String> {
+        let is_here = |it: &SocketAddr| it.ip().is_loopback() || is_local(it.ip());
+        let is_remote = |other: &usize| *other != me && !self.addresses(*other).iter().any(is_here);
+        let mut own = self.addresses(me).to_vec();
+        let Some(remote) = (0..self.processes()).find(is_remote) else { return Ok(own) };
+        let Some(first) = own.first().map(SocketAddr::ip) else { return Ok(own) };
+        own.retain(|it| !it.ip().is_loopback());
+        if own.is_empty() {
+            return Err(format!(
+                "{} has the loopback address {first} here, which {} cannot reach; list this \
+                 machine by its IP address, or correct its name in /etc/hosts",
+                self.name(me),
+                self.name(remote)
+            ));
+        }
+        Ok(own)
+    }
+
     /// A process as messages call it.
     pub(crate) fn name(&self, process: usize) -> String {
         format!("process {process} ({})", self.0[process].0)
@@ -69,6 +93,24 @@ mod tests {
     fn comments_and_empty_lines_are_no_processes() {
         let hosts: Hosts = "# two\r\n 127.0.0.1:1 # leads\r\n\r\n[::1]:2".parse().expect("hosts");
         assert_eq!((hosts.processes(), hosts.name(1).as_str()), (2, "process 1 ([::1]:2)"));
+    }
+
+    /// Debian maps a machine's own name to 127.0.1.1. No socket is opened here.
+    #[test]
+    fn a_loopback_address_serves_only_processes_on_one_machine() {
+        let reachable = |own: &[&str], other: &str| {
+            let parsed = |texts: &[&str]| texts.iter().map(|it| it.parse().expect(it)).collect();
+            let hosts =
+                Hosts(vec![("alpha".into(), parsed(own)), ("beta".into(), parsed(&[other]))]);
+            let own = hosts.reachable_addresses(0, |ip| ip == IpAddr::from([192, 0, 2, 1]));
+            own.map(|own| format!("{own:?}"))
+        };
+        let (looped, here, remote) = ("127.0.1.1:1", "192.0.2.1:2", "192.0.2.2:1");
+        assert_eq!(reachable(&[looped], "127.0.0.1:2").as_deref(), Ok("[127.0.1.1:1]"));
+        assert_eq!(reachable(&[looped], here).as_deref(), Ok("[127.0.1.1:1]"));
+        assert_eq!(reachable(&[looped, here], remote).as_deref(), Ok("[192.0.2.1:2]"));
+        let why = reachable(&[looped], remote).expect_err("nobody can call");
+        assert!(why.contains("127.0.1.1 here, which process 1 (beta) cannot reach"), "{why}");
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! A socket to each other process. A process calls those before it, and the others call it.
 
 use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::thread::sleep;
 use std::time::Duration;
+
+use socket2::{Domain, Socket, Type};
 
 use crate::{Clock, Hosts};
 
@@ -22,7 +24,8 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
     if me >= all {
         return Err(format!("there is no process {me}: those listed are 0 to {}", all - 1));
     }
-    let listener = TcpListener::bind(hosts.addresses(me))
+    let own = hosts.reachable_addresses(me, is_local)?;
+    let listener = TcpListener::bind(&own[..])
         .and_then(|listener| listener.set_nonblocking(true).map(|()| listener))
         .map_err(|error| {
             format!("{} cannot listen: {error}; list a free address of this host", hosts.name(me))
@@ -35,7 +38,7 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
             return Err(format!("{name} has not come within {seconds} s{stranger}"));
         }
         if missing < me
-            && let Some(socket) = call(hosts, me, missing)
+            && let Some(socket) = call(hosts, (me, &own), missing)
         {
             sockets[missing] = Some(socket);
             continue;
@@ -58,9 +61,32 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
     Ok(sockets)
 }
 
-fn call(hosts: &Hosts, me: usize, other: usize) -> Option<TcpStream> {
-    let mut addresses = hosts.addresses(other).iter();
-    let mut socket = addresses.find_map(|it| TcpStream::connect_timeout(it, TO_GREET).ok())?;
+/// Whether `address` belongs to this machine.
+fn is_local(address: IpAddr) -> bool {
+    UdpSocket::bind((address, 0)).is_ok()
+}
+
+/// Connects from one of the `own` addresses, because the peer accepts only listed ones. The system would
+/// choose the source by its routes.
+fn connect_from(own: &[SocketAddr], to: SocketAddr) -> Option<TcpStream> {
+    let connect = |from: &SocketAddr| -> io::Result<TcpStream> {
+        let socket = Socket::new(Domain::for_address(to), Type::STREAM, None)?;
+        let mut from = *from;
+        from.set_port(0);
+        socket.bind(&from.into())?;
+        socket.connect_timeout(&to.into(), TO_GREET)?;
+        Ok(socket.into())
+    };
+    let mut sources = own.iter().filter(|from| from.is_ipv4() == to.is_ipv4()).peekable();
+    match sources.peek() {
+        Some(_) => sources.find_map(|from| connect(from).ok()),
+        // The peer may list this machine for another process, too.
+        None => TcpStream::connect_timeout(&to, TO_GREET).ok(),
+    }
+}
+
+fn call(hosts: &Hosts, (me, own): (usize, &[SocketAddr]), other: usize) -> Option<TcpStream> {
+    let mut socket = hosts.addresses(other).iter().find_map(|to| connect_from(own, *to))?;
     let [me, all] = [me, hosts.processes()].map(|number| (number as u64).to_le_bytes());
     socket.write_all([GREETING, me, all].as_flattened()).ok()?;
     Some(socket)
@@ -74,4 +100,20 @@ fn greeting(mut socket: &TcpStream) -> io::Result<(usize, usize)> {
     socket.read_exact(said.as_flattened_mut())?;
     let [GREETING, caller, all] = said else { return Err(io::ErrorKind::InvalidData.into()) };
     Ok((u64::from_le_bytes(caller) as usize, u64::from_le_bytes(all) as usize))
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    /// On Linux, a connection to 127.0.0.2 comes from 127.0.0.1 unless its socket is bound.
+    #[test]
+    fn a_process_connects_from_its_listed_address() {
+        let leader = TcpListener::bind("127.0.0.2:0").expect("a port");
+        let free = TcpListener::bind("127.0.0.3:0").and_then(|it| it.local_addr()).expect("a port");
+        let hosts = format!("{}\n{free}", leader.local_addr().expect("bound"));
+        let _sockets = open(&hosts.parse().expect("hosts"), 1).expect("the leader listens");
+        let (socket, from) = leader.accept().expect("a connection");
+        assert_eq!((from.ip(), greeting(&socket).ok()), (free.ip(), Some((1, 2))));
+    }
 }
