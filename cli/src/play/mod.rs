@@ -4,9 +4,11 @@
 //! one is, and of which file, if one was opened on the page. It listens on this machine alone, and
 //! answers only who asked for it by that address, so that no page from elsewhere can read from it.
 
+mod http;
+
 use std::borrow::Cow;
-use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::io::{self, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::thread;
 
 use serde::Deserialize;
@@ -15,25 +17,23 @@ use splitbrain::catalog::Catalog;
 use splitbrain::explore::Limits;
 use splitbrain::play::{PAGE, Play};
 use splitbrain::{Observer, Progress};
-use tiny_http::{Header, Request, Response, Server};
 
 use crate::progress::Stopwatch;
 use crate::session::Problem;
+use http::{Answer, Connection, response_head};
 
-/// So many requests are answered at once: a search leaves room to look around.
-const THREADS: usize = 4;
+/// The number of connections that are served at once. A browser opens up to six.
+const THREADS: usize = 8;
 /// A search ends after that many seconds.
 const PATIENCE: f64 = 20.0;
 /// A search says how far it is after that many seconds, each time.
 const PAUSE: f64 = 0.25;
 /// A search stores at most that many states.
 const STATES: usize = 5_000_000;
-/// The most bytes of a request: a file of many thousand steps.
-const LONGEST: u64 = 1 << 24;
 
 /// A page that is being served.
 pub(crate) struct Table<'a> {
-    server: Server,
+    listener: TcpListener,
     catalog: &'a Catalog,
     play: Play,
     port: u16,
@@ -51,9 +51,6 @@ struct Asked {
     sought: String,
 }
 
-/// An answer: its status, its kind and its text.
-type Answer = (u16, &'static str, String);
-
 impl<'a> Table<'a> {
     /// Listens at that port of this machine; at any that is free, if it is 0.
     pub(crate) fn open(catalog: &'a Catalog, play: Play, port: u16) -> Result<Self, Problem> {
@@ -63,8 +60,7 @@ impl<'a> Table<'a> {
         let listener = TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let listener = listener.map_err(|error| refused(&error))?;
         let port = listener.local_addr().map_err(|error| refused(&error))?.port();
-        let server = Server::from_listener(listener, None).map_err(|error| refused(&error))?;
-        Ok(Table { server, catalog, play, port })
+        Ok(Table { listener, catalog, play, port })
     }
 
     /// Where the page is.
@@ -77,44 +73,48 @@ impl<'a> Table<'a> {
         thread::scope(|scope| {
             for _ in 0..THREADS {
                 scope.spawn(|| {
-                    for request in self.server.incoming_requests() {
-                        // Who has gone away needs no answer.
-                        let _ = self.answer(request);
+                    for socket in self.listener.incoming() {
+                        // A client that has gone away needs no answer.
+                        let _ = socket.and_then(|socket| self.answer(socket));
                     }
                 });
             }
         });
     }
 
-    fn answer(&self, mut request: Request) -> io::Result<()> {
-        let (code, kind, text) = match self.asked(&mut request) {
-            Ok(asked) if request.url() == "/find" => match self.subject(&asked) {
-                Ok(play) => return find(&play, &asked, request),
+    /// Answers the request on one connection.
+    fn answer(&self, socket: TcpStream) -> io::Result<()> {
+        let mut connection = Connection::new(&socket)?;
+        if !connection.has_request() {
+            return Ok(());
+        }
+        let answer = match self.asked(&mut connection) {
+            Ok((path, asked)) => match self.subject(&asked) {
+                Ok(play) if path == "/find" => return find(&play, &asked, socket.try_clone()?),
+                Ok(play) => told(&play, &asked, &path),
                 Err(refused) => refused,
             },
-            Ok(asked) => {
-                self.subject(&asked).map_or_else(|no| no, |play| told(&play, &asked, request.url()))
-            }
             Err(other) => other,
         };
-        let kind = format!("Content-Type: {kind}; charset=utf-8");
-        let kind: Header = kind.parse().expect("a header");
-        request.respond(Response::from_string(text).with_header(kind).with_status_code(code))
+        connection.respond(answer)
     }
 
-    /// What the page asks. All else has its answer already.
-    fn asked(&self, request: &mut Request) -> Result<Asked, Answer> {
-        if !self.is_ours(request) {
+    /// Returns the path and the question of a request from the page, or the answer to any other request.
+    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Asked), Answer> {
+        let head = connection.head()?;
+        if !is_ours(self.port, head.header("Host"), head.header("Origin")) {
             let text = format!("this page is at {}, and answers nobody else", self.address());
             return Err((403, "text/plain", text));
         }
-        match (request.method().as_str(), request.url()) {
+        match (head.method.as_str(), head.path.as_str()) {
             ("GET", "/") => return Err((200, "text/html", PAGE.to_string())),
             ("POST", "/look" | "/find" | "/save" | "/page") => {}
             _ => return Err((404, "text/plain", "there is no such page".to_string())),
         }
-        let asked = serde_json::from_reader(request.as_reader().take(LONGEST));
-        asked.map_err(|error| (400, "text/plain", format!("this is no question: {error}")))
+        match serde_json::from_slice(&connection.body(&head)?) {
+            Ok(asked) => Ok((head.path, asked)),
+            Err(error) => Err((400, "text/plain", format!("this is no question: {error}"))),
+        }
     }
 
     /// What is played: the file that was opened on the page, or else what the command names.
@@ -125,18 +125,17 @@ impl<'a> Table<'a> {
         let play = model.and_then(|model| model.play_file(text, place));
         play.map(Cow::Owned).map_err(|error| (400, "text/plain", error.to_string()))
     }
+}
 
-    /// Whether a request names this machine as its host, and comes from no page but ours.
-    fn is_ours(&self, request: &Request) -> bool {
-        let ours = ["127.0.0.1", "localhost"].map(|host| format!("{host}:{}", self.port));
-        let said = |name: &'static str| {
-            let header = request.headers().iter().find(|header| header.field.equiv(name));
-            header.map(|header| header.value.as_str())
-        };
-        let host = said("Host").is_some_and(|host| ours.iter().any(|our| our == host));
-        let page = said("Origin").and_then(|origin| origin.strip_prefix("http://"));
-        host && (said("Origin").is_none() || page.is_some_and(|page| said("Host") == Some(page)))
-    }
+/// Whether a request names this server as its `host`, and comes from no page but ours.
+fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
+    // Clients leave out the default port (RFC 9110, section 4.2.3).
+    let with_port = |it: &str| if it.contains(':') { it.to_string() } else { format!("{it}:80") };
+    let Some(host) = host.map(with_port) else { return false };
+    let is_own_page =
+        |origin: &str| origin.strip_prefix("http://").is_some_and(|it| with_port(it) == host);
+    ["127.0.0.1", "localhost"].iter().any(|name| host == format!("{name}:{port}"))
+        && origin.is_none_or(is_own_page)
 }
 
 /// What has happened and what can; the same as a file, or as a page.
@@ -150,8 +149,8 @@ fn told(play: &Play, asked: &Asked, url: &str) -> Answer {
 
 /// Searches, and says now and then how far it is: a line each, the answer last. Who does not listen any
 /// more has cancelled the search.
-fn find(play: &Play, asked: &Asked, request: Request) -> io::Result<()> {
-    let mut lines = Lines(request.into_writer());
+fn find(play: &Play, asked: &Asked, socket: TcpStream) -> io::Result<()> {
+    let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
     let limits = Limits { states: Some(STATES), ..Limits::default() };
     let mut search = Search { lines, watch: Stopwatch::start(), said: 0.0 };
@@ -168,8 +167,8 @@ struct Lines(Box<dyn Write + Send>);
 
 impl Lines {
     fn begin(&mut self) -> io::Result<()> {
-        let kind = "Content-Type: application/x-ndjson; charset=utf-8";
-        write!(self.0, "HTTP/1.1 200 OK\r\n{kind}\r\nTransfer-Encoding: chunked\r\n\r\n")
+        let head = response_head(200, "application/x-ndjson", "Transfer-Encoding: chunked");
+        self.0.write_all(head.as_bytes())
     }
 
     fn say(&mut self, value: &Value) -> io::Result<()> {
@@ -212,8 +211,7 @@ impl Observer for Search {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-    use std::net::TcpStream;
+    use std::io::Read;
 
     use splitbrain::catalog;
 
@@ -258,6 +256,22 @@ mod tests {
     }
 
     #[test]
+    fn a_host_without_a_port_means_port_80() {
+        for (port, host, origin, expected) in [
+            (80, "127.0.0.1", None, true),
+            (80, "localhost", Some("http://localhost"), true),
+            (80, "localhost:80", Some("http://localhost"), true),
+            (80, "localhost", Some("http://localhost:81"), false),
+            (80, "localhost", Some("null"), false),
+            (80, "example.org", None, false),
+            (81, "localhost", None, false),
+            (81, "localhost:81", Some("http://localhost"), false),
+        ] {
+            assert_eq!(is_ours(port, Some(host), origin), expected, "{port} {host} {origin:?}");
+        }
+    }
+
+    #[test]
     fn it_answers_its_own_page_and_nobody_else() {
         let catalog = splitbrain_models::catalog();
         let model = catalog.model("raft").expect("a model of the catalog");
@@ -271,7 +285,13 @@ mod tests {
         };
         let file = play_a_file(&catalog);
         let opened = json!({ "way": "", "file": file }).to_string();
+        let huge = "Content-Length: 99999999999999\n\nx";
         let asked = [
+            (format!("POST /look HTTP/1.1\n{host}{huge}"), "413", "16 MiB"),
+            (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", "nobody else"),
+            (format!("POST /look HTTP/2.0\n{host}{huge}"), "400", "version"),
+            (format!("POST /look HTTP/1.1\n{host}\n"), "411", "Content-Length"),
+            (format!("GET / HTTP/1.1\n{host}Cookie: {}", "x".repeat(1 << 19)), "400", "too long"),
             (format!("GET / HTTP/1.1\n{host}\n"), "200", "<!doctype html>"),
             (post("look", r#"{"way":""}"#), "200", "\"next\":["),
             (post("look", r#"{"way":"\u0000.9z"}"#), "200", "\"way\":[]"),
@@ -293,10 +313,11 @@ mod tests {
             (format!("GET / HTTP/1.1\n{host}Origin: http://example.org\n\n"), "403", "nobody else"),
         ];
         let answers: Vec<String> = thread::scope(|scope| {
-            scope.spawn(|| table.serve());
-            let answers = asked.iter().map(|(lines, ..)| ask(table.port, lines)).collect();
-            (0..THREADS).for_each(|_| table.server.unblock());
-            answers
+            scope.spawn(|| {
+                let sockets = table.listener.incoming().take(asked.len()).flatten();
+                sockets.for_each(|socket| drop(table.answer(socket)));
+            });
+            asked.iter().map(|(lines, ..)| ask(table.port, lines)).collect()
         });
         for ((lines, code, part), answer) in asked.iter().zip(answers) {
             let told = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
