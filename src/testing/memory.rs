@@ -1,5 +1,5 @@
-//! How much memory this process takes, and how much it may take: of the machine, or less where a
-//! container, a service or a session may take less.
+//! How much memory this process uses, and how much it may use: what the machine, its control groups and
+//! its resource limits (`ulimit -v`, `ulimit -d`) leave.
 
 use std::fs::read_to_string;
 use std::path::Path;
@@ -9,13 +9,36 @@ pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
 }
 
-/// The memory that this process should take at most, in bytes, where the system says so: what it takes
-/// already, and three quarters of what is left.
+/// Returns the resident memory that this process should stay below, in bytes, if the system reports it.
+///
+/// That is what it uses already, plus three quarters of what the machine and its control groups leave.
+/// Under a resource limit it is less, because those count memory that is only reserved.
 pub fn allowed() -> Option<u64> {
     let machine = kilobytes("/proc/meminfo", "MemAvailable:")?;
-    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let [groups, limits, status] = ["cgroup", "limits", "status"]
+        .map(|file| read_to_string(Path::new("/proc/self").join(file)).unwrap_or_default());
     let granted = left_by(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
-    Some(resident()? + machine.min(granted) / 4 * 3)
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let limited = usable_under_rlimits(&limits, &status, cores as u64).unwrap_or(u64::MAX);
+    Some(resident()? + limited.min(machine.min(granted) / 4 * 3))
+}
+
+/// The address space that a thread reserves: its stack, and an arena of glibc's allocator.
+const RESERVED_PER_THREAD: u64 = (2 + 64) << 20;
+
+/// Returns how much resident memory can be added under the soft resource limits, given the text of
+/// `/proc/self/limits` and `/proc/self/status`.
+fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
+    let left = |limit: &str, used: &str| {
+        let used = number_behind(status, used).unwrap_or(0) * 1_024;
+        Some(number_behind(limits, limit)?.saturating_sub(used))
+    };
+    // There may be a thread for each core, and one for signals.
+    let without_threads = |left: u64| left - ((cores + 1) * RESERVED_PER_THREAD).min(left / 2);
+    let addresses = left("Max address space", "VmSize:").map(without_threads);
+    let least = addresses.into_iter().chain(left("Max data size", "VmData:")).min()?;
+    // A vector reserves up to twice what it holds, and the limit is checked only now and then.
+    Some(least / 5 * 2)
 }
 
 fn kilobytes(file: &str, name: &str) -> Option<u64> {
@@ -84,6 +107,23 @@ mod tests {
         ] {
             assert_eq!(left_by(root.path(), groups), left, "{groups}");
         }
+    }
+
+    #[test]
+    fn the_tighter_soft_resource_limit_counts_without_what_is_mapped_already() {
+        let usable = |addresses: &str, data: &str, cores| {
+            let limits = format!(
+                "Max data size  {data}  unlimited  bytes\nMax address space  {addresses}  unlimited  bytes"
+            );
+            let status = "VmSize:\t 102400 kB\nVmData:\t 10240 kB\n";
+            usable_under_rlimits(&limits, status, cores).map(|bytes| bytes >> 20)
+        };
+        let mebibytes = |number: u64| (number << 20).to_string();
+        assert_eq!(usable("unlimited", "unlimited", 2), None);
+        assert_eq!(usable(&mebibytes(798), "unlimited", 2), Some(200));
+        assert_eq!(usable(&mebibytes(1_100), "unlimited", 64), Some(200));
+        assert_eq!(usable(&mebibytes(798), &mebibytes(110), 2), Some(40));
+        assert_eq!(usable(&mebibytes(50), "unlimited", 2), Some(0));
     }
 
     #[test]
