@@ -1,8 +1,9 @@
 //! A search says the same on disk, from its checkpoints, and with any number of workers.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -71,10 +72,19 @@ fn by_workers<T>(
     })
 }
 
-/// Ends a search at its n-th look, and notes from how many states it went on.
+/// Ends a search at its n-th look, and records its use of checkpoints.
 struct Impatient {
     looks: usize,
-    resumed: usize,
+    /// The number of states in each checkpoint from which it resumed.
+    resumed: Vec<usize>,
+    /// The number of states in the last checkpoint that it read or wrote.
+    latest: Option<usize>,
+}
+
+impl Impatient {
+    fn after(looks: usize) -> Impatient {
+        Impatient { looks, resumed: Vec::new(), latest: None }
+    }
 }
 
 impl Observer for Impatient {
@@ -85,7 +95,10 @@ impl Observer for Impatient {
 
     fn stored(&mut self, how: DiskUse, states: usize) {
         if how == DiskUse::Resumed {
-            self.resumed = states;
+            self.resumed.push(states);
+        }
+        if how != DiskUse::Spilled {
+            self.latest = Some(states);
         }
     }
 }
@@ -125,17 +138,26 @@ pub fn assert_alike_in_every_way(
         (seed >> 33) % below
     };
     let kills = if thorough() { 10 } else { 3 };
+    let mut latest = None;
     for left in (0..=kills).rev() {
         let limits = [limits, &small][draw(2) as usize].clone();
         let limits =
             Limits { checkpoint: small.spill.clone(), threads: 1 + draw(2) as usize, ..limits };
         let looks = if left == 0 { usize::MAX } else { 2 + draw(32 / kills) as usize };
         let workers = [0, 0, 0, 2][draw(4) as usize];
-        let found = by_workers(workers, search, &limits, &mut Impatient { looks, resumed: 0 });
+        let mut observer = Impatient::after(looks);
+        let found = by_workers(workers, search, &limits, &mut observer);
         if left == 0 {
             assert_eq!(found, expected, "{name}, after kills");
+            let resumed = &observer.resumed;
+            let has_resumed = latest.is_none_or(|latest| resumed.contains(&latest));
+            assert!(has_resumed, "{name} resumes from {resumed:?} states, and not from {latest:?}");
         }
-        cut_short(folder.path(), draw(2) * draw(400));
+        latest = observer.latest;
+        // The last search must find the checkpoint of the one before.
+        if left > 1 {
+            cut_short(folder.path(), draw(2) * draw(400));
+        }
     }
 }
 
@@ -177,10 +199,11 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
 fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
-        let scenarios = explored.filter(|info| {
-            let request = Request { scenario: info.name.to_string(), ..Request::default() };
+        let compare_to_depth = |scenario: &str, depth| {
+            let request = Request { scenario: scenario.to_string(), depth, ..Request::default() };
             compare(model, &request, &Limits::default())
-        });
+        };
+        let scenarios = explored.filter(|info| compare_to_depth(info.name, None));
         let bugs = model.bugs().iter().filter(|bug| {
             let (scenario, name) = (bug.explored.0.to_string(), Some(bug.name.to_string()));
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
@@ -188,12 +211,16 @@ fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
         });
         let (most, most_bugs) = if thorough() { (usize::MAX, 2) } else { (1, 1) };
         let compared = scenarios.take(most).count() + bugs.take(most_bugs).count();
-        assert!(compared > 0 || !thorough(), "{} has a small scenario", model.name());
+        // If all are too large, the first levels of one are compared.
+        let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
+        let mut depths = (3..=6).rev();
+        let compared = compared > 0 || depths.any(|depth| compare_to_depth(first, Some(depth)));
+        assert!(compared, "no search of {} is small enough to compare", model.name());
     });
 }
 
 /// Nodes that count up to three, each on its own; by ones, or by `STRIDE`.
-#[data]
+#[data(Saved)]
 struct Counting {
     reads_stride: bool,
 }
@@ -250,23 +277,73 @@ fn states_that_outgrow_memory_go_to_disk() {
     );
 }
 
+/// The names and contents of the files in a folder.
+fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path());
+    paths.map(|path| (path.clone(), fs::read(path).expect("a file"))).collect()
+}
+
 #[test]
-fn a_damaged_archive_goes_on_from_the_last_checkpoint_before_the_damage() {
+fn every_damaged_byte_is_refused_and_changes_nothing() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let search = || explore(&counting(1), &kept_in(folder.path()), &mut Undisturbed);
+    search().expect("sound");
+    let file = folder.path().join("by-name.states");
+    let sound = fs::read(&file).expect("the archive");
+    // An archive that the search would open later, or not at all, is checked first, too.
+    let later = folder.path().join("symmetric-0.states");
+    for (file, at) in (0..sound.len()).map(|at| (&file, at)).chain([(&later, 30)]) {
+        let mut bytes = sound.clone();
+        bytes[at] ^= 1 << (at % 8);
+        fs::write(file, bytes).expect("written");
+        let before = contents(folder.path());
+        let why = search().map(|it| it.states).expect_err(&format!("byte {at}"));
+        assert!(why.contains("is damaged"), "byte {at}: {why}");
+        assert!(contents(folder.path()) == before, "byte {at}");
+        fs::write(file, &sound).expect("written");
+    }
+}
+
+#[test]
+fn a_damaged_archive_says_how_to_resume_from_its_last_good_checkpoint() {
     let folder = tempfile::tempdir().expect("a folder");
     let resumed = || {
-        let mut observer = Impatient { looks: usize::MAX, resumed: 0 };
-        let explored =
-            explore(&counting(6), &kept_in(folder.path()), &mut observer).expect("sound");
+        let mut observer = Impatient::after(usize::MAX);
+        let explored = explore(&counting(6), &kept_in(folder.path()), &mut observer)?;
         assert_eq!((explored.states, explored.transitions), (4_096, 18_432));
-        observer.resumed
+        Ok::<_, String>(observer.resumed)
     };
-    assert_eq!([resumed(), resumed()], [0, 4_096]);
+    assert_eq!([resumed(), resumed()], [Ok(vec![]), Ok(vec![4_096])]);
     let file = folder.path().join("by-name.states");
     let mut bytes = fs::read(&file).expect("the archive");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
-    fs::write(&file, bytes).expect("written");
-    assert!((1_000..3_000).contains(&resumed()));
+    fs::write(&file, &bytes).expect("written");
+    let why = resumed().expect_err("it is damaged");
+    let number_after = |words: &str| -> usize {
+        let number = why.split(words).nth(1).and_then(|rest| rest.split(' ').next());
+        number.and_then(|it| it.replace(',', "").parse().ok()).expect(&why)
+    };
+    fs::write(&file, &bytes[..number_after("`truncate -s ")]).expect("written");
+    let states = number_after("last good checkpoint (");
+    assert!((1_000..3_000).contains(&states), "{why}");
+    assert_eq!(resumed(), Ok(vec![states]));
+}
+
+#[test]
+fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let search = |bytes| {
+        let limits = Limits { bytes, ..kept_in(folder.path()) };
+        let limits = Limits { by_name: Some(usize::MAX), ..limits };
+        explore(&counting(8), &limits, &mut Undisturbed).expect("sound")
+    };
+    assert!(search(None).exhausted);
+    let before = contents(folder.path());
+    let verdict = search(Some(1 << 18)).verdict;
+    assert!(verdict.to_string().starts_with("inconclusive: out of memory"), "{verdict}");
+    assert!(contents(folder.path()) == before);
+    assert!(search(Some(1 << 21)).exhausted);
 }
 
 #[test]
@@ -275,9 +352,14 @@ fn the_checkpoint_of_another_search_is_refused() {
     let limits = kept_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
     explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    // What a kill leaves after the last checkpoint stays, too.
+    let archive = File::options().append(true).open(folder.path().join("by-name.states"));
+    archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
     let refused = |scenario: &Scenario<Counting>, limits: &Limits, said: &str| {
+        let before = contents(folder.path());
         let why = explore(scenario, limits, &mut Undisturbed).expect_err(said);
         assert!(why.contains(said), "{why}");
+        assert!(contents(folder.path()) == before, "{why}");
     };
     refused(&counting(3), &limits, "it has `settings of the scenario: ");
     refused(
@@ -306,4 +388,24 @@ fn workers_that_make_different_searches_are_refused() {
     };
     let why = by_workers(2, &search, &Limits::default(), &mut Undisturbed);
     assert!(why.starts_with("process 1 makes another search"), "{why}");
+}
+
+/// The test runs itself in a child process, under the limit.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
+    if std::env::var_os("UNDER_ULIMIT").is_some() {
+        let verdict = counting(20).explore().verdict;
+        return assert!(
+            verdict.to_string().starts_with("inconclusive: out of memory"),
+            "{verdict}"
+        );
+    }
+    let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
+    let mut command = std::process::Command::new("sh");
+    command.args(["-c", &format!(r#"ulimit -d 60000; exec "$0" --exact {name}"#)]);
+    command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
+    let ran = command.output().expect("it runs");
+    let [out, err] = [&ran.stdout, &ran.stderr].map(|it| String::from_utf8_lossy(it));
+    assert!(ran.status.success() && out.contains("1 passed"), "{out}{err}");
 }

@@ -1,12 +1,14 @@
-//! Files as people have them: read in any encoding that says which it is, written where they were sent.
+//! Reads text files in any encoding that identifies itself, and writes them without losing their old
+//! contents on an error.
 
 use std::fs::{self, File};
-use std::io::{Error, ErrorKind, Result, Write};
+use std::io::{Error, ErrorKind, Read, Result, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::FileError;
+use crate::explain::folder::{create_folder, folder_of, sync_folder};
 
 /// Reads a file's text: UTF-8, or UTF-16 with the mark that says so.
 ///
@@ -56,37 +58,178 @@ pub(super) fn remedy(source: &Error) -> &'static str {
     }
 }
 
-/// Writes a text where it was sent. A regular file is there whole, or as it was before, and keeps its
-/// mode; a pipe, a device or whatever else stands there is written into. Missing folders are made.
+/// Writes `text` to `path`, and creates missing folders.
+///
+/// A regular file is replaced atomically and keeps its mode. If it may be written but not replaced (it is
+/// a mount point, or its folder is read-only), it is overwritten in place, which a crash can interrupt. A
+/// pipe or a device is appended to.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written. It then keeps its old contents.
 pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError> {
-    write(path, text).map_err(|source| FileError::Unwritable { path: path.to_path_buf(), source })
+    let replaced = match Target::of(path).map_err(unwritable(path))? {
+        Target::Stream => {
+            let file = File::options().append(true).open(path);
+            let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
+            return written.map_err(unwritable(path));
+        }
+        Target::File(file) => match file.replace(text) {
+            Err(error) if file.allows_only_overwriting(&error) => {
+                return overwrite(&file.path, text.as_bytes()).map_err(unwritable(path));
+            }
+            replaced => replaced.map(|()| file),
+        },
+    };
+    replaced.map_err(unwritable(path))?.sync_name()
 }
 
-/// Whether a text can be written there by [`write_whole`], as far as that is known before there is one. Missing
-/// folders are made, and nothing else is changed.
+/// Like [`write_whole`], but never writes in place: even after a crash or a power failure, the file has
+/// either its old or its new contents.
 ///
 /// # Errors
-/// It cannot be written.
-pub fn try_to_write(path: &Path) -> std::result::Result<(), FileError> {
-    let tried = way(path).and_then(|way| match way {
-        WriteMethod::Append if path.is_dir() => Err(ErrorKind::IsADirectory.into()),
-        // Whoever reads a pipe would take a try for the text.
-        _ => Ok(()),
-    });
-    tried.map_err(|source| FileError::Unwritable { path: path.to_path_buf(), source })
+/// The file cannot be replaced. It then keeps its old contents.
+pub fn write_atomically(path: &Path, text: &str) -> std::result::Result<(), FileError> {
+    let file = Target::regular(path).map_err(unwritable(path))?;
+    file.replace(text).map_err(unwritable(path))?;
+    file.sync_name()
 }
 
-/// How a text gets to where it was sent.
-enum WriteMethod {
-    /// Into a pipe, a device, or a link to either.
-    Append,
-    /// Into a file that cannot be replaced: its folder takes no others.
-    InPlace(PathBuf),
-    /// By a new file, which takes the place of that one.
-    Replace(PathBuf, Draft),
+/// Saves `text` under the first of `paths` that is free or already holds that text, and returns that
+/// path. It never replaces a file, even one that another process creates at the same moment.
+///
+/// # Errors
+/// The file cannot be written.
+///
+/// # Panics
+/// When `paths` ends before a free one is found.
+pub fn write_to_first_free(
+    paths: impl IntoIterator<Item = PathBuf>,
+    text: &str,
+) -> std::result::Result<PathBuf, FileError> {
+    for path in paths {
+        if fs::symlink_metadata(&path).is_err() {
+            let file = Target::regular(&path).map_err(unwritable(&path))?;
+            if file.create(text).map_err(unwritable(&path))? {
+                return file.sync_name().map(|()| path);
+            }
+        }
+        if path.is_file() && read(&path).is_ok_and(|there| there == text) {
+            return Ok(path);
+        }
+    }
+    panic!("every path is taken");
+}
+
+/// Checks that [`write_whole`] can write to `path`, as far as that is known in advance. Creates missing
+/// folders, and changes nothing else.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn try_to_write(path: &Path) -> std::result::Result<(), FileError> {
+    let tried = Target::of(path).and_then(|target| match target {
+        Target::Stream if path.is_dir() => Err(ErrorKind::IsADirectory.into()),
+        // The reader of a pipe would take a probe for the text.
+        Target::Stream => Ok(()),
+        Target::File(file) => match Draft::new_in(folder_of(&file.path)) {
+            Err(error) if file.allows_only_overwriting(&error) => {
+                File::options().write(true).open(&file.path).map(drop)
+            }
+            draft => draft.map(drop),
+        },
+    });
+    tried.map_err(unwritable(path))
+}
+
+fn unwritable(path: &Path) -> impl Fn(Error) -> FileError {
+    move |source| FileError::Unwritable { path: path.to_path_buf(), source }
+}
+
+/// What a path names.
+enum Target {
+    /// A pipe, a device, or anything else that is not a regular file.
+    Stream,
+    File(RegularFile),
+}
+
+impl Target {
+    /// Follows symbolic links, so that they stay links, and creates the folder of a new file.
+    fn of(path: &Path) -> Result<Target> {
+        // These can be links to a regular file that others write, too.
+        if ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|it| path.starts_with(it)) {
+            return Ok(Target::Stream);
+        }
+        let mode = match fs::metadata(path) {
+            Ok(there) if there.is_file() => Some(there.permissions()),
+            Ok(_) => return Ok(Target::Stream),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => return Err(error),
+        };
+        let mut path = path.to_path_buf();
+        while path.is_symlink() {
+            path = folder_of(&path).join(fs::read_link(&path)?);
+        }
+        create_folder(folder_of(&path))?;
+        Ok(Target::File(RegularFile { path, mode }))
+    }
+
+    fn regular(path: &Path) -> Result<RegularFile> {
+        match Target::of(path)? {
+            Target::File(file) => Ok(file),
+            Target::Stream => Err(Error::other("it is not a regular file")),
+        }
+    }
+}
+
+/// A regular file, or the name of a new one.
+struct RegularFile {
+    path: PathBuf,
+    /// Its permissions, if it exists.
+    mode: Option<fs::Permissions>,
+}
+
+impl RegularFile {
+    /// Writes `text` to a temporary file in the same folder, and syncs it.
+    fn draft(&self, text: &str) -> Result<Draft> {
+        let mut draft = Draft::new_in(folder_of(&self.path))?;
+        if let Some(mode) = &self.mode {
+            draft.file.set_permissions(mode.clone())?;
+        }
+        draft.file.write_all(text.as_bytes())?;
+        draft.file.sync_all()?;
+        Ok(draft)
+    }
+
+    fn replace(&self, text: &str) -> Result<()> {
+        self.draft(text)?.rename_to(&self.path)
+    }
+
+    /// Creates the file, and returns false if it exists.
+    fn create(&self, text: &str) -> Result<bool> {
+        let draft = self.draft(text)?;
+        // Unlike a rename, a link fails if the name is taken.
+        match fs::hard_link(&draft.path, &self.path) {
+            Ok(()) => Ok(true),
+            Err(_) if fs::symlink_metadata(&self.path).is_ok() => Ok(false),
+            // Some file systems have no hard links.
+            Err(_) => draft.rename_to(&self.path).map(|()| true),
+        }
+    }
+
+    /// Whether `error` says that the file cannot be replaced by another. A full or failing disk does not
+    /// count: writing in place would then put the only copy at risk.
+    fn allows_only_overwriting(&self, error: &Error) -> bool {
+        use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
+        let kinds = [CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy];
+        self.mode.is_some() && kinds.contains(&error.kind())
+    }
+
+    /// Makes the file's entry in its folder durable.
+    fn sync_name(&self) -> std::result::Result<(), FileError> {
+        sync_folder(folder_of(&self.path)).map_err(|error| FileError::Unknown {
+            place: self.path.display().to_string(),
+            why: format!("it was written, but its folder cannot be synced: {error}"),
+        })
+    }
 }
 
 /// A file beside another one. It is gone with this value, unless it has taken the other's place.
@@ -117,65 +260,30 @@ impl Draft {
             }
         }
     }
-}
 
-fn way(path: &Path) -> Result<WriteMethod> {
-    // What a link points to is written, and the link stays.
-    let there = fs::metadata(path).ok();
-    let is_link = fs::symlink_metadata(path).is_ok_and(|it| it.is_symlink());
-    // These can be links to a regular file, which others write, too.
-    let is_stream = ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|it| path.starts_with(it));
-    if is_stream || there.as_ref().map_or(is_link, |there| !there.is_file()) {
-        return Ok(WriteMethod::Append);
-    }
-    let path = if is_link { path.canonicalize()? } else { path.to_path_buf() };
-    let folder = folder_of(&path);
-    fs::create_dir_all(folder)?;
-    let Some(there) = there else {
-        return Ok(WriteMethod::Replace(path.clone(), Draft::new_in(folder)?));
-    };
-    let Ok(draft) = Draft::new_in(folder) else {
-        File::options().write(true).open(&path)?;
-        return Ok(WriteMethod::InPlace(path));
-    };
-    draft.file.set_permissions(there.permissions())?;
-    Ok(WriteMethod::Replace(path, draft))
-}
-
-fn folder_of(path: &Path) -> &Path {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    folder.unwrap_or(Path::new("."))
-}
-
-fn write(path: &Path, text: &str) -> Result<()> {
-    match way(path)? {
-        WriteMethod::Append => {
-            let mut file = File::options().append(true).create(!path.exists()).open(path)?;
-            file.write_all(text.as_bytes())
-        }
-        WriteMethod::InPlace(path) => write_in_place(&path, text),
-        WriteMethod::Replace(path, mut draft) => {
-            draft.file.write_all(text.as_bytes())?;
-            draft.file.sync_all()?;
-            let renamed = fs::rename(&draft.path, &path);
-            if renamed.is_ok() {
-                // The name is free again, and a process with the same id in another container may take
-                // it. The draft must not remove that one's file.
-                draft.path.clear();
-            }
-            match renamed {
-                // Its name is in the folder once that is written, too.
-                Ok(()) if cfg!(unix) => File::open(folder_of(&path))?.sync_all(),
-                // A file that is mounted by itself can be written, and not replaced.
-                Err(_) if path.exists() => write_in_place(&path, text),
-                done => done,
-            }
-        }
+    fn rename_to(mut self, path: &Path) -> Result<()> {
+        fs::rename(&self.path, path)?;
+        // The name is free again, and a process with the same id in another container may take it. The
+        // draft must not remove that one's file.
+        self.path.clear();
+        Ok(())
     }
 }
 
-fn write_in_place(path: &Path, text: &str) -> Result<()> {
-    let mut file = File::options().write(true).truncate(true).open(path)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()
+/// Overwrites a file in place, and restores its old contents on an error.
+fn overwrite(path: &Path, new: &[u8]) -> Result<()> {
+    let (mut file, mut old) = (File::options().read(true).write(true).open(path)?, Vec::new());
+    file.read_to_end(&mut old)?;
+    let (head, tail) = new.split_at(new.len().min(old.len()));
+    // The file grows first, so that a full disk is noticed before an old byte changes.
+    if let Err(error) = file.write_all(tail).and_then(|()| file.sync_all()) {
+        return file.set_len(old.len() as u64).and(Err(error));
+    }
+    let mut write_start = |bytes: &[u8], len: usize| {
+        file.rewind()?;
+        file.write_all(bytes)?;
+        file.set_len(len as u64)?;
+        file.sync_all()
+    };
+    write_start(head, new.len()).inspect_err(|_| drop(write_start(&old, old.len())))
 }

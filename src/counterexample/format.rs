@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::counterexample::{
-    Counterexample, FileError, FoundBy, Header, cluster, parse_at, what_is_wrong,
+    Counterexample, FileError, FoundBy, Header, cluster, parse_at, what_has_changed,
 };
 use crate::exact;
 use crate::protocol::mail::Links;
@@ -116,7 +116,7 @@ fn malformed(text: &str, place: &str, way: &[&str], error: &serde_json::Error) -
         place: place.to_string(),
         line: lines_before + line,
         column: before + column,
-        what: what_is_wrong(error),
+        what: what_has_changed(error),
     }
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exact;
 use crate::explain::lost_run::Unrecovered;
-use crate::explain::{Story, run_to_itf, tell, tell_run, to_itf};
+use crate::explain::{Story, run_to_itf, tell, tell_run, to_itf, unrecovered_to_itf};
 use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
@@ -26,7 +26,7 @@ use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyProtocol, AnyScenario, Of, typed_steps, untyped_steps};
 use crate::words::many;
 
-pub use files::{decoded, read, try_to_write, write_whole};
+pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub(crate) use format::parse;
 
 /// What the `format` field of every counterexample says.
@@ -229,6 +229,25 @@ pub fn what_is_wrong(error: &serde_json::Error) -> String {
     match error.is_eof() {
         true => format!("{said}; is the file cut off?"),
         false => said.to_string(),
+    }
+}
+
+/// Like [`what_is_wrong`], for a saved value of one of the protocol's own types. If the error suggests
+/// that the type has changed, the message names the serde attribute that keeps old files loading.
+pub fn what_has_changed(error: &serde_json::Error) -> String {
+    const RENAMED: &str = "if it was renamed, add `#[serde(alias = \"OLD_NAME\")]` to it";
+    const ADDED: &str = "if a field was added, mark it `#[serde(default)]`";
+    let what = what_is_wrong(error);
+    let starts = |words: &str| what.starts_with(words);
+    if starts("missing field") {
+        format!("{what} ({ADDED}; {RENAMED})")
+    } else if starts("unknown field") || starts("unknown variant") {
+        let old = what.split('`').nth(1).unwrap_or("OLD_NAME");
+        format!("{what} ({})", RENAMED.replace("OLD_NAME", old))
+    } else if starts("invalid length") && (what.contains("struct ") || what.contains(" variant ")) {
+        format!("{what} ({ADDED})")
+    } else {
+        what
     }
 }
 
@@ -460,12 +479,13 @@ impl<P: Protocol> Counterexample<P> {
         }
     }
 
-    /// The states it leads through, as [`to_itf`] writes them. Of a run only the last are told.
+    /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system loops
+    /// instead of recovering, `loop` is the index of the first state of the loop.
     pub fn to_itf(&self, scenario: &Scenario<P>) -> String {
         match &self.run {
             Some(run) => run_to_itf(scenario, run, &self.invariant),
             None => match self.unrecovered(scenario) {
-                Some(whole) => to_itf(scenario, &typed_steps(&whole.steps)),
+                Some(whole) => unrecovered_to_itf(&scenario.system(), &whole),
                 None => to_itf(scenario, &self.steps),
             },
         }

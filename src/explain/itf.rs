@@ -1,8 +1,11 @@
 //! The states of a trace in the Informal Trace Format, which the tools around TLA+ and Quint read
 //! (Apalache, ADR-015).
 
-use serde_json::{Map, Value as Json, json};
+use std::collections::BTreeSet;
 
+use serde_json::{Value as Json, json};
+
+use crate::explain::lost_run::Unrecovered;
 use crate::explain::telling::in_words;
 use crate::protocol::mail::Links;
 use crate::shape::{Shape, clear, unquoted};
@@ -13,6 +16,20 @@ use crate::system::untyped::{AnyNode, AnyScenario, AnyStep};
 
 /// The states that the last steps lead through behind those before, the first one included.
 pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> String {
+    document(scenario, &states(scenario, before, last), None)
+}
+
+/// The states of a run that does not recover: a lasso, unless the run ends.
+pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
+    let trace = &run.steps[..run.calm];
+    let lost = Situation::behind(scenario, trace).0.lost(scenario, Some(&run.violation.invariant));
+    // State `n` is the result of step `n`, counted from 1.
+    let again = lost.and_then(|(_, lost)| Some(run.calm - starts_in(trace) + lost.again? + 1));
+    let states = states(scenario, &[], &run.steps);
+    document(scenario, &states, again.filter(|index| *index < states.len()))
+}
+
+fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> Vec<Json> {
     let scenario = &unwatched(scenario);
     let (mut here, told) = match before {
         [] => (Start::of_trace(scenario, last).here, starts_in(last)),
@@ -26,20 +43,75 @@ pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) 
         }
         states.push(state(scenario, &here, states.len(), &in_words(scenario, step, false)));
     }
-    let source = format!("splitbrain: {} {}", scenario.model, scenario.name);
-    let names = scenario.node_ids().map(|node| (node.to_string(), json!(scenario.node_name(node))));
-    let meta = json!({
+    restore_empty_maps(&mut states);
+    states
+}
+
+fn document(scenario: &AnyScenario, states: &[Json], loop_start: Option<usize>) -> String {
+    let names = scenario.node_ids().map(|node| format!("{node}: {}", scenario.node_name(node)));
+    // The crate `itf` accepts only strings here.
+    let mut meta = json!({
         "format": "ITF",
         "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
-        "source": source,
-        "bug": scenario.bug,
-        "names": names.collect::<Map<_, _>>(),
+        "source": format!("splitbrain: {} {}", scenario.model, scenario.name),
+        "names": names.collect::<Vec<_>>().join(", "),
     });
+    if let Some(bug) = &scenario.bug {
+        meta["bug"] = json!(bug);
+    }
+    if let (Some(index), Some(last)) = (loop_start, states.last())
+        && ["nodes", "messages"].iter().any(|name| states[index - 1][name] != last[name])
+    {
+        meta["description"] = json!("The loop repeats up to growing terms and obsolete messages.");
+    }
     // A state a line.
-    let states: Vec<String> = states.iter().map(Json::to_string).collect();
+    let states = states.iter().map(Json::to_string).collect::<Vec<_>>().join(",\n");
     let vars = json!(["step", "nodes", "messages"]);
-    let states = states.join(",\n");
-    format!("{{\"#meta\":{meta},\n\"vars\":{vars},\n\"states\":[\n{states}\n]}}\n")
+    let lasso = loop_start.map(|index| format!("\"loop\":{index},\n")).unwrap_or_default();
+    format!("{{\"#meta\":{meta},\n\"vars\":{vars},\n{lasso}\"states\":[\n{states}\n]}}\n")
+}
+
+/// Turns each empty set into an empty map if some state has a map at the same path, so that no variable
+/// changes its type. `Debug` prints both as `{}`.
+fn restore_empty_maps(states: &mut [Json]) {
+    let mut maps = BTreeSet::new();
+    for state in &mut *states {
+        visit(state, "", &mut |path, value| {
+            if value.get("#map").is_some() {
+                maps.insert(path.to_string());
+            }
+        });
+    }
+    let empty = json!({ "#set": [] });
+    for state in states {
+        visit(state, "", &mut |path, value| {
+            if *value == empty && maps.contains(path) {
+                *value = json!({ "#map": [] });
+            }
+        });
+    }
+}
+
+/// Calls `visitor` on an expression and all its parts. Parts with the same path have the same type.
+fn visit(value: &mut Json, path: &str, visitor: &mut dyn FnMut(&str, &mut Json)) {
+    visitor(path, value);
+    // The items of a tuple, and of an entry of a map, differ in type. Those of a collection do not.
+    let is_tuple = path.ends_with("#tup") || path.ends_with("#map/*");
+    match value {
+        Json::Array(items) => {
+            for (index, item) in items.iter_mut().enumerate() {
+                let index = if is_tuple { index.to_string() } else { "*".to_string() };
+                visit(item, &format!("{path}/{index}"), visitor);
+            }
+        }
+        Json::Object(fields) => {
+            let tag = fields.get("tag").and_then(Json::as_str).unwrap_or_default().to_string();
+            for (name, field) in fields {
+                visit(field, &format!("{path}/{tag}.{name}"), visitor);
+            }
+        }
+        Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => {}
+    }
 }
 
 /// A state: the step that led to it, its nodes, and the messages on their way.
@@ -153,6 +225,18 @@ mod tests {
         ] {
             assert_eq!(expression(&Shape::clear(printed)), expected, "{printed}");
         }
+    }
+
+    #[test]
+    fn an_empty_map_has_the_type_that_its_field_has_elsewhere() {
+        let printed =
+            ["(A({}), B({}), {})", "(A({a: {}}), B({a}), {})", "(A({a: {b: c}}), A({}), {a})"];
+        let mut states = printed.map(|state| expression(&Shape::clear(state)));
+        restore_empty_maps(&mut states);
+        let (map, set) = (json!({ "#map": [] }), json!({ "#set": [] }));
+        let first = &states[0]["#tup"];
+        assert_eq!([&first[0]["value"], &first[1]["value"], &first[2]], [&map, &set, &set]);
+        assert_eq!(states[1]["#tup"][0]["value"]["#map"][0][1], map);
     }
 
     #[test]

@@ -11,6 +11,8 @@
 
 mod brief;
 pub(crate) mod causes;
+#[path = "../folder.rs"]
+pub(crate) mod folder;
 mod highlights;
 mod itf;
 pub(crate) mod lost_run;
@@ -32,6 +34,7 @@ use crate::simulate::Rerun;
 use crate::system::untyped::untyped_steps;
 
 pub use highlights::Highlights;
+pub(crate) use itf::unrecovered_to_itf;
 pub use shiviz::SHIVIZ;
 pub use story::{Ending, Moment, Sent, StepKind, Story};
 
@@ -65,7 +68,7 @@ pub fn tell_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) ->
 ///
 /// Each state has three variables: the `step` that led to it, the `nodes` by their numbers, and the
 /// `messages` on their way. Values are read from their `Debug` output, in which an empty map looks like
-/// an empty set.
+/// an empty set: `{}` is written as a map if the same field holds a map anywhere in the trace.
 pub fn to_itf<P: Protocol>(scenario: &Scenario<P>, trace: &[Step<P>]) -> String {
     itf::itf(&scenario.system(), &[], &untyped_steps(trace))
 }

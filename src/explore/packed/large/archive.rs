@@ -1,8 +1,8 @@
 //! The **archive**: all states of a search on disk, in the order in which they were found.
 //!
 //! It is one file that only grows: a list of records, each with its length and its checksum. A record
-//! holds a block of states or a checkpoint. Whoever opens the file keeps it up to the last checkpoint
-//! that no broken record comes before. So a kill or a full disk costs only the work behind that one.
+//! holds a block of states or a checkpoint. A kill or a full disk leaves an incomplete last record, which
+//! costs only the work after the last checkpoint. A wrong checksum is damage, and the file is refused.
 //!
 //! What is asleep in a state takes more bytes than its key, and is needed only until the state is
 //! expanded. So it stands in two files of its own, which the levels take in turn and write over.
@@ -12,18 +12,22 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use crate::explain::folder::sync_folder;
 use crate::explore::packed::large::block::StateBlock;
 use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
+use crate::shell;
+use crate::words::many;
 
 /// The first byte of a record says what it holds.
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;
 
-/// The bytes before a record: its length and its checksum.
-const HEAD: u64 = 16;
+/// The bytes before a record: its length, its checksum, and the checksum of those two. Without the last,
+/// a damaged length would look like an incomplete record.
+const HEAD: u64 = 24;
 
 /// The endings of the files: that of the states, and the two of what is asleep.
-pub(super) const ENDINGS: [&str; 3] = ["states", "even", "odd"];
+const ENDINGS: [&str; 3] = ["states", "even", "odd"];
 
 /// A file of records.
 struct RecordFile {
@@ -32,31 +36,117 @@ struct RecordFile {
     end: u64,
 }
 
+/// What a file holds at some offset.
+enum RecordAt {
+    /// A record, with its checksum.
+    Whole(Vec<u8>, u64),
+    /// The end of the file, or the start of a record that was never finished.
+    Incomplete,
+    Damaged,
+}
+
+fn head_of(len: u64, sum: u64) -> [[u8; 8]; 3] {
+    let [len, sum] = [len, sum].map(u64::to_le_bytes);
+    [len, sum, checksum([len, sum].as_flattened()).to_le_bytes()]
+}
+
 impl RecordFile {
     /// Writes a record, and says where it stands and what its checksum is.
     fn append(&mut self, record: &[u8]) -> io::Result<(u64, u64)> {
         let (at, sum) = (self.end, checksum(record));
         self.file.seek(SeekFrom::Start(at))?;
-        self.file.write_all([record.len() as u64, sum].map(u64::to_le_bytes).as_flattened())?;
+        self.file.write_all(head_of(record.len() as u64, sum).as_flattened())?;
         self.file.write_all(record)?;
         self.end += HEAD + record.len() as u64;
         Ok((at, sum))
     }
 
-    /// The record that stands there with its checksum, unless it is broken.
-    fn read(&self, at: u64) -> io::Result<Option<(Vec<u8>, u64)>> {
-        let (mut file, mut head) = (&self.file, [[0; 8]; 2]);
-        let Some(left) = file.metadata()?.len().checked_sub(at + HEAD) else { return Ok(None) };
+    fn read(&self, at: u64) -> io::Result<RecordAt> {
+        let (mut file, mut head) = (&self.file, [[0; 8]; 3]);
+        let Some(left) = file.metadata()?.len().checked_sub(at + HEAD) else {
+            return Ok(RecordAt::Incomplete);
+        };
         file.seek(SeekFrom::Start(at))?;
         file.read_exact(head.as_flattened_mut())?;
-        let [len, sum] = head.map(u64::from_le_bytes);
-        if len == 0 || len > left {
-            return Ok(None);
+        let [len, sum, _] = head.map(u64::from_le_bytes);
+        if len == 0 || head != head_of(len, sum) {
+            return Ok(RecordAt::Damaged);
+        }
+        if len > left {
+            return Ok(RecordAt::Incomplete);
         }
         let mut record = vec![0; len as usize];
         file.read_exact(&mut record)?;
-        Ok((checksum(&record) == sum).then_some((record, sum)))
+        Ok(if checksum(&record) == sum { RecordAt::Whole(record, sum) } else { RecordAt::Damaged })
     }
+}
+
+/// What a file of states holds up to its last checkpoint.
+#[derive(Default)]
+struct ArchiveContents {
+    end: u64,
+    depth: u32,
+    blocks: Vec<(usize, u64)>,
+    checkpoints: Vec<u64>,
+    states: usize,
+}
+
+impl ArchiveContents {
+    /// Reads the whole file, and changes nothing. The error for a damaged file says how to go on.
+    fn of(path: &Path) -> io::Result<ArchiveContents> {
+        let unreadable = |error| failed("read", path, &error);
+        let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
+        let mut contents = ArchiveContents::default();
+        let (mut at, mut states, mut depth) = (0, 0, 0);
+        loop {
+            let record = match records.read(at).map_err(unreadable)? {
+                RecordAt::Whole(record, _) => record,
+                RecordAt::Incomplete => break,
+                RecordAt::Damaged => return Err(io::Error::other(contents.damaged(path, at))),
+            };
+            let next = at + HEAD + record.len() as u64;
+            if let [STATES, rest @ ..] = &record[..] {
+                let (block, sleep) = block_in(rest);
+                contents.blocks.push((states, at));
+                states += block.states;
+                depth = sleep.map_or(depth, |(depth, _)| depth);
+            } else {
+                contents.checkpoints.push(at);
+                (contents.end, contents.states, contents.depth) = (next, states, depth);
+            }
+            at = next;
+        }
+        contents.blocks.retain(|(first, _)| *first < contents.states);
+        Ok(contents)
+    }
+
+    fn damaged(&self, path: &Path, at: u64) -> String {
+        let file = path.display().to_string();
+        let to = match self.states {
+            0 => "start that search again, as no checkpoint precedes the damage".to_string(),
+            states => format!("resume from the last good checkpoint ({})", many(states, "state")),
+        };
+        format!(
+            "{file} is damaged in the record at byte {at}; nothing was changed. Restore it from a \
+             copy, or, to {to}, run `truncate -s {} {}` and repeat the command",
+            self.end,
+            shell::path(&file)
+        )
+    }
+}
+
+/// Returns the files of states in `folder`. One exploration may keep several.
+pub(super) fn archives_in(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|file| file.path());
+    let mut paths: Vec<_> =
+        paths.filter(|path| path.extension().is_some_and(|it| it == ENDINGS[0])).collect();
+    paths.sort();
+    paths
+}
+
+/// Checks every archive in `folder` for damage, and changes nothing.
+pub(super) fn verify(folder: &Path) -> io::Result<()> {
+    archives_in(folder).iter().try_for_each(|path| ArchiveContents::of(path).map(drop))
 }
 
 /// Where it stands what is asleep in a block: the depth, the place, and the checksum.
@@ -73,6 +163,8 @@ pub(crate) struct Archive {
     blocks: Vec<(usize, u64)>,
     checkpoints: Vec<u64>,
     states: usize,
+    /// Whether the file may still hold bytes after its last checkpoint, from an earlier process.
+    has_stale_tail: bool,
 }
 
 impl Archive {
@@ -91,12 +183,16 @@ impl Archive {
         })
     }
 
-    /// The archive of that name, as it was at its last checkpoint; an empty one if it has none.
+    /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has none. The
+    /// work after that checkpoint stays in the file until the first write.
     pub(super) fn open(folder: &Path, name: &str) -> io::Result<Archive> {
-        let file = |ending: &str| open_or_create(&folder.join(format!("{name}.{ending}")));
-        let mut archive = Archive::of_files(folder, &file)?;
-        archive.go_to_last_checkpoint().map_err(|error| failed("read", folder, &error))?;
-        Ok(archive)
+        let path = |ending: &str| folder.join(format!("{name}.{ending}"));
+        let mut archive = Archive::of_files(folder, &|ending| open_or_create(&path(ending)))?;
+        sync_folder(folder).map_err(|error| failed("write to", folder, &error))?;
+        let ArchiveContents { end, depth, blocks, checkpoints, states } =
+            ArchiveContents::of(&path(ENDINGS[0]))?;
+        archive.records.end = end;
+        Ok(Archive { depth, blocks, checkpoints, states, has_stale_tail: true, ..archive })
     }
 
     fn of_files(folder: &Path, open: &dyn Fn(&str) -> io::Result<File>) -> io::Result<Archive> {
@@ -113,27 +209,17 @@ impl Archive {
             blocks: Vec::new(),
             checkpoints: Vec::new(),
             states: 0,
+            has_stale_tail: false,
         })
     }
 
-    fn go_to_last_checkpoint(&mut self) -> io::Result<()> {
-        let (mut at, mut states, mut depth) = (0, 0, 0);
-        self.records.end = 0;
-        while let Some((record, _)) = self.records.read(at)? {
-            let next = at + HEAD + record.len() as u64;
-            if let [STATES, rest @ ..] = &record[..] {
-                let (block, sleep) = block_in(rest);
-                self.blocks.push((states, at));
-                states += block.states;
-                depth = sleep.map_or(depth, |(depth, _)| depth);
-            } else {
-                self.checkpoints.push(at);
-                (self.records.end, self.states, self.depth) = (next, states, depth);
-            }
-            at = next;
+    /// Adds a record to the file of states, and returns its offset.
+    fn append(&mut self, record: &[u8]) -> io::Result<u64> {
+        if self.has_stale_tail {
+            self.records.file.set_len(self.records.end)?;
+            self.has_stale_tail = false;
         }
-        self.blocks.retain(|(first, _)| *first < self.states);
-        self.records.file.set_len(self.records.end)
+        Ok(self.records.append(record)?.0)
     }
 
     /// How many states it holds.
@@ -163,7 +249,7 @@ impl Archive {
         let mut record = vec![STATES];
         block.put(&mut record);
         record.extend(value_part(&place));
-        let (at, _) = self.records.append(&record)?;
+        let at = self.append(&record)?;
         self.blocks.push((self.states, at));
         self.states += block.states;
         Ok(())
@@ -171,8 +257,8 @@ impl Archive {
 
     /// Adds a checkpoint, and waits until the disk has it.
     pub(super) fn add_checkpoint(&mut self, parts: [&[u8]; 2]) -> io::Result<()> {
-        let written = self.records.append(&[&[CHECKPOINT], parts[0], parts[1]].concat());
-        let synced = written.and_then(|(at, _)| self.records.file.sync_data().map(|()| at));
+        let written = self.append(&[&[CHECKPOINT], parts[0], parts[1]].concat());
+        let synced = written.and_then(|at| self.records.file.sync_data().map(|()| at));
         self.checkpoints.push(synced.map_err(|error| failed("write to", &self.folder, &error))?);
         Ok(())
     }
@@ -200,7 +286,7 @@ impl Archive {
         let (mut block, place) = block_in(&self.record(at)?[1..]);
         // A later level may have written over it before the search was killed.
         if let Some((depth, (at, sum))) = place.filter(|_| with_sleep)
-            && let Ok(Some((sleep, found))) = self.sleep[depth as usize % 2].read(at)
+            && let Ok(RecordAt::Whole(sleep, found)) = self.sleep[depth as usize % 2].read(at)
             && found == sum
         {
             block.sleep = sleep;
@@ -209,9 +295,13 @@ impl Archive {
     }
 
     fn record(&self, at: u64) -> io::Result<Vec<u8>> {
-        let changed = || io::Error::other("the disk returns other bytes than were written");
-        let record = self.records.read(at).and_then(|record| record.ok_or_else(changed));
-        record.map(|(record, _)| record).map_err(|error| failed("read", &self.folder, &error))
+        let record = self.records.read(at).and_then(|record| match record {
+            RecordAt::Whole(record, _) => Ok(record),
+            RecordAt::Incomplete | RecordAt::Damaged => {
+                Err(io::Error::other("the disk returns other bytes than were written"))
+            }
+        });
+        record.map_err(|error| failed("read", &self.folder, &error))
     }
 }
 

@@ -11,12 +11,21 @@ use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
 use crate::explore::packed::large::block::{BLOCK, StateBlock};
 use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
-use crate::explore::packed::level::{Core, Halt};
+use crate::explore::packed::level::{Core, Halt, MEASURED_BY};
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::{Values, bound_of, number_of};
 use crate::explore::packed::visited::Visited;
 use crate::observer::{DiskUse, Observer};
 use crate::scenario::invariant::Violation;
+
+/// The bytes of questions that a resumed search asks before it first checks its limits.
+const FIRST_QUESTIONS: usize = 1 << 18;
+
+/// The number of blocks that are loaded between two calls of the observer.
+const BLOCKS_PER_LOOK: usize = 64;
+
+/// The bytes per loaded state that the index reserves for new states.
+const SPARE_INDEX: usize = 3;
 
 /// What a search has counted, or one of its workers.
 #[derive(Serialize, Deserialize)]
@@ -120,13 +129,13 @@ impl Core<'_> {
     }
 
     /// Opens the archive in the folder of checkpoints, if there is such a folder, and goes on from its
-    /// last checkpoint.
+    /// last checkpoint. Returns the reason if a limit ends the search before its states are loaded.
     pub(super) fn resume(
         &mut self,
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
-    ) -> Result<(), Halt> {
-        let Some(folder) = &self.limits.checkpoint else { return Ok(()) };
+    ) -> Result<Option<String>, Halt> {
+        let Some(folder) = &self.limits.checkpoint else { return Ok(None) };
         let archive = Archive::open(folder, &self.archive_name())?;
         let changed = || {
             Halt::Refused(format!(
@@ -136,16 +145,28 @@ impl Core<'_> {
             ))
         };
         let mut last: Option<Checkpoint> = None;
+        // The bytes of questions that were asked, and the number at which the limits are checked next.
+        let (mut asked, mut due) = (0, FIRST_QUESTIONS);
         for record in archive.checkpoints() {
             let mut questions = &record?[..];
             last = Some(take_value(&mut questions));
-            if !values.ask_again(&mut self.tables, questions) {
-                return Err(changed());
+            while !questions.is_empty() {
+                let before = questions.len();
+                if !values.ask_some_again(&mut self.tables, &mut questions, due - asked) {
+                    return Err(changed());
+                }
+                asked += before - questions.len();
+                if asked >= due {
+                    due = asked + asked / MEASURED_BY;
+                    if let Some(why) = self.limit_on_tables(values, observer) {
+                        return Ok(Some(why));
+                    }
+                }
             }
         }
         values.questions = Some(Vec::new());
         self.archive = Some(archive);
-        let Some(last) = last else { return Ok(()) };
+        let Some(last) = last else { return Ok(None) };
         if last.answers != values.answers_digest(&self.tables) {
             return Err(changed());
         }
@@ -155,12 +176,22 @@ impl Core<'_> {
         let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
         self.findings.found = last.found.into_iter().map(found).collect();
         self.make_room(values, self.len())?;
-        let stays = self.limits.spill.is_none() || self.len() <= self.states_that_fit(values);
-        if self.limits.peers.is_none() && stays {
-            self.load_all()?;
-        }
         observer.stored(DiskUse::Resumed, self.len());
-        Ok(())
+        let stays = self.limits.spill.is_none() || self.len() <= self.states_that_fit(values);
+        if self.limits.peers.is_some() || !stays {
+            return Ok(None);
+        }
+        let stop = self.load_all(values, observer)?;
+        if stop.is_some() {
+            self.free_memory();
+        }
+        Ok(stop)
+    }
+
+    /// Returns the limit that ends a search while it refills its tables, which cannot go to disk.
+    fn limit_on_tables(&self, values: &Values<'_>, observer: &mut dyn Observer) -> Option<String> {
+        let is_full = self.limits.bytes.is_some_and(|most| self.bytes() + values.bytes() > most);
+        is_full.then(|| self.out_of_memory()).or_else(|| self.show(observer, 0..self.len()))
     }
 
     /// One exploration may make several searches: by name, with symmetry, with dead mail. Each has an
@@ -173,20 +204,37 @@ impl Core<'_> {
         }
     }
 
-    /// Takes all states of the archive into memory.
-    fn load_all(&mut self) -> io::Result<()> {
+    /// Takes all states of the archive into memory, or returns the limit that prevents it.
+    fn load_all(
+        &mut self,
+        values: &Values<'_>,
+        observer: &mut dyn Observer,
+    ) -> io::Result<Option<String>> {
         let archive = self.archive.as_ref().expect("an archive");
         let all = 0..archive.len();
         self.states.clear(self.limits);
-        for block in archive.blocks(all.clone(), true) {
+        let tables = self.bytes() + values.bytes();
+        // With a folder to spill to, the caller has checked that they fit.
+        let most = self.limits.bytes.filter(|_| self.limits.spill.is_none());
+        for (nth, block) in (1_usize..).zip(archive.blocks(all.clone(), true)) {
             let (first, block) = block?;
             in_any_width!(&mut self.states, visited => block.load(first, &all, self.at, visited));
             let children = block.parents().skip(self.first.len().saturating_sub(first));
             children.for_each(|parent| self.parents.add_child_of(parent));
+            let states =
+                in_any_width!(&self.states, it => it.bytes_with(0) + it.len() * SPARE_INDEX);
+            if most.is_some_and(|most| states + tables > most) {
+                return Ok(Some(self.out_of_memory()));
+            }
+            if nth.is_multiple_of(BLOCKS_PER_LOOK)
+                && let Some(why) = self.show(observer, self.at..all.end)
+            {
+                return Ok(Some(why));
+            }
         }
         self.parents.go_to(self.at);
         in_any_width!(&mut self.states, visited => visited.index_all());
         self.on_disk = false;
-        Ok(())
+        Ok(None)
     }
 }

@@ -3,13 +3,14 @@
 //! The program is a part of that. Handlers can be asked again, but a changed invariant would have to
 //! see every state again, and nothing but the program tells that it has changed.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::Path;
 use std::sync::OnceLock;
 
+use crate::explain::folder::{create_folder, sync_folder};
 use crate::explore::Limits;
-use crate::explore::packed::large::archive::{ENDINGS, failed, open_or_create};
+use crate::explore::packed::large::archive::{archives_in, failed, open_or_create, verify};
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
 use crate::system::untyped::AnyScenario;
@@ -62,9 +63,10 @@ impl Identity {
     }
 
     /// Takes a folder for the checkpoints of this search. Nobody else can take it until the lock is dropped.
+    /// Checkpoints of another search and damaged ones are refused, and left as they are.
     pub(super) fn claim(&self, folder: &Path) -> Result<FolderLock, String> {
         let cannot = |error: io::Error| failed("write to", folder, &error).to_string();
-        fs::create_dir_all(folder).map_err(cannot)?;
+        create_folder(folder).map_err(cannot)?;
         let lock = FolderLock(open_or_create(&folder.join(FILE)).map_err(cannot)?);
         let mut file = &lock.0;
         // Some network file systems have no locks.
@@ -76,6 +78,7 @@ impl Identity {
         if !has_checkpoint(folder) && self.0.as_bytes().starts_with(&theirs) {
             let rest = &self.0.as_bytes()[theirs.len()..];
             file.write_all(rest).and_then(|()| file.sync_all()).map_err(cannot)?;
+            sync_folder(folder).map_err(cannot)?;
         } else if let Some(differs) = self.differs_from(&theirs) {
             return Err(format!(
                 "{} names another search: {differs}; ask as before and with the same program, or \
@@ -83,6 +86,7 @@ impl Identity {
                 folder.join(FILE).display()
             ));
         }
+        verify(folder).map_err(|error| error.to_string())?;
         Ok(lock)
     }
 
@@ -103,8 +107,7 @@ impl Identity {
 
 /// Whether a search has begun to keep its checkpoints in that folder ([`Limits::checkpoint`]).
 pub fn has_checkpoint(folder: &Path) -> bool {
-    let mut files = fs::read_dir(folder).into_iter().flatten().flatten();
-    files.any(|file| file.path().extension().is_some_and(|ending| ending == ENDINGS[0]))
+    !archives_in(folder).is_empty()
 }
 
 /// The checksum of this program's file.

@@ -86,7 +86,9 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> Result<Ended, Halt> {
-        self.resume(values, observer)?;
+        if let Some(why) = self.resume(values, observer)? {
+            return Ok(Ended::Stopped(why, self.at));
+        }
         let ended = if let Some(peers) = self.limits.peers.as_deref() {
             self.move_to_disk()?;
             self.lead(values, peers, observer)?

@@ -58,9 +58,21 @@ fn take_question(bytes: &mut &[u8], slots: &mut [u32]) -> Miss {
 impl Values<'_> {
     /// Asks these questions again. False if they do not fit the answers to those before.
     pub(super) fn ask_again(&mut self, tables: &mut Tables, mut questions: &[u8]) -> bool {
+        let all = questions.len();
+        self.ask_some_again(tables, &mut questions, all)
+    }
+
+    /// Like [`ask_again`](Self::ask_again), but takes only about `bytes` from the start of `questions`.
+    pub(super) fn ask_some_again(
+        &mut self,
+        tables: &mut Tables,
+        questions: &mut &[u8],
+        bytes: usize,
+    ) -> bool {
         let mut slots = vec![0; self.places.len()];
-        while !questions.is_empty() {
-            let miss = take_question(&mut questions, &mut slots);
+        let rest = questions.len().saturating_sub(bytes);
+        while questions.len() > rest {
+            let miss = take_question(questions, &mut slots);
             // Behind a changed answer, a question may be about a number that nothing has.
             if !matches!(asked(|| self.fill(tables, miss, &slots)), Ok(Ok(()))) {
                 return false;
