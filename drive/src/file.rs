@@ -3,10 +3,12 @@
 use std::io::{self, Error, ErrorKind};
 use std::path::PathBuf;
 
-use splitbrain::counterexample::write_whole;
+use splitbrain::counterexample::{what_has_changed, write_atomically};
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol};
+
+use crate::json::{decode, encode};
 
 /// A node, and how many there are.
 type Place = (NodeId, usize);
@@ -18,7 +20,7 @@ pub(crate) struct File<P: Protocol> {
     place: Place,
     /// What is in it, if it is there.
     kept: Option<P::State>,
-    text: fn(Place, &P::State) -> serde_json::Result<String>,
+    text: fn(Place, &P::State) -> io::Result<String>,
 }
 
 impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
@@ -28,9 +30,11 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
             |what: String| Error::new(ErrorKind::InvalidData, format!("{} {what}", path.display()));
         let kept = match std::fs::read(&path) {
             Ok(text) => {
-                let read = serde_json::from_slice::<(Place, P::State)>(&text);
-                let (whose, state) =
-                    read.map_err(|error| unfit(format!("has no state: {error}")))?;
+                let (whose, state) = decode::<Place, P::State>(&text).map_err(|error| {
+                    let (line, column, what) =
+                        (error.line(), error.column(), what_has_changed(&error));
+                    unfit(format!("has no state: line {line}, column {column}: {what}"))
+                })?;
                 if whose != place {
                     let ((node, of), (me, nodes)) = (whose, place);
                     let what = format!("is of {node} of {of} nodes, and not of {me} of {nodes}");
@@ -41,8 +45,7 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(unfit(format!("cannot be read: {error}"))),
         };
-        let text = |place, state: &P::State| serde_json::to_string(&(place, state));
-        Ok(File { path, place, kept, text })
+        Ok(File { path, place, kept, text: encode })
     }
 }
 
@@ -56,7 +59,7 @@ impl<P: Protocol> File<P> {
     pub(crate) fn keep(&mut self, state: &P::State) -> io::Result<()> {
         if self.kept() != Some(state) {
             let text = (self.text)(self.place, state)?;
-            write_whole(&self.path, &text).map_err(Error::other)?;
+            write_atomically(&self.path, &text).map_err(Error::other)?;
             self.kept = Some(state.clone());
         }
         Ok(())

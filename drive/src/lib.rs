@@ -58,6 +58,10 @@
 //! - **The clock** is the machine's, in ticks since 1970 ([`Driver::tick`]). It never goes back while
 //!   the node runs. How far the clocks of two machines are apart is for whoever runs them to bound, as
 //!   [`Clocks::apart`](splitbrain::Clocks::apart) assumes.
+//! - **Messages and states are read back as they were written**, including `Some(None)`, which plain JSON
+//!   loses. Each is deserialized once before it is sent or saved. If serde would change it, the node ends
+//!   with an error. Only what serialization leaves out is lost: fields with `#[serde(skip)]`, and the
+//!   difference between untagged variants that look the same.
 //! - **Choices** are drawn at random.
 //! - **The state** is on disk before anything that a handler said is heard, if the node has a file
 //!   ([`Driver::file`]). A node that finds its file [restarts](Protocol::restart) from it.
@@ -73,7 +77,9 @@
 
 #![warn(missing_docs)]
 
+mod explicit;
 mod file;
+mod json;
 mod links;
 mod log;
 mod node;
@@ -153,7 +159,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
     ///
     /// Of a [`Disk`](splitbrain::Disk) in the state, everything written is kept, synced or not. No two
     /// nodes that run may have the same file. It is replaced whole at each change, so that no power failure
-    /// leaves half of it; a file that is mounted by itself cannot be, and should not be used.
+    /// leaves half of it; a file that is itself a mount point cannot be replaced, and ends the node with an error.
     ///
     /// # Errors
     /// The file is there and cannot be read, or is that of another node or of a cluster of another size.

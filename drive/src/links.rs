@@ -1,5 +1,6 @@
 //! Messages between nodes: lines of JSON, each with its sender, over one connection for each direction.
 
+use std::fmt::Debug;
 use std::io::{self, BufRead, BufReader, Error, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,6 +12,7 @@ use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol};
 
+use crate::json::{decode, encode};
 use crate::node::Arrival;
 
 /// How many messages wait for a node at most.
@@ -21,8 +23,11 @@ const LONGEST: usize = 64 << 20;
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The line that brings a message.
-pub(crate) fn line(from: NodeId, message: &impl Serialize) -> io::Result<Vec<u8>> {
-    let mut line = serde_json::to_vec(&(from, message))?;
+pub(crate) fn line<M>(from: NodeId, message: &M) -> io::Result<Vec<u8>>
+where
+    M: Serialize + DeserializeOwned + PartialEq + Debug,
+{
+    let mut line = encode(from, message)?.into_bytes();
     line.push(b'\n');
     match line.len() <= LONGEST {
         true => Ok(line),
@@ -89,7 +94,7 @@ fn read<P: Protocol<Message: DeserializeOwned>>(
         if read.is_err() || line.last() != Some(&b'\n') {
             return;
         }
-        let Ok((from, message)) = serde_json::from_slice::<(NodeId, P::Message)>(&line) else {
+        let Ok((from, message)) = decode::<NodeId, P::Message>(&line) else {
             return;
         };
         if from.index() >= nodes || inbox.send(Arrival::Message(from, message)).is_err() {

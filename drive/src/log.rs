@@ -28,9 +28,9 @@ impl<P: Protocol> Log<P> {
         P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>,
     {
         let opened = OpenOptions::new().create(true).append(true).open(&path);
-        let opened = opened.and_then(|file| Ok((file.metadata()?.len() == 0, file)));
-        let (is_new, file) = opened.map_err(|error| unwritable(&path, &error))?;
-        Ok(Log { path, file, is_new, lines })
+        let opened = opened.and_then(|file| Ok((file.metadata()?.len(), file)));
+        let (len, file) = opened.map_err(|error| unwritable(&path, &error))?;
+        Ok(Log { path, file, is_new: len == 0, lines })
     }
 
     /// Writes all lines of a step at once, so that a process that is killed leaves no half of them.
@@ -41,7 +41,12 @@ impl<P: Protocol> Log<P> {
         step: (&RawNode<P>, &Effects<P>),
     ) -> io::Result<()> {
         let lines = (self.lines)(me, what, clock, step, self.is_new)?;
-        self.file.write_all(lines.as_bytes()).map_err(|error| unwritable(&self.path, &error))
+        let appended = self.file.metadata().and_then(|before| {
+            // A full disk leaves part of a line, which the next process would continue.
+            let written = self.file.write_all(lines.as_bytes());
+            written.inspect_err(|_| drop(self.file.set_len(before.len())))
+        });
+        appended.map_err(|error| unwritable(&self.path, &error))
     }
 }
 

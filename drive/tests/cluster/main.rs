@@ -2,6 +2,7 @@
 
 mod logs;
 mod mistaken;
+mod saved;
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
