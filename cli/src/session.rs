@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use splitbrain::Verdict;
 use splitbrain::catalog::{Catalog, Error, Misfit};
-use splitbrain::counterexample::{FileError, read, write_whole};
+use splitbrain::counterexample::{FileError, write_to_first_free};
 use splitbrain::report::CounterexampleReport;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
@@ -177,8 +177,8 @@ impl<'a> Session<'a> {
         self.save_beside(&saving.save, name, "json", &counterexample.file).map(Some)
     }
 
-    /// Saves a text under that name, or where something else has it, under the next number: a file takes
-    /// the place of one that the same request has left, and of no other. Returns where it is.
+    /// Saves `text` as `name`, or under the next free number if that file holds something else, and
+    /// returns the path. No file is replaced: it does not record every setting that led to it.
     pub(crate) fn save_beside(
         &mut self,
         folder: &str,
@@ -190,27 +190,12 @@ impl<'a> Session<'a> {
             1 => format!("{name}.{extension}"),
             _ => format!("{name}-{number}.{extension}"),
         });
-        let mut paths = names.map(|name| Path::new(folder).join(name));
-        let own = |path: &PathBuf| read(path).is_ok_and(|there| of_one_request(&there, text));
-        let free = |path: &PathBuf| !path.exists() || (!self.saved.contains(path) && own(path));
-        let path = paths.find(free).expect("there is always a next number");
-        write_whole(&path, text)?;
+        let paths = names.map(|name| Path::new(folder).join(name));
+        let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text)?;
         let told = path.display().to_string();
         self.saved.push(path);
         Ok(told)
     }
-}
-
-/// Whether two files are what came of one request, perhaps before and after the model was changed: the same
-/// scenario with the same bug and parameters, found from the same seed.
-fn of_one_request(one: &str, other: &str) -> bool {
-    let request = |text: &str| {
-        let file: Value = serde_json::from_str(text).ok()?;
-        let asked = ["model", "scenario", "bug", "parameters"].map(|name| file[name].clone());
-        let found = &file["found_by"];
-        Some((asked, found["engine"].clone(), found["seed"].clone()))
-    };
-    one == other || request(one).is_some_and(|one| Some(one) == request(other))
 }
 
 /// Prints a line on this process's standard error, for who works beside a session. Where it cannot be

@@ -10,7 +10,7 @@ use splitbrain::explore::{Limits, Peers, has_checkpoint};
 use splitbrain::report::ExploreReport;
 use splitbrain::testing::memory::resident;
 
-use super::{Answer, file_name};
+use super::{Answer, advice, file_name};
 use crate::arguments::{Asked, Ends, Explore, Large, Saving};
 use crate::print::{self, Page};
 use crate::progress::{Watch, memory_limit};
@@ -101,16 +101,22 @@ pub(super) fn answer(
     if let Some(large) = large {
         watch.wants_checkpoints_every(large.checkpoint_every);
     }
-    let report = model.explore(request, limits, &mut watch).map_err(|error| match error {
+    let mut report = model.explore(request, limits, &mut watch).map_err(|error| match error {
         // The fault may lie with the checkpoint or another process.
         Error::Scenario(why) if limits.checkpoint.is_some() || limits.peers.is_some() => {
             Problem(why)
         }
         error => Problem::from(error),
     })?;
+    advice::adapt(&mut report.verdict);
     let has_resumed = watch.has_resumed();
     drop(watch);
-    if !has_resumed && large.is_some_and(|large| large.resume.is_some() && large.leads()) {
+    // A limit may have ended the search while it was reading its checkpoint.
+    let has_searched = report.transitions > 0;
+    if !has_resumed
+        && has_searched
+        && large.is_some_and(|large| large.resume.is_some() && large.leads())
+    {
         session.remark("warning: no checkpoint was whole, so the search began anew");
     }
     let code = code_of(&report.verdict, request.bug.as_deref());

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Error, Request};
-use splitbrain::counterexample::{read, write_whole};
+use splitbrain::counterexample::{read, write_to_first_free};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, Entry, Guidance};
 
@@ -63,8 +63,11 @@ pub(super) fn keep(
     let number = |path: &PathBuf| path.file_stem()?.to_str()?.parse::<u64>().ok();
     let last = files(folder)?.iter().filter_map(number).max().unwrap_or(0);
     let new = guided.corpus.iter().filter(|entry| !guidance.corpus.contains(entry));
-    for (number, entry) in (last.saturating_add(1)..).zip(new) {
-        write_whole(&folder.join(format!("{number:05}.toml")), &Entry::to_toml(entry))?;
+    // Another campaign may be adding to the same corpus.
+    let mut paths =
+        (last.saturating_add(1)..).map(|number| folder.join(format!("{number:05}.toml")));
+    for entry in new {
+        write_to_first_free(&mut paths, &Entry::to_toml(entry))?;
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! The commands, a file each.
 
+mod advice;
 mod bugs;
 mod check;
 mod completions;

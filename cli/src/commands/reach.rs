@@ -28,7 +28,9 @@ pub(super) fn reach(
     let mut watch = Watch::new(&title, &reach.ends, session.progress)?;
     let bytes = memory_limit(&reach.ends).map(|bytes| bytes as usize);
     let limits = Limits { bytes, ..Limits::default() };
-    let file = model.run_to(&request, &reach.goal, &limits, &mut watch)?;
+    let file = model.run_to(&request, &reach.goal, &limits, &mut watch);
+    let file =
+        file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;
     drop(watch);
     let story = model.story(&file, &title)?;
     let told = told(model, reach.format, (&file, &title), &story)?;

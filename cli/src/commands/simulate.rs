@@ -11,7 +11,7 @@ use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Plans, Until};
 
-use super::{Answer, file_name, guided, shards};
+use super::{Answer, advice, file_name, guided, shards};
 use crate::arguments::{Asked, Ends, Long, Saving, Simulate};
 use crate::books::{Found, Keeper};
 use crate::files::text_of;
@@ -166,7 +166,8 @@ pub(super) fn answer(
     ends: &Ends,
     saving: &Saving,
 ) -> Result<Answer, Problem> {
-    let (report, mut unsaved) = made(session, (model, request), campaign, effort, long, ends)?;
+    let (mut report, mut unsaved) = made(session, (model, request), campaign, effort, long, ends)?;
+    advice::adapt(&mut report.verdict);
     let what = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
     for (place, failure) in failures(&report).enumerate() {

@@ -163,3 +163,59 @@ mod hosts {
         assert_eq!((heard.unwrap_or(0), waits), (0, true));
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
+    let [folder, programs] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+    let search = format!("explore raft --depth 4 --checkpoint {}", folder.path().display());
+    let (code, ..) = splitbrain(&search);
+    let contents = || {
+        let files = std::fs::read_dir(folder.path()).expect("a folder").flatten();
+        let mut files: Vec<_> =
+            files.map(|it| (it.path(), std::fs::read(it.path()).ok())).collect();
+        files.sort();
+        files
+    };
+    let before = contents();
+    // The shell makes the copy: a file that this process has open for writing cannot be executed.
+    let other = format!(r#"cp "$0" other && echo >> other && exec ./other {search}"#);
+    let mut command = Command::new("sh");
+    command.args(["-c", &other, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(programs.path());
+    let ran = command.output().expect("it runs");
+    let why = String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.code() == Some(2) && why.contains("it has `build of the program"), "{why}");
+    assert!(contents() == before);
+    let (again, _, err) = splitbrain(&search);
+    assert!(again == code && err.contains("goes on from a checkpoint"), "{err}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
+    for limit in ["-v 150000", "-d 40000"] {
+        let limited =
+            format!(r#"ulimit {limit}; exec "$0" explore raft --elections 4 --crashes 2"#);
+        let ran =
+            Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
+        let ran = ran.expect("it runs");
+        let out = String::from_utf8_lossy(&ran.stdout);
+        let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(ran.status.code(), Some(3), "{limit}: {out}");
+        assert!(out.contains("give it more memory (--memory)") && !out.contains("::"), "{out}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let search = format!("{SEARCH} --by-name --checkpoint {}", folder.path().display());
+    assert_eq!(splitbrain(&search).0, 0);
+    // The whole checkpoint needs more than this limit, and the process would abort.
+    let limited = format!(r#"ulimit -d 35000; exec "$0" {search} --no-spill --memory 8M"#);
+    let ran = Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
+    let ran = ran.expect("it runs");
+    let out = String::from_utf8_lossy(&ran.stdout);
+    assert!(ran.status.code() == Some(3) && out.contains("out of memory"), "{out}");
+}

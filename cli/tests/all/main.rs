@@ -6,6 +6,8 @@ mod charts;
 mod completions;
 mod conformance;
 mod databases;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod disk;
 #[path = "../../../tests/each.rs"]
 mod each;
 mod faults;
@@ -24,6 +26,7 @@ mod play;
 mod process;
 mod prose;
 mod readme;
+mod saved;
 mod serialize;
 mod shards;
 mod toy;

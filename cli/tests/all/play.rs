@@ -163,6 +163,8 @@ fn is_itf(trace: &str, steps: usize) {
     let trace: Value = serde_json::from_str(trace).expect("JSON");
     let states = trace["states"].as_array().expect("states");
     assert_eq!(states.len(), steps + 1);
+    let meta = trace["#meta"].as_object().expect("metadata");
+    assert!(meta.values().all(Value::is_string), "{meta:?}");
     for state in states {
         for name in trace["vars"].as_array().expect("names") {
             is_expression(&state[name.as_str().expect("a name")]);

@@ -30,24 +30,6 @@ fn answer(found: &Path, arguments: &str) -> (u8, String) {
     (code, (out + &err).replace(&format!("{folder}/"), "found/"))
 }
 
-/// What `check raft` prints of the scenarios the README quotes, each run by itself, and its last
-/// lines. The others are explored by their own tests.
-fn check_raft(found: &Path) -> (u8, String) {
-    let parts = ["explore raft --scenario election", "simulate raft --scenario storm --runs 1000"];
-    // `check` makes a thousand runs of a scenario, `simulate` ten thousand, unless told otherwise.
-    let answers = parts.map(|part| answer(found, part));
-    assert_eq!([answers[0].0, answers[1].0], [0, 0], "both hold");
-    let catalog = splitbrain_models::catalog();
-    let model = catalog.model("raft").expect("a model of the catalog");
-    let deep = |info: &&splitbrain::catalog::ScenarioInfo| {
-        info.engine == splitbrain::catalog::Engine::ExploreDeep
-    };
-    let large = model.scenarios().iter().filter(deep).count();
-    let all = model.scenarios().len() - large;
-    let last = format!("{all} checks: {all} holding\n{large} large scenarios left to --deep\n");
-    (0, format!("{}{}{last}", answers[0].1, answers[1].1))
-}
-
 /// The blocks of console lines: a command, and the lines shown of what it prints.
 fn shown(page: &str) -> Vec<(&str, Vec<&str>)> {
     let blocks = page.split("```console\n").skip(1);
@@ -90,11 +72,7 @@ fn the_lines_shown_are_what_the_commands_print() {
             assert!(OTHERS.contains(&command), "`{command}` is known");
             continue;
         };
-        let answer = match arguments {
-            "check raft" => check_raft(found.path()),
-            _ => answer(found.path(), arguments),
-        };
-        prints(command, &lines, answer);
+        prints(command, &lines, answer(found.path(), arguments));
     }
 }
 

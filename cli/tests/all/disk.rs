@@ -1,0 +1,137 @@
+//! Every command that writes files, on a disk that fails.
+
+#[path = "../../../tests/disk_errors.rs"]
+mod disk_errors;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::Answer;
+use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
+
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
+
+/// Runs a command in `folder`. `FILE` stands for a counterexample.
+fn run(disk: &FailingDisk, errors: Errors, folder: &Path, arguments: &str) -> Answer {
+    let mut command = disk.command(env!("CARGO_BIN_EXE_splitbrain"), errors);
+    command.args(arguments.split(' ').map(|it| if it == "FILE" { FILE } else { it }));
+    let ran = command.current_dir(folder).output().expect("it runs");
+    let text = |bytes| String::from_utf8(bytes).expect("text");
+    (ran.status.code().expect("it ends by itself") as u8, text(ran.stdout), text(ran.stderr))
+}
+
+/// All files below a folder.
+fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for path in fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path()) {
+        match path.is_dir() {
+            true => files.extend(contents(&path)),
+            false => files.extend([(path.clone(), fs::read(path).expect("a file"))]),
+        }
+    }
+    files
+}
+
+/// Runs `first` on a sound disk, and then `second` with each failure: it must report the error, and leave
+/// every file as it was. If there is no `first`, the file `out` holds a short text.
+fn assert_files_survive(writers: &[(&str, &str)]) {
+    let disk = FailingDisk::compile();
+    for (first, second) in writers {
+        let folder = tempfile::tempdir().expect("a folder");
+        match first.is_empty() {
+            true => fs::write(folder.path().join("out"), "old").expect("written"),
+            false => assert_ne!(run(&disk, &[], folder.path(), first).0, 2, "{first}"),
+        }
+        let before = contents(folder.path());
+        assert!(!before.is_empty(), "{first} writes nothing");
+        for errors in FAILURES {
+            let (_, out, err) = run(&disk, errors, folder.path(), second);
+            assert!(contents(folder.path()) == before, "{second}, {errors:?}: files changed");
+            assert!(err.contains("cannot write"), "{second}, {errors:?}: {out}{err}");
+        }
+        assert_ne!(run(&disk, &[], folder.path(), second).0, 2, "{second}");
+        assert!(contents(folder.path()) != before, "{second} writes nothing");
+    }
+}
+
+#[test]
+fn the_files_of_a_campaign_survive_every_error() {
+    assert_files_survive(&[
+        ("simulate lock --runs 2 --campaign c.json", "simulate lock --runs 12 --campaign c.json"),
+        (
+            "simulate lock --runs 4 --shard 1/2 --campaign 1.json",
+            "simulate lock --runs 4 --shard 2/2 --campaign 2.json",
+        ),
+        (
+            "simulate lock --runs 2 --guided --corpus corpus",
+            "simulate lock --runs 8 --guided --corpus corpus --seed 2",
+        ),
+        ("", "simulate lock --runs 2 --report out"),
+    ]);
+}
+
+#[test]
+fn counterexamples_and_output_files_survive_every_error() {
+    assert_files_survive(&[
+        ("explore lock --bug no-fencing", "explore raft --bug minority-quorum"),
+        ("", "explain FILE --out out"),
+        ("", "shrink FILE --states 1 --tries 1 --out out"),
+        ("", "reach raft leader-elected --out out"),
+        ("", "bugs clocks --runs 1 --markdown out"),
+        ("", "bugs clocks --runs 1 --hits out"),
+        ("", "bugs clocks --runs 1 --save bugs"),
+    ]);
+}
+
+#[test]
+fn generated_tests_survive_every_error() {
+    let disk = FailingDisk::compile();
+    let folder = tempfile::tempdir().expect("a folder");
+    let cover = "cover raft_textbook --states 20 --out suite";
+    assert_ne!(run(&disk, &[], folder.path(), cover).0, 2);
+    let before = contents(folder.path());
+    assert!(!before.is_empty());
+    for errors in FAILURES {
+        let (code, _, err) = run(&disk, errors, folder.path(), cover);
+        assert!(code == 2 && contents(folder.path()) == before, "{errors:?}: {err}");
+    }
+}
+
+#[test]
+fn a_file_that_cannot_be_replaced_is_overwritten_unless_the_disk_is_full() {
+    let disk = FailingDisk::compile();
+    let folder = tempfile::tempdir().expect("a folder");
+    let (_, expected, _) = run(&disk, &[], folder.path(), "explain FILE");
+    let mounted_or_read_only: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
+    for (errors, old) in mounted_or_read_only.into_iter().zip([1, 100_000]) {
+        fs::write(folder.path().join("out"), "x".repeat(old)).expect("written");
+        assert_eq!(run(&disk, errors, folder.path(), "explain FILE --out out").0, 0, "{errors:?}");
+        assert_eq!(fs::read_to_string(folder.path().join("out")).expect("text"), expected);
+    }
+    fs::write(folder.path().join("out"), "old").expect("written");
+    let full: Errors = &[("FAIL_CREATE", EACCES), ("FAIL_WRITE", ENOSPC)];
+    assert_eq!(run(&disk, full, folder.path(), "explain FILE --out out").0, 2);
+    assert_eq!(fs::read_to_string(folder.path().join("out")).expect("text"), "old");
+}
+
+#[test]
+fn a_checkpoint_survives_a_full_disk_and_its_folder_is_synced() {
+    let disk = FailingDisk::compile();
+    let folder = tempfile::tempdir().expect("a folder");
+    let search = |errors, states: u32| {
+        let arguments = format!("explore raft --checkpoint saved --states {states}");
+        let (_, out, err) = run(&disk, errors, folder.path(), &arguments);
+        out + &err
+    };
+    let unsynced: Errors = &[("FAIL_SYNC_FOLDER", ENOSPC)];
+    for name in ["the new folder", "search.txt", "the file of states"] {
+        let printed = search(unsynced, 50);
+        assert!(printed.contains("cannot write to saved"), "{name}: {printed}");
+    }
+    search(&[], 50);
+    let printed = search(&[("FAIL_WRITE", ENOSPC)], 200);
+    assert!(printed.contains("cannot write to saved"), "{printed}");
+    let printed = search(&[], 200);
+    assert!(printed.contains("goes on from a checkpoint with 5"), "{printed}");
+}
