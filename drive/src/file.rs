@@ -33,7 +33,7 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
                 let (whose, state) = decode::<Place, P::State>(&text).map_err(|error| {
                     let (line, column, what) =
                         (error.line(), error.column(), what_has_changed(&error));
-                    unfit(format!("has no state: line {line}, column {column}: {what}"))
+                    unfit(format!("has no state: {what} (line {line}, column {column})"))
                 })?;
                 if whose != place {
                     let ((node, of), (me, nodes)) = (whose, place);
