@@ -89,6 +89,7 @@ pub mod testing;
 mod changes;
 #[doc(hidden)]
 pub mod exact;
+mod folder;
 #[cfg(test)]
 #[path = "../tests/golden.rs"]
 mod golden;

@@ -8,7 +8,7 @@ use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::FileError;
-use crate::explain::folder::{create_folder, folder_of, sync_folder};
+use crate::folder::{create_folder, folder_of, sync_folder};
 
 /// Reads a file's text: UTF-8, or UTF-16 with the mark that says so.
 ///

@@ -11,8 +11,6 @@
 
 mod brief;
 pub(crate) mod causes;
-#[path = "../folder.rs"]
-pub(crate) mod folder;
 mod highlights;
 mod itf;
 pub(crate) mod lost_run;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use crate::counterexample::{Counterexample, write_whole};
+use crate::counterexample::{Counterexample, write_to_first_free, write_whole};
 use crate::play::Play;
 use crate::shell;
 use crate::system::untyped::AnyScenario;
@@ -36,12 +36,18 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         Some(_) => story.to_text(),
     };
     let _ = writeln!(text, "{told}\n");
-    let path = folder_for_found().join(format!("{}-{}.json", file.scenario, file.invariant));
+    // Tests of other bugs, settings or engines may share the name, and run at the same time.
+    let (folder, stem) = (folder_for_found(), format!("{}-{}", file.scenario, file.invariant));
+    let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
+    let path = match write_to_first_free((1..).map(|n| folder.join(name(n))), &file.text()) {
+        Ok(path) => path,
+        Err(error) => return format!("{text}not saved: {error}\n"),
+    };
     let (picture, page) = (path.with_extension("svg"), path.with_extension("html"));
-    let mut files = vec![(&path, file.text()), (&picture, story.to_svg())];
+    let mut files = vec![(&picture, story.to_svg())];
     files.extend(played(scenario, file).map(|played| (&page, played)));
     let play_it = match files.len() {
-        2 => String::new(),
+        1 => String::new(),
         _ => format!("play it:   {}, in a browser\n", page.display()),
     };
     let saved = files.iter().try_for_each(|(path, text)| write_whole(path, text));

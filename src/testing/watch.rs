@@ -194,7 +194,7 @@ fn out_of_memory() -> Option<String> {
     let (taken, allowed) = (memory::resident()?, CheckWatch::allowed()?);
     (taken >= allowed).then(|| {
         let mebibytes = allowed >> 20;
-        format!("out of memory: {mebibytes} MiB, three quarters of what was free, are taken")
+        format!("out of memory: {mebibytes} MiB are taken; give it more memory")
     })
 }
 

@@ -12,9 +12,9 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::explain::folder::sync_folder;
 use crate::explore::packed::large::block::StateBlock;
 use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
+use crate::folder::sync_folder;
 use crate::shell;
 use crate::words::many;
 

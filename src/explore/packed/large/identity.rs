@@ -8,11 +8,11 @@ use std::io::{self, Read, Write};
 use std::path::Path;
 use std::sync::OnceLock;
 
-use crate::explain::folder::{create_folder, sync_folder};
 use crate::explore::Limits;
 use crate::explore::packed::large::archive::{archives_in, failed, open_or_create, verify};
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
+use crate::folder::{create_folder, sync_folder};
 use crate::system::untyped::AnyScenario;
 
 /// The file that says whose checkpoints a folder holds.
