@@ -107,6 +107,7 @@ mod causal_order;
 mod durability;
 mod happened_before;
 mod held;
+pub mod interrupt;
 mod isolation;
 mod leader_completeness;
 mod linearizable;

@@ -1,0 +1,173 @@
+//! Interrupting a long computation, such as one call of a monitor.
+//!
+//! A loop that can run for long calls [`poll`] in each iteration. A caller that has a time limit runs
+//! the computation with [`Interrupt::run`]. When the limit is reached, `poll` unwinds the stack to that
+//! call, so an interrupted computation never returns a result that could be taken for an answer.
+//!
+//! ```
+//! use splitbrain_invariants::interrupt::{Interrupt, poll};
+//! use std::sync::atomic::{AtomicU32, Ordering};
+//!
+//! let checks = AtomicU32::new(0);
+//! let interrupt = Interrupt::when(move || {
+//!     (checks.fetch_add(1, Ordering::Relaxed) >= 10).then(|| "out of time".to_string())
+//! });
+//! let endless: Result<(), String> = interrupt.run(|| loop { poll() });
+//! assert_eq!(endless, Err("out of time".to_string()));
+//! ```
+
+use std::any::Any;
+use std::cell::{Cell, RefCell};
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+
+/// One in this many calls of [`poll`] evaluates the condition, which may read a clock.
+const POLLS_PER_CHECK: u32 = 32;
+
+type Condition = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
+/// The innermost [`Interrupt::run`] of a thread.
+struct Active {
+    condition: Condition,
+    /// The reason, once the condition has fired.
+    fired: Option<String>,
+}
+
+/// The payload with which [`poll`] unwinds.
+struct Unwinding;
+
+thread_local! {
+    static ACTIVE: RefCell<Option<Active>> = const { RefCell::new(None) };
+    static POLLS_LEFT: Cell<u32> = const { Cell::new(POLLS_PER_CHECK) };
+}
+
+/// A condition under which a computation is abandoned. The default never fires.
+#[derive(Clone, Default)]
+pub struct Interrupt(Option<Condition>);
+
+impl Interrupt {
+    /// Returns an interrupt that fires when `condition` returns a reason, such as "out of time". The
+    /// condition is evaluated often and from any thread, so it should be cheap.
+    pub fn when(condition: impl Fn() -> Option<String> + Send + Sync + 'static) -> Interrupt {
+        Interrupt(Some(Arc::new(condition)))
+    }
+
+    /// Evaluates the condition now.
+    pub fn reason(&self) -> Option<String> {
+        self.0.as_ref().and_then(|condition| condition())
+    }
+
+    /// Runs `work` on this thread until it returns or the interrupt fires. Inside another `run`, this
+    /// interrupt replaces the outer one, unless it is the default.
+    ///
+    /// Whatever `work` was changing may be left half changed. In a program built with
+    /// `panic = "abort"`, work that has started is never interrupted.
+    ///
+    /// # Errors
+    /// The reason, if the interrupt fired before or during the work.
+    pub fn run<T>(&self, work: impl FnOnce() -> T) -> Result<T, String> {
+        let Some(condition) = &self.0 else { return Ok(work()) };
+        if let Some(reason) = condition() {
+            return Err(reason);
+        }
+        let outer = ACTIVE.replace(Some(Active { condition: Arc::clone(condition), fired: None }));
+        let result = catch_unwind(AssertUnwindSafe(work));
+        // The work may have caught the unwinding and carried on: its result is void all the same.
+        match ACTIVE.replace(outer).and_then(|active| active.fired) {
+            Some(reason) => Err(reason),
+            None => result.map_err(|panic| resume_unwind(panic)),
+        }
+    }
+}
+
+impl fmt::Debug for Interrupt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Interrupt").finish_non_exhaustive()
+    }
+}
+
+/// Unwinds to the enclosing [`Interrupt::run`] if its interrupt has fired. Does nothing outside of one.
+/// Most calls only decrement a thread-local counter.
+#[inline]
+pub fn poll() {
+    let due = POLLS_LEFT.try_with(|left| {
+        left.set(left.get() - 1);
+        left.get() == 0
+    });
+    if due == Ok(true) {
+        check();
+    }
+}
+
+#[cold]
+fn check() {
+    POLLS_LEFT.set(POLLS_PER_CHECK);
+    let fired = ACTIVE.try_with(|active| {
+        let Ok(mut active) = active.try_borrow_mut() else { return false };
+        active.as_mut().is_some_and(|active| {
+            active.fired = active.fired.take().or_else(|| (active.condition)());
+            active.fired.is_some()
+        })
+    });
+    if fired == Ok(true) && cfg!(panic = "unwind") && !std::thread::panicking() {
+        resume_unwind(Box::new(Unwinding));
+    }
+}
+
+/// Returns whether a payload from `catch_unwind` comes from [`poll`]. Code that catches panics should
+/// pass such a payload on with `resume_unwind`.
+pub fn is_interrupt(payload: &(dyn Any + Send)) -> bool {
+    payload.is::<Unwinding>()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use super::*;
+
+    /// Fires from its third evaluation on.
+    fn soon(reason: &'static str) -> Interrupt {
+        let checks = AtomicU32::new(0);
+        Interrupt::when(move || {
+            (checks.fetch_add(1, Ordering::Relaxed) >= 2).then(|| reason.to_string())
+        })
+    }
+
+    fn long_loop() -> u32 {
+        (0..10_000).for_each(|_| poll());
+        7
+    }
+
+    #[test]
+    fn only_work_under_a_fired_interrupt_is_abandoned() {
+        assert_eq!(soon("late").run(long_loop), Err("late".to_string()));
+        assert_eq!(long_loop(), 7);
+        assert_eq!(Interrupt::default().run(long_loop), Ok(7));
+        assert_eq!(Interrupt::when(|| None).run(long_loop), Ok(7));
+    }
+
+    #[test]
+    fn work_that_swallows_the_unwinding_has_no_result() {
+        let swallow = || catch_unwind(long_loop).is_err_and(|payload| is_interrupt(&*payload));
+        let mut recognised = false;
+        assert_eq!(soon("late").run(|| recognised = swallow()), Err("late".to_string()));
+        assert!(recognised);
+    }
+
+    #[test]
+    fn the_innermost_interrupt_applies() {
+        let never = Interrupt::when(|| None);
+        assert_eq!(soon("outer").run(|| never.run(long_loop)), Ok(Ok(7)));
+        assert_eq!(never.run(|| soon("inner").run(long_loop)), Ok(Err("inner".to_string())));
+        let through = soon("outer").run(|| Interrupt::default().run(long_loop));
+        assert_eq!(through, Err("outer".to_string()));
+    }
+
+    #[test]
+    #[should_panic(expected = "a real panic")]
+    fn a_panic_passes_through() {
+        let _ = Interrupt::when(|| None).run(|| panic!("a real panic"));
+    }
+}
