@@ -22,12 +22,13 @@
 //! | [`CausalOrder`] | nobody sees an effect before its cause | broadcasts, replicated writes |
 //! | [`HappenedBefore`] | timestamps say what may have caused what | logical clocks |
 //! | [`Linearizable`] | operations seem to take effect at one instant | services and clients |
+//! | [`LinearizableRequests`] | the same, and a retried request takes effect at most once | clients that retry |
 //! | [`linearize`] | the same, of a whole [`History`] after the fact | records of real systems |
 //! | [`Isolated`] | transactions are serializable, or have a weaker [`Isolation`] | databases |
 //! | [`serialize`] | the same, of a whole history after the fact | records of real databases |
 //!
 //! [`Linearizable`] and [`linearize`] hold against a [`Specification`] of the object: a [`Register`],
-//! a [`VersionedRegister`], a [`KeyValue`] store, a [`Document`] that grows, a [`Lock`], a
+//! a [`CasRegister`], a [`VersionedRegister`], a [`KeyValue`] store, a [`Document`] that grows, a [`Lock`], a
 //! [`FencedLock`], a [`Mutex`], a [`Counter`], a [`Sum`], a [`Queue`], an [`UnorderedQueue`], a [`Set`],
 //! a [`Bank`], one of them for each key ([`Keyed`]), or your own.
 //!
@@ -129,16 +130,18 @@ pub use isolation::{
     Unfit, serialize,
 };
 pub use leader_completeness::LeaderCompleteness;
+#[doc(hidden)]
+pub use linearizable::install_search;
 pub use linearizable::{
-    Append, Bank, BankOperation, BankOutput, Counter, CounterOperation, Document,
-    DocumentOperation, DocumentOutput, FencedLock, FencedLockOutput, History, KeyValue,
-    KeyValueOperation, KeyValueOutput, Keyed, Linearizable, Linearization, Lock, LockOperation,
-    LockOutput, Mutex, MutexOperation, Origins, Outcome, Part, Placement, Product, Queue,
-    QueueOperation, QueueOutput, Recorded, Register, RegisterOperation, RegisterOutput, Set,
-    SetOperation, SetOutput, Specification, Sum, SumOperation, Told, UnorderedQueue,
-    UnorderedQueueOperation, UnorderedQueueOutput, Unplaceable, VersionedRegister,
-    VersionedRegisterOperation, VersionedRegisterOutput, linearize, linearize_parts,
-    linearize_together,
+    Append, Bank, BankOperation, BankOutput, CasRegister, CasRegisterOperation, CasRegisterOutput,
+    Counter, CounterOperation, Document, DocumentOperation, DocumentOutput, FencedLock,
+    FencedLockOutput, History, KeyValue, KeyValueOperation, KeyValueOutput, Keyed, Linearizable,
+    LinearizableRequests, Linearization, Lock, LockOperation, LockOutput, Mutex, MutexOperation,
+    Origins, Outcome, Part, Placement, Product, Queue, QueueOperation, QueueOutput, Recorded,
+    Register, RegisterOperation, RegisterOutput, Set, SetOperation, SetOutput, Specification, Sum,
+    SumOperation, Told, UnorderedQueue, UnorderedQueueOperation, UnorderedQueueOutput, Unplaceable,
+    VersionedRegister, VersionedRegisterOperation, VersionedRegisterOutput, linearize,
+    linearize_parts, linearize_together,
 };
 pub use list_order::ListOrder;
 pub use monotonic::Monotonic;

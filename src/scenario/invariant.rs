@@ -200,6 +200,7 @@ impl<P: Protocol> Invariant<P> {
         monitor: M,
         project: fn(&mut M, &Observed<'_, P>) -> Held,
     ) -> Invariant<P> {
+        compile_linearizability_search();
         let monitor = Projection { monitor, project };
         Invariant::of(name, sentence, Scope::History(Box::new(monitor)))
     }
@@ -239,6 +240,13 @@ impl<P: Protocol> Invariant<P> {
             Scope::History(_) => "history",
         }
     }
+}
+
+/// Makes linearizability monitors use a copy of their search that is compiled in this crate, so that
+/// optimising `splitbrain` optimises the search. Inlining would move the copy into the caller's crate.
+#[inline(never)]
+fn compile_linearizability_search() {
+    splitbrain_invariants::install_search();
 }
 
 impl<P: Protocol> Clone for Scope<P> {

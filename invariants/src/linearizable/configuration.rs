@@ -1,8 +1,8 @@
 //! Configurations: what may have happened so far, the search for what explains a response, and the
 //! order in which one configuration makes another dispensable.
 
-use super::Specification;
-use crate::sorted::sort;
+use super::searchable::Searchable;
+use crate::interrupt::poll;
 use std::cell::Cell;
 
 /// What one waiting client's operation has come to.
@@ -26,33 +26,41 @@ pub(super) struct Configuration<S, O, R> {
 }
 
 /// The configurations of a specification.
-pub(super) type Of<S> =
-    Configuration<S, <S as Specification>::Operation, <S as Specification>::Output>;
+pub(super) type Of<S> = Configuration<S, <S as Searchable>::Operation, <S as Searchable>::Output>;
 
 /// What is known of the waiting clients' operations, and how much may be done to find out more.
-pub(super) struct Known<'a, S: Specification> {
+pub(super) struct Known<'a, S: Searchable> {
+    context: &'a S::Context,
     /// Nothing for those that are done in every configuration.
     operations: Vec<Option<&'a S::Operation>>,
     /// What they were answered *later*, where that has happened already. What contradicts it is left
     /// out from the beginning.
-    answers: &'a [Option<&'a S::Output>],
+    answers: Vec<Option<&'a S::Output>>,
     /// How many configurations may still be made or compared. Where none is left, what comes out means
     /// nothing.
     left: Cell<u64>,
 }
 
-impl<'a, S: Specification> Known<'a, S> {
-    pub(super) fn new<C>(
-        waiting: &'a [(C, Option<S::Operation>)],
-        answers: &'a [Option<&'a S::Output>],
+impl<'a, S: Searchable> Known<'a, S> {
+    pub(super) fn new(
+        context: &'a S::Context,
+        operations: Vec<Option<&'a S::Operation>>,
+        answers: Vec<Option<&'a S::Output>>,
         left: u64,
     ) -> Self {
-        let operations = waiting.iter().map(|(_, operation)| operation.as_ref()).collect();
-        Known { operations, answers, left: Cell::new(left) }
+        Known { context, operations, answers, left: Cell::new(left) }
+    }
+
+    /// Removes a client that no longer waits.
+    fn forget(&mut self, client: usize) {
+        self.operations.remove(client);
+        if client < self.answers.len() {
+            self.answers.remove(client);
+        }
     }
 
     /// How many configurations may still be made or compared.
-    pub(super) fn left(&self) -> u64 {
+    fn left(&self) -> u64 {
         self.left.get()
     }
 
@@ -85,20 +93,57 @@ impl<S, O, R> Configuration<S, O, R> {
 }
 
 impl<S, O: Ord, R> Configuration<S, O, R> {
-    pub(super) fn add_orphan(&mut self, operation: O) {
+    fn add_orphan(&mut self, operation: O) {
         let at = self.orphans.partition_point(|orphan| *orphan < operation);
         self.orphans.insert(at, operation);
     }
 }
 
-/// The state after the operation, if it is another one, and the operation's output.
-fn applied<S: Specification>(state: &S, operation: &S::Operation) -> (Option<S>, S::Output) {
-    let mut after = state.clone();
-    let output = after.apply(operation);
-    ((after != *state).then_some(after), output)
+/// Why there are no configurations after an event.
+pub(super) enum Failure<R> {
+    /// Nothing explains the response. Holds the outputs that were possible.
+    Unexplained(Vec<R>),
+    /// The search ran out of its budget.
+    TooMany,
 }
 
-impl<S: Specification> Of<S> {
+/// Returns the configurations, in normal form, after a client stops waiting: it receives `output`, or
+/// abandons its operation if that is `None`.
+pub(super) fn advance<S: Searchable>(
+    configurations: &[Of<S>],
+    client: usize,
+    output: Option<&S::Output>,
+    mut known: Known<'_, S>,
+) -> Result<Vec<Of<S>>, Failure<S::Output>> {
+    let budget = known.left();
+    let mut next = match output {
+        Some(output) => {
+            let mut search = Search::new(client, output, &known);
+            let explained = search.explain(configurations);
+            if known.left() == 0 {
+                return Err(Failure::TooMany);
+            }
+            if explained.is_empty() {
+                return Err(Failure::Unexplained(search.possible));
+            }
+            explained
+        }
+        None => configurations.to_vec(),
+    };
+    for configuration in &mut next {
+        if let Entry::Open(_) = configuration.entries.remove(client)
+            && !S::reads_only(known.operation(client), known.context)
+        {
+            configuration.add_orphan(known.operation(client).clone());
+        }
+    }
+    known.forget(client);
+    known.left.set(budget);
+    normal_form(&mut next, &known);
+    if known.left() == 0 { Err(Failure::TooMany) } else { Ok(next) }
+}
+
+impl<S: Searchable> Of<S> {
     /// What happens when the operation takes effect now and changes the state. Operations still
     /// open could have taken effect just before, without changing it: their outputs are noted.
     fn take(&self, choice: Choice, known: &Known<'_, S>) -> Option<Self> {
@@ -106,7 +151,7 @@ impl<S: Specification> Of<S> {
             Choice::Client(client) => known.operation(client),
             Choice::Orphan(orphan) => &self.orphans[orphan],
         };
-        let (after, output) = applied(&self.state, operation);
+        let (after, output) = self.state.applied(operation, known.context);
         if !known.spend() || self.is_contradicted(choice, operation, &output, known) {
             return None;
         }
@@ -122,13 +167,13 @@ impl<S: Specification> Of<S> {
         for (client, entry) in next.entries.iter_mut().enumerate() {
             let Entry::Open(outputs) = entry else { continue };
             let operation = known.operation(client);
-            if let (None, before) = applied(&self.state, operation)
+            if let (None, before) = self.state.applied(operation, known.context)
                 && known.answer(client).is_none_or(|answer| *answer == before)
                 && let Err(at) = outputs.binary_search(&before)
             {
                 outputs.insert(at, before);
             }
-            if let (None, now) = applied(&next.state, operation)
+            if let (None, now) = next.state.applied(operation, known.context)
                 && let Ok(at) = outputs.binary_search(&now)
             {
                 outputs.remove(at);
@@ -177,7 +222,7 @@ impl<S: Specification> Of<S> {
                     (Entry::Done(_), Entry::Open(_)) => false,
                     (Entry::Open(outputs), Entry::Done(output)) => {
                         outputs.binary_search(output).is_ok()
-                            || applied(&self.state, known.operation(client))
+                            || self.state.applied(known.operation(client), known.context)
                                 == (None, output.clone())
                     }
                 }
@@ -198,27 +243,30 @@ impl<S: Specification> Of<S> {
         if !self.entries.iter().zip(&other.entries).all(may_be_behind) {
             return false;
         }
-        let mut reached = vec![self.clone()];
+        // A step leaves fewer operations open, so none leads back to `self`.
+        let mut reached: Vec<Self> = Vec::new();
         let mut next = 0;
-        while next < reached.len() {
-            if reached[next].covers(other, known) {
+        let mut steps = Vec::new();
+        let mut here = self;
+        loop {
+            if here.covers(other, known) {
                 return true;
             }
-            for choice in reached[next].steps_towards(other) {
-                if let Some(step) = reached[next].take(choice, known)
-                    && step.agrees_with(other, choice)
-                    && !reached.contains(&step)
-                {
+            steps.extend(here.steps_towards(other).filter_map(|choice| {
+                here.take(choice, known).filter(|step| step.agrees_with(other, choice))
+            }));
+            for step in steps.drain(..) {
+                if !reached.contains(&step) {
                     reached.push(step);
                 }
             }
-            next += 1;
+            let Some(step) = reached.get(next) else { return false };
+            (here, next) = (step, next + 1);
         }
-        false
     }
 
     /// The operations still open here that the other configuration has taken to effect, or lacks.
-    fn steps_towards(&self, other: &Self) -> Vec<Choice> {
+    fn steps_towards(&self, other: &Self) -> impl Iterator<Item = Choice> {
         let ahead = |&client: &usize| {
             matches!(
                 (&self.entries[client], &other.entries[client]),
@@ -231,7 +279,7 @@ impl<S: Specification> Of<S> {
             let first = orphan == 0 || self.orphans[orphan - 1] != *operation;
             first && count(&self.orphans, operation) > count(&other.orphans, operation)
         };
-        clients.chain((0..self.orphans.len()).filter(spare).map(Choice::Orphan)).collect()
+        clients.chain((0..self.orphans.len()).filter(spare).map(Choice::Orphan))
     }
 
     fn agrees_with(&self, other: &Self, choice: Choice) -> bool {
@@ -246,7 +294,7 @@ impl<S: Specification> Of<S> {
     fn is_cut_in_one_way(&self, known: &Known<'_, S>) -> bool {
         let writes = |&client: &usize| {
             matches!(&self.entries[client], Entry::Open(outputs) if !outputs.is_empty())
-                && !S::reads_only(known.operation(client))
+                && !S::reads_only(known.operation(client), known.context)
         };
         (0..self.entries.len()).filter(writes).count() < 2
     }
@@ -273,7 +321,7 @@ fn includes<T: Ord>(more: &[T], fewer: &[T]) -> bool {
 /// Being dispensable is a partial order: every step to effect leaves fewer operations open, so two
 /// different possibilities never make each other dispensable, and which of them remain does not
 /// depend on where one begins.
-pub(super) fn normal_form<S: Specification>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
+fn normal_form<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
     keep_indispensable(configurations, known);
     if let [one] = configurations.as_slice()
         && one.is_cut_in_one_way(known)
@@ -291,26 +339,27 @@ pub(super) fn normal_form<S: Specification>(configurations: &mut Vec<Of<S>>, kno
     for client in 0..clients {
         put_together(configurations, client);
     }
-    sort(configurations);
+    S::sort(configurations);
 }
 
 /// Puts the configurations in order and keeps only those that no other makes dispensable.
-fn keep_indispensable<S: Specification>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
+fn keep_indispensable<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
     if configurations.len() < 2 {
         return;
     }
-    sort(configurations);
+    S::sort(configurations);
     configurations.dedup();
-    let all = std::mem::take(configurations);
-    let mut dispensable = vec![false; all.len()];
-    for (at, one) in all.iter().enumerate() {
-        dispensable[at] = all
-            .iter()
-            .enumerate()
-            .any(|(by, other)| by != at && !dispensable[by] && other.makes_dispensable(one, known));
+    // Those before `kept` stay, those from `at` on are still to be tested, and the rest are dropped.
+    let mut kept = 0;
+    for at in 0..configurations.len() {
+        poll();
+        let mut others = configurations[..kept].iter().chain(&configurations[at + 1..]);
+        if !others.any(|other| other.makes_dispensable(&configurations[at], known)) {
+            configurations.swap(kept, at);
+            kept += 1;
+        }
     }
-    let kept = all.into_iter().zip(dispensable).filter(|(_, dispensable)| !dispensable);
-    configurations.extend(kept.map(|(configuration, _)| configuration));
+    configurations.truncate(kept);
 }
 
 /// Makes each of the outputs that the client's operation may have had a configuration of its own.
@@ -330,10 +379,7 @@ fn take_apart<S: Clone, O: Clone, R: Clone>(
 
 /// Makes one configuration of those that differ only in the output the client's operation had,
 /// where it may also have had none.
-fn put_together<S: Ord, O: Ord, R: Ord>(
-    configurations: &mut Vec<Configuration<S, O, R>>,
-    client: usize,
-) {
+fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
     let mut parts: Vec<_> = std::mem::take(configurations)
         .into_iter()
         .map(|mut configuration| {
@@ -342,8 +388,8 @@ fn put_together<S: Ord, O: Ord, R: Ord>(
         })
         .collect();
     // Of equal rests, the open entry is first and the outputs follow in their order.
-    sort(&mut parts);
-    let mut whole: Vec<(Configuration<S, O, R>, Entry<R>)> = Vec::with_capacity(parts.len());
+    S::sort(&mut parts);
+    let mut whole: Vec<(Of<S>, Entry<S::Output>)> = Vec::with_capacity(parts.len());
     for (rest, entry) in parts {
         match (whole.last_mut(), entry) {
             (Some((same, Entry::Open(outputs))), Entry::Done(output)) if *same == rest => {
@@ -359,7 +405,7 @@ fn put_together<S: Ord, O: Ord, R: Ord>(
 }
 
 /// The search for what explains one response.
-pub(super) struct Search<'a, S: Specification> {
+struct Search<'a, S: Searchable> {
     client: usize,
     output: &'a S::Output,
     known: &'a Known<'a, S>,
@@ -368,11 +414,12 @@ pub(super) struct Search<'a, S: Specification> {
     reached: Vec<Of<S>>,
     /// Configurations in which the client's operation is done with the output, likewise.
     explained: Vec<Of<S>>,
+    /// Other outputs that the operation could have had. Complete if nothing explains the response.
     possible: Vec<S::Output>,
 }
 
-impl<'a, S: Specification> Search<'a, S> {
-    pub(super) fn new(client: usize, output: &'a S::Output, known: &'a Known<'a, S>) -> Self {
+impl<'a, S: Searchable> Search<'a, S> {
+    fn new(client: usize, output: &'a S::Output, known: &'a Known<'a, S>) -> Self {
         Search {
             client,
             output,
@@ -384,41 +431,37 @@ impl<'a, S: Specification> Search<'a, S> {
     }
 
     /// The configurations after the response, if it has this output; none if it cannot have it.
-    pub(super) fn explain(&mut self, configurations: &[Of<S>]) -> Vec<Of<S>> {
+    fn explain(&mut self, configurations: &[Of<S>]) -> Vec<Of<S>> {
         for configuration in configurations {
             match &configuration.entries[self.client] {
                 Entry::Open(outputs) => self.begin(configuration, outputs),
-                Entry::Done(output) => {
-                    self.possible.push(output.clone());
-                    if output == self.output {
-                        self.explained_by(configuration.clone());
-                    }
+                Entry::Done(output) if output == self.output => {
+                    self.explained_by(configuration.clone());
                 }
+                Entry::Done(output) => self.possible.push(output.clone()),
             }
         }
         let mut next = 0;
         while next < self.reached.len() && self.known.left() > 0 {
+            poll();
             if !self.answer(next) {
                 self.go_on(next);
             }
             next += 1;
         }
-        let mut explained = std::mem::take(&mut self.explained);
-        for configuration in &mut explained {
-            configuration.entries.remove(self.client);
-        }
-        explained
+        std::mem::take(&mut self.explained)
     }
 
     /// The client's operation may have had one of these outputs already, and can still take effect.
     fn begin(&mut self, configuration: &Of<S>, outputs: &[S::Output]) {
-        self.possible.extend(outputs.iter().cloned());
         let among_them = outputs.binary_search(self.output).is_ok();
         if among_them {
             self.explained_by(configuration.clone());
+        } else {
+            self.possible.extend_from_slice(outputs);
         }
         let operation = self.known.operation(self.client);
-        if !(among_them && S::reads_only(operation)) {
+        if !(among_them && S::reads_only(operation, self.known.context)) {
             self.reached.push(configuration.clone());
         }
     }
@@ -430,29 +473,23 @@ impl<'a, S: Specification> Search<'a, S> {
         }
     }
 
-    /// The outputs the response could have had, in order.
-    pub(super) fn possible_outputs(mut self) -> Vec<S::Output> {
-        sort(&mut self.possible);
-        self.possible.dedup();
-        self.possible
-    }
-
     /// Takes the client's operation to effect where the search stands. Whether that settles it:
     /// nothing is gained by taking others to effect before it.
     fn answer(&mut self, next: usize) -> bool {
         let here = &self.reached[next];
         let operation = self.known.operation(self.client);
-        let (after, output) = applied(&here.state, operation);
+        let (after, output) = here.state.applied(operation, self.known.context);
         let fits = output == *self.output;
-        self.possible.push(output);
         if fits {
             let step = match after {
                 None => Some(here.clone()),
                 Some(_) => here.take(Choice::Client(self.client), self.known),
             };
             step.into_iter().for_each(|step| self.explained_by(step));
+        } else {
+            self.possible.push(output);
         }
-        fits && S::reads_only(operation)
+        fits && S::reads_only(operation, self.known.context)
     }
 
     /// Takes each of the other operations to effect that may bear on the client's.
@@ -471,29 +508,32 @@ impl<'a, S: Specification> Search<'a, S> {
         let clients = (0..here.entries.len())
             .filter(|&client| client != self.client)
             .filter(|&client| matches!(here.entries[client], Entry::Open(_)))
-            .map(|client| (Choice::Client(client), self.known.operation(client)));
-        let orphans = here.orphans.iter().enumerate();
-        let distinct = orphans.filter(|&(at, o)| at == 0 || here.orphans[at - 1] != *o);
-        let others = clients.chain(distinct.map(|(at, o)| (Choice::Orphan(at), o)));
-        let mut rest: Vec<_> = others.filter(|(_, operation)| !S::reads_only(operation)).collect();
-        if rest.is_empty() {
-            return Vec::new();
-        }
-        let mut found = vec![self.known.operation(self.client)];
-        let mut choices = Vec::new();
-        let mut next = 0;
-        while next < found.len() {
-            let from = found[next];
-            rest.retain(|&(choice, operation)| {
-                let related = S::related(from, operation);
-                if related {
-                    found.push(operation);
-                    choices.push(choice);
+            .map(Choice::Client);
+        let orphans = (0..here.orphans.len())
+            .filter(|&at| at == 0 || here.orphans[at - 1] != here.orphans[at])
+            .map(Choice::Orphan);
+        let operation = |choice: Choice| match choice {
+            Choice::Client(client) => self.known.operation(client),
+            Choice::Orphan(orphan) => &here.orphans[orphan],
+        };
+        let writes = |choice: &Choice| !S::reads_only(operation(*choice), self.known.context);
+        let mut choices: Vec<Choice> = clients.chain(orphans).filter(writes).collect();
+        // Breadth first. The first `related` choices are the queue.
+        let (mut from, mut next, mut related) = (Choice::Client(self.client), 0, 0);
+        while related < choices.len() {
+            let first = related;
+            for at in first..choices.len() {
+                if S::related(operation(from), operation(choices[at]), self.known.context) {
+                    choices.swap(related, at);
+                    related += 1;
                 }
-                !related
-            });
-            next += 1;
+            }
+            if next == related {
+                break;
+            }
+            (from, next) = (choices[next], next + 1);
         }
+        choices.truncate(related);
         choices
     }
 }

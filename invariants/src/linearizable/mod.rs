@@ -2,14 +2,18 @@
 //! and its response.
 
 mod bank;
+mod cas_register;
 mod configuration;
 mod document;
+mod erased;
 mod keyed;
 mod mutex;
 mod offline;
 mod possible;
 mod queue;
+mod requests;
 mod resumed;
+mod searchable;
 mod set;
 mod since;
 mod specifications;
@@ -26,7 +30,9 @@ use since::Since;
 use std::fmt::Debug;
 
 pub use bank::{Bank, BankOperation, BankOutput};
+pub use cas_register::{CasRegister, CasRegisterOperation, CasRegisterOutput};
 pub use document::{Append, Document, DocumentOperation, DocumentOutput};
+pub use erased::install_search;
 pub use keyed::Keyed;
 pub use mutex::{Mutex, MutexOperation};
 pub use offline::{
@@ -34,6 +40,7 @@ pub use offline::{
     linearize, linearize_parts, linearize_together,
 };
 pub use queue::{Queue, QueueOperation, QueueOutput};
+pub use requests::LinearizableRequests;
 pub use set::{Set, SetOperation, SetOutput};
 pub use specifications::{
     Counter, CounterOperation, FencedLock, FencedLockOutput, KeyValue, KeyValueOperation,
@@ -154,6 +161,9 @@ pub trait Product: Specification {
 /// to matter. A late response to an operation *before* the one a client waits for is the model's
 /// to tell apart, by whatever names its requests; the monitor sees only clients.
 ///
+/// **If clients retry, use [`LinearizableRequests`].** This monitor takes every `invoke` for a new
+/// operation, so it accepts a system that applies a retried request twice.
+///
 /// # State
 ///
 /// The clients that wait, and every *configuration* the object may be in: the object's state, what
@@ -237,7 +247,9 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
         self.since.waits(client).unwrap_or_else(|| self.possible.place(client).is_ok())
     }
 
-    /// The client asks for the operation. One it was still waiting for is abandoned.
+    /// Starts a new operation, and abandons the one that the client was still waiting for.
+    ///
+    /// Do not call this for a retry: both calls may take effect. See [`LinearizableRequests`].
     pub fn invoke(&mut self, client: C, operation: S::Operation) {
         self.abandon(&client);
         match self.possible.place(&client) {

@@ -1,8 +1,9 @@
 //! What the object may be, as far as its clients have been answered.
 
-use super::Specification;
-use super::configuration::{Configuration, Entry, Known, Of, Search, normal_form};
+use super::configuration::{Configuration, Entry, Failure, Known, Of, advance};
+use super::{Specification, erased};
 use crate::Value;
+use crate::sorted::sort;
 
 /// The clients that wait, and every configuration that explains what the others were answered.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -61,22 +62,7 @@ impl<S: Specification, C: Value> Possible<S, C> {
     /// A client stops waiting. Where that leaves too many possibilities, nothing changes, and the answer
     /// is no.
     pub(super) fn abandon(&mut self, at: usize, later: &mut Later<'_, S::Output>) -> bool {
-        let (client, operation) = self.waiting.remove(at);
-        let mut configurations = self.configurations.clone();
-        for configuration in &mut configurations {
-            let entry = configuration.entries.remove(at);
-            if let (Entry::Open(_), Some(operation)) = (entry, &operation)
-                && !S::reads_only(operation)
-            {
-                configuration.add_orphan(operation.clone());
-            }
-        }
-        later.forget(at);
-        let settled = self.settle(configurations, later);
-        if !settled {
-            self.waiting.insert(at, (client, operation));
-        }
-        settled
+        self.end(at, None, later).is_ok()
     }
 
     /// A client is answered. Where that is not explained, nothing changes.
@@ -86,38 +72,42 @@ impl<S: Specification, C: Value> Possible<S, C> {
         output: &S::Output,
         later: &mut Later<'_, S::Output>,
     ) -> Explained<S::Output> {
-        let known = Known::new(&self.waiting, &later.answers, later.most);
-        let mut search = Search::<S>::new(at, output, &known);
-        let explained = search.explain(&self.configurations);
-        if known.left() == 0 {
-            return Explained::TooMany;
+        match self.end(at, Some(output), later) {
+            Ok(()) => Explained::Yes,
+            Err(Failure::TooMany) => Explained::TooMany,
+            Err(Failure::Unexplained(mut possible)) => {
+                sort(&mut possible);
+                possible.dedup();
+                Explained::No(possible)
+            }
         }
-        if explained.is_empty() {
-            return Explained::No(search.possible_outputs());
-        }
-        let asked = self.waiting.remove(at);
-        later.forget(at);
-        if self.settle(explained, later) {
-            return Explained::Yes;
-        }
-        self.waiting.insert(at, asked);
-        Explained::TooMany
     }
 
-    /// Takes these configurations for its own, in their normal form, if they are not too many.
-    fn settle(&mut self, mut configurations: Vec<Of<S>>, later: &Later<'_, S::Output>) -> bool {
-        let known = Known::new(&self.waiting, &later.answers, later.most);
-        normal_form(&mut configurations, &known);
-        if known.left() == 0 {
-            return false;
-        }
-        self.configurations = configurations;
+    /// Ends a client's operation, with or without an output. Nothing changes on failure.
+    fn end(
+        &mut self,
+        at: usize,
+        output: Option<&S::Output>,
+        later: &mut Later<'_, S::Output>,
+    ) -> Result<(), Failure<S::Output>> {
+        let operations = self.waiting.iter().map(|(_, operation)| operation.as_ref()).collect();
+        self.configurations = match erased::solver_for::<S>(&self.configurations) {
+            Some(solver) => {
+                erased::advance(solver, &self.configurations, at, output, operations, later)
+            }
+            None => {
+                let known = Known::<S>::new(&(), operations, later.answers.clone(), later.most);
+                advance(&self.configurations, at, output, known)
+            }
+        }?;
+        self.waiting.remove(at);
+        later.forget(at);
         for (at, (_, operation)) in self.waiting.iter_mut().enumerate() {
             let open = |one: &Of<S>| matches!(one.entries[at], Entry::Open(_));
             if !self.configurations.iter().any(open) {
                 *operation = None;
             }
         }
-        true
+        Ok(())
     }
 }

@@ -6,6 +6,7 @@ use super::offline::{History, Placement, Unplaceable, linearize};
 use super::possible::{Explained, Later, Possible};
 use super::resumed::{Asked, Object};
 use super::{Specification, unexplained};
+use crate::interrupt::poll;
 use crate::sorted::sort;
 use crate::table::Table;
 use crate::{Held, Value, broken};
@@ -181,7 +182,10 @@ fn explained<S: Specification, C: Value>(
     for configuration in &possible.configurations {
         let (history, told) = retold(possible, configuration, events, &answers);
         let initial = Object { state: configuration.state.clone(), past: Vec::new() };
-        let found = linearize(&initial, &history, &mut |_| true);
+        let found = linearize(&initial, &history, &mut |_| {
+            poll();
+            true
+        });
         let Placement::Impossible(Unplaceable { operation, situations, .. }) = found.placement
         else {
             return Ok(());

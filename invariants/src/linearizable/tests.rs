@@ -202,6 +202,8 @@ fn mutated<S: Specification>(
 
 /// Follows drawn histories with monitor and definition; both must give up at the same event.
 fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: &[S::Output]) {
+    // As in an engine: small searches run on the values, and large ones on numbers.
+    install_search();
     let mut draws = Draws(operations.len() as u64);
     let (mut good, mut bad) = (0, 0);
     // `.ci/run` asks for more.
@@ -236,6 +238,29 @@ fn registers_agree_with_the_definition() {
     use RegisterOutput::{Holds, Written};
     let operations = [Read, Read, Write(0), Write(1), Write(2)];
     compare(&Register::new(0), &operations, &[Holds(0), Holds(1), Holds(2), Written]);
+}
+
+#[test]
+fn registers_with_compare_and_set_agree_with_the_definition() {
+    use CasRegisterOperation::{CompareAndSet, Read, Write};
+    use CasRegisterOutput::{Differs, Holds, Written};
+    let swap = |expected, new| CompareAndSet { expected, new };
+    let operations = [Read, Write(0), Write(2), swap(0, 1), swap(1, 1), swap(2, 0)];
+    let outputs = [Holds(0), Holds(1), Holds(2), Written, Differs(0), Differs(1), Differs(2)];
+    compare(&CasRegister::new(0), &operations, &outputs);
+}
+
+#[test]
+fn a_long_search_can_be_interrupted() {
+    use crate::interrupt::Interrupt;
+    use std::sync::atomic::{AtomicBool, Ordering};
+    let clients = 5;
+    let mut monitor = Linearizable::new(Queue::default());
+    (0..clients).for_each(|client| monitor.invoke(client, QueueOperation::Enqueue(client)));
+    let started = AtomicBool::new(false);
+    let stop = move || started.swap(true, Ordering::Relaxed).then(|| "stop".to_string());
+    let result = Interrupt::when(stop).run(|| monitor.respond(0, QueueOutput::Enqueued));
+    assert_eq!(result, Err("stop".to_string()));
 }
 
 #[test]

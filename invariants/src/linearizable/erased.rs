@@ -1,0 +1,432 @@
+//! The monitor's search on numbers in place of an object's values.
+//!
+//! Generic code is compiled in the crate that names the object, usually without optimisation. So a
+//! large search replaces states, operations and outputs by numbers and runs in the crate that called
+//! [`install_search`]. Only the conversion and the object's own methods stay in the user's crate.
+//!
+//! Every function on numbers is generic or `#[inline]`. Any other would be compiled in this crate,
+//! which a user's profile does not optimise either.
+
+use std::cell::RefCell;
+use std::cmp::Ordering;
+use std::marker::PhantomData;
+use std::sync::OnceLock;
+
+use super::Specification;
+use super::configuration::{self, Configuration, Entry, Failure, Known, Of};
+use super::possible::Later;
+
+/// A configuration of positions in the [`Values`].
+type Positions = Configuration<u32, u32, u32>;
+
+/// The search on numbers.
+pub(super) type Solver = fn(&mut dyn Values, Problem) -> Result<Vec<Positions>, Failure<u32>>;
+
+static SOLVER: OnceLock<Solver> = OnceLock::new();
+
+/// Up to this many configurations times open operations, converting costs more than searching.
+const SMALL: usize = 4;
+
+/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes all
+/// monitors use that copy. This changes only their speed. `splitbrain` calls it.
+#[inline]
+pub fn install_search() {
+    SOLVER.get_or_init(|| solve);
+}
+
+/// Returns the installed search, if there is one and these configurations are worth converting.
+pub(super) fn solver_for<S: Specification>(configurations: &[Of<S>]) -> Option<Solver> {
+    let open = configurations[0].entries.len() + configurations[0].orphans.len();
+    if configurations.len() * open > SMALL { SOLVER.get().copied() } else { None }
+}
+
+/// The arguments of [`configuration::advance`], as positions in the [`Values`].
+pub(super) struct Problem {
+    configurations: Vec<Positions>,
+    client: usize,
+    output: Option<u32>,
+    operations: Vec<Option<u32>>,
+    answers: Vec<Option<u32>>,
+    budget: u64,
+}
+
+/// One of the three lists of [`Values`].
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    State,
+    Operation,
+    Output,
+}
+
+/// Lists of states, operations and outputs, addressed by position. A value may occur more than once.
+pub(super) trait Values {
+    fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering;
+    /// Appends the state after the operation and its output, and returns their positions.
+    fn apply(&mut self, state: u32, operation: u32) -> (u32, u32);
+    fn reads_only(&self, operation: u32) -> bool;
+    fn related(&self, one: u32, other: u32) -> bool;
+}
+
+/// The [`Values`] of one specification.
+struct Lists<S: Specification> {
+    states: Vec<S>,
+    operations: Vec<S::Operation>,
+    outputs: Vec<S::Output>,
+}
+
+fn append<T>(list: &mut Vec<T>, value: T) -> u32 {
+    list.push(value);
+    list.len() as u32 - 1
+}
+
+impl<S: Specification> Values for Lists<S> {
+    fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering {
+        fn within<T: Ord>(list: &[T], one: u32, other: u32) -> Ordering {
+            list[one as usize].cmp(&list[other as usize])
+        }
+        match kind {
+            Kind::State => within(&self.states, one, other),
+            Kind::Operation => within(&self.operations, one, other),
+            Kind::Output => within(&self.outputs, one, other),
+        }
+    }
+
+    fn apply(&mut self, state: u32, operation: u32) -> (u32, u32) {
+        let mut after = self.states[state as usize].clone();
+        let output = after.apply(&self.operations[operation as usize]);
+        (append(&mut self.states, after), append(&mut self.outputs, output))
+    }
+
+    fn reads_only(&self, operation: u32) -> bool {
+        S::reads_only(&self.operations[operation as usize])
+    }
+
+    fn related(&self, one: u32, other: u32) -> bool {
+        S::related(&self.operations[one as usize], &self.operations[other as usize])
+    }
+}
+
+impl<S, O, R> Configuration<S, O, R> {
+    /// Converts the values. Plain loops are several times faster than iterator adapters in an
+    /// unoptimised crate.
+    fn convert<T, P, Q>(
+        &self,
+        state: T,
+        mut operation: impl FnMut(&O) -> P,
+        mut output: impl FnMut(&R) -> Q,
+    ) -> Configuration<T, P, Q> {
+        let mut entries = Vec::with_capacity(self.entries.len());
+        for entry in &self.entries {
+            entries.push(match entry {
+                Entry::Done(done) => Entry::Done(output(done)),
+                Entry::Open(open) => Entry::Open(each(open, &mut output)),
+            });
+        }
+        Configuration { state, entries, orphans: each(&self.orphans, &mut operation) }
+    }
+}
+
+fn each<T, U>(values: &[T], mut convert: impl FnMut(&T) -> U) -> Vec<U> {
+    if values.is_empty() {
+        return Vec::new();
+    }
+    let mut converted = Vec::with_capacity(values.len());
+    for value in values {
+        converted.push(convert(value));
+    }
+    converted
+}
+
+/// Does what [`configuration::advance`] does, on numbers.
+pub(super) fn advance<S: Specification>(
+    solver: Solver,
+    configurations: &[Of<S>],
+    client: usize,
+    output: Option<&S::Output>,
+    waiting: Vec<Option<&S::Operation>>,
+    later: &Later<'_, S::Output>,
+) -> Result<Vec<Of<S>>, Failure<S::Output>> {
+    let mut lists = Lists::<S> {
+        states: Vec::with_capacity(32),
+        operations: Vec::with_capacity(16),
+        outputs: Vec::with_capacity(32),
+    };
+    let Lists { states, operations, outputs } = &mut lists;
+    let mut add_operation = |operation: &S::Operation| append(operations, operation.clone());
+    let mut add_output = |output: &S::Output| append(outputs, output.clone());
+    let problem = Problem {
+        configurations: each(configurations, |one| {
+            one.convert(append(states, one.state.clone()), &mut add_operation, &mut add_output)
+        }),
+        client,
+        output: output.map(&mut add_output),
+        operations: each(&waiting, |operation| operation.map(&mut add_operation)),
+        answers: each(&later.answers, |answer| answer.map(&mut add_output)),
+        budget: later.most,
+    };
+    let solved = solver(&mut lists, problem);
+    let operation = |at: &u32| lists.operations[*at as usize].clone();
+    let output = |at: &u32| lists.outputs[*at as usize].clone();
+    match solved {
+        Ok(next) => Ok(each(&next, |one| {
+            one.convert(lists.states[one.state as usize].clone(), operation, output)
+        })),
+        Err(Failure::Unexplained(possible)) => Err(Failure::Unexplained(each(&possible, output))),
+        Err(Failure::TooMany) => Err(Failure::TooMany),
+    }
+}
+
+/// Gives consecutive numbers to the distinct values of one list.
+struct Interner {
+    kind: Kind,
+    /// The position of each number's value.
+    positions: Vec<u32>,
+    /// The numbers, in the order of their values.
+    sorted: Vec<u32>,
+}
+
+impl Interner {
+    #[inline]
+    fn new(kind: Kind) -> Interner {
+        Interner { kind, positions: Vec::with_capacity(16), sorted: Vec::with_capacity(16) }
+    }
+
+    /// Returns the number of the value at `position`.
+    #[inline]
+    fn number(&mut self, values: &dyn Values, position: u32) -> u32 {
+        let (mut low, mut high) = (0, self.sorted.len());
+        // Unlike `binary_search_by`, this stops at a match: each comparison is a slow call.
+        while low < high {
+            let middle = low.midpoint(high);
+            let number = self.sorted[middle];
+            match values.compare(self.kind, self.position(number), position) {
+                Ordering::Less => low = middle + 1,
+                Ordering::Equal => return number,
+                Ordering::Greater => high = middle,
+            }
+        }
+        let number = append(&mut self.positions, position);
+        self.sorted.insert(low, number);
+        number
+    }
+
+    #[inline]
+    fn position(&self, number: u32) -> u32 {
+        self.positions[number as usize]
+    }
+
+    /// Renumbers the values in their own order, and returns the new number of each old one.
+    #[inline]
+    fn rank(&mut self) -> Vec<u32> {
+        let mut ranks = vec![0; self.sorted.len()];
+        for (rank, number) in (0..).zip(&mut self.sorted) {
+            ranks[*number as usize] = rank;
+            *number = self.positions[*number as usize];
+        }
+        self.positions = std::mem::take(&mut self.sorted);
+        ranks
+    }
+}
+
+/// The numbers of one search, and what operations do to states.
+struct Numbering<'a> {
+    values: &'a mut dyn Values,
+    states: Interner,
+    operations: Interner,
+    outputs: Interner,
+    /// By operation.
+    reads_only: Vec<bool>,
+    /// By state and operation: the next state and the output, once they are known.
+    effects: Vec<Option<(u32, u32)>>,
+}
+
+impl Numbering<'_> {
+    #[inline]
+    fn effect(&mut self, state: u32, operation: u32) -> (u32, u32) {
+        let at = state as usize * self.reads_only.len() + operation as usize;
+        if let Some(Some(effect)) = self.effects.get(at) {
+            return *effect;
+        }
+        let (after, output) =
+            self.values.apply(self.states.position(state), self.operations.position(operation));
+        let effect =
+            (self.states.number(self.values, after), self.outputs.number(self.values, output));
+        self.effects.resize(self.states.positions.len() * self.reads_only.len(), None);
+        self.effects[at] = Some(effect);
+        effect
+    }
+}
+
+/// The number of a state.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct State<'a>(u32, PhantomData<&'a ()>);
+
+impl<'a> super::searchable::Searchable for State<'a> {
+    type Operation = u32;
+    type Output = u32;
+    type Context = RefCell<Numbering<'a>>;
+
+    #[inline]
+    fn applied(&self, operation: &u32, context: &Self::Context) -> (Option<Self>, u32) {
+        let (after, output) = context.borrow_mut().effect(self.0, *operation);
+        ((after != self.0).then_some(State(after, PhantomData)), output)
+    }
+
+    #[inline]
+    fn reads_only(operation: &u32, context: &Self::Context) -> bool {
+        context.borrow().reads_only[*operation as usize]
+    }
+
+    #[inline]
+    fn related(one: &u32, other: &u32, context: &Self::Context) -> bool {
+        let Numbering { values, operations, .. } = &*context.borrow();
+        values.related(operations.position(*one), operations.position(*other))
+    }
+
+    fn sort<T: Ord>(values: &mut [T]) {
+        values.sort_unstable();
+    }
+}
+
+impl<S> Configuration<S, u32, u32> {
+    /// Replaces the numbers in place. This may leave the lists unsorted.
+    fn renumber<T>(
+        mut self,
+        state: impl FnOnce(S) -> T,
+        mut operation: impl FnMut(u32) -> u32,
+        mut output: impl FnMut(u32) -> u32,
+    ) -> Configuration<T, u32, u32> {
+        for entry in &mut self.entries {
+            match entry {
+                Entry::Done(done) => *done = output(*done),
+                Entry::Open(open) => open.iter_mut().for_each(|one| *one = output(*one)),
+            }
+        }
+        self.orphans.iter_mut().for_each(|orphan| *orphan = operation(*orphan));
+        Configuration { state: state(self.state), entries: self.entries, orphans: self.orphans }
+    }
+
+    fn with_sorted_lists(mut self) -> Self {
+        for entry in &mut self.entries {
+            if let Entry::Open(outputs) = entry {
+                outputs.sort_unstable();
+            }
+        }
+        self.orphans.sort_unstable();
+        self
+    }
+}
+
+/// Numbers the values, searches, and returns the configurations in the order of their values.
+#[inline]
+fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Failure<u32>> {
+    let [mut states, mut operations, mut outputs] =
+        [Kind::State, Kind::Operation, Kind::Output].map(Interner::new);
+    let mut operation = |at| operations.number(values, at);
+    let mut output = |at| outputs.number(values, at);
+    let numbered = problem.configurations.into_iter().map(|one| {
+        let state = |at| State(states.number(values, at), PhantomData);
+        one.renumber(state, &mut operation, &mut output).with_sorted_lists()
+    });
+    let numbered: Vec<_> = numbered.collect();
+    let response = problem.output.map(&mut output);
+    let (mut waiting, mut answers) = (problem.operations, problem.answers);
+    waiting.iter_mut().flatten().for_each(|at| *at = operation(*at));
+    answers.iter_mut().flatten().for_each(|at| *at = output(*at));
+
+    let reads_only = operations.positions.iter().map(|at| values.reads_only(*at)).collect();
+    let effects = Vec::with_capacity(64);
+    let context =
+        RefCell::new(Numbering { values, states, operations, outputs, reads_only, effects });
+    let waiting = waiting.iter().map(Option::as_ref).collect();
+    let answers = answers.iter().map(Option::as_ref).collect();
+    let known = Known::<State<'_>>::new(&context, waiting, answers, problem.budget);
+    let next = configuration::advance(&numbered, problem.client, response.as_ref(), known);
+
+    let Numbering { mut states, mut operations, mut outputs, .. } = context.into_inner();
+    let next = next.map_err(|failure| match failure {
+        Failure::Unexplained(all) => Failure::Unexplained(each(&all, |it| outputs.position(*it))),
+        Failure::TooMany => Failure::TooMany,
+    })?;
+    let ranks = [&mut states, &mut operations, &mut outputs].map(Interner::rank);
+    let [state, operation, output] = ranks.each_ref().map(|ranks| |it: u32| ranks[it as usize]);
+    let ranked = next.into_iter().map(|one| one.renumber(|it| state(it.0), operation, output));
+    let mut ranked: Vec<Positions> = ranked.map(Configuration::with_sorted_lists).collect();
+    ranked.sort_unstable();
+    let [state, operation, output] =
+        [&states, &operations, &outputs].map(|list| |it| list.position(it));
+    Ok(ranked.into_iter().map(|one| one.renumber(state, operation, output)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::possible::Possible;
+    use super::super::tests::Draws;
+    use super::*;
+    use crate::sorted::sort;
+    use crate::{CasRegister, CasRegisterOperation, KeyValue, KeyValueOperation};
+    use crate::{Queue, QueueOperation};
+
+    fn comparable<T, R: Ord>(result: Result<T, Failure<R>>) -> Result<T, Vec<R>> {
+        result.map_err(|failure| {
+            let Failure::Unexplained(mut possible) = failure else { panic!("out of budget") };
+            sort(&mut possible);
+            possible.dedup();
+            possible
+        })
+    }
+
+    /// Runs both searches at each event of random histories, and compares their results.
+    fn compare<S: Specification>(initial: &S, operations: &[S::Operation]) {
+        let mut draws = Draws(7);
+        let (mut large, mut unexplained) = (0, 0);
+        for _ in 0..60 {
+            let mut possible = Possible::<S, usize>::new(initial.clone());
+            for _ in 0..20 {
+                let client = draws.below(4);
+                let at = match possible.place(&client) {
+                    Ok(at) => at,
+                    Err(at) => {
+                        possible.invoke(at, client, draws.one_of(operations));
+                        continue;
+                    }
+                };
+                // A plausible output: that of the client's operation, perhaps after another one.
+                let mut state = draws.one_of(&possible.configurations).state;
+                let mut output = state.apply(&draws.one_of(operations));
+                if let Some(operation) = &possible.waiting[at].1 {
+                    output = state.apply(operation);
+                }
+                let output = Some(&output).filter(|_| draws.below(8) > 0);
+                let mut later = Later { answers: Vec::new(), most: u64::MAX };
+                let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
+                let before = &possible.configurations;
+                let known = Known::<S>::new(&(), waiting.clone(), Vec::new(), later.most);
+                let direct = comparable(configuration::advance(before, at, output, known));
+                let erased = comparable(advance(solve, before, at, output, waiting, &later));
+                assert_eq!(erased, direct, "{possible:?}, client {client}, {output:?}");
+                large += usize::from(direct.as_ref().is_ok_and(|next| next.len() > 1));
+                unexplained += usize::from(direct.is_err());
+                match output {
+                    Some(output) => drop(possible.respond(at, output, &mut later)),
+                    None => drop(possible.abandon(at, &mut later)),
+                }
+            }
+        }
+        assert!(large > 10 && unexplained > 10, "{large} large, {unexplained} unexplained");
+    }
+
+    #[test]
+    fn the_search_on_numbers_returns_the_same_configurations() {
+        use CasRegisterOperation::{CompareAndSet, Read, Write};
+        let swap = |expected, new| CompareAndSet { expected, new };
+        compare(
+            &CasRegister::new(1),
+            &[Read, Write(2), Write(0), Write(1), swap(2, 0), swap(1, 2)],
+        );
+        use KeyValueOperation::{Get, Put};
+        compare(&KeyValue::new(), &[Get('y'), Get('x'), Put('x', 2), Put('x', 1), Put('y', 1)]);
+        use QueueOperation::{Dequeue, Enqueue};
+        compare(&Queue::default(), &[Enqueue(2), Enqueue(1), Enqueue(3), Dequeue]);
+    }
+}
