@@ -1,6 +1,8 @@
 //! States that differ only in the names of nodes are stored once, and counted as often as there are: a search says the
 //! same as one that stores them all. Where names matter, it finds that out, and says the same, too.
 
+mod declared;
+
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::explore::{Exploration, Limits, Symmetry, explore};
 use splitbrain::report::ExploreReport;
@@ -438,9 +440,14 @@ fn it_is_noticed_where_names_matter() {
         let explored = explored_both_ways(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
         let alike = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+        // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
+        let nodes_differ = ["answer", "defers"].contains(&why);
         match alike.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
-                assert!(reason.contains(why), "{name}: {reason}");
+                assert!(nodes_differ && reason.contains(why), "{name}: {reason}");
+            }
+            Verdict::Inconclusive { why: reason, .. } => {
+                assert!(!nodes_differ && reason.contains(why), "{name}: {reason}");
             }
             other => assert!(!explored.found.is_empty(), "{name}: {other}"),
         }

@@ -4,7 +4,8 @@
 //! question, then the next one, renamed, is what n1 comes to by the answer to the renamed question. So each
 //! handler is called by all names, which takes no more calls than to search all states. The answers say
 //! what states and messages become by other names. And they are the proof: whatever is reached in two ways
-//! must have been renamed alike. Where it is not, names matter, and the search ends with a sentence that says where.
+//! must have been renamed alike. Where it is not, the proof has failed, and the search ends with an
+//! error that says where. That is no evidence that nodes differ: see [`asymmetry`](super::asymmetry).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,16 +14,17 @@ use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::Rows;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
 use crate::explore::packed::symmetry::least_forms::LeastForms;
+use crate::explore::packed::symmetry::matching::{names_a_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
-use crate::explore::packed::trace::StepNumbers;
+use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Violation;
 use crate::system::situation::{MailFate, Situation};
-use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
+use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
 /// What the values behind the numbers become by other names.
 pub(crate) struct OtherNames {
@@ -129,9 +131,16 @@ impl Values<'_> {
     /// Whether what the engine itself sees of a local state is the same by any name.
     fn look_alike(&self, at: usize, local: u32) -> Result<(), String> {
         let one = self.places[at].local(local);
-        for (to, local, _) in self.renamed(at, local) {
+        let has_names = one.timers.iter().any(|(timer, _)| names_a_node(timer));
+        for (to, local, by) in self.renamed(at, local) {
             let other = self.places[to].local(local);
-            if (one.up, one.clock, &one.timers) != (other.up, other.clock, &other.timers) {
+            let same_timers = match has_names {
+                true => {
+                    timers_match(self.scenario, one, &self.names().group.renaming(by).nodes, other)
+                }
+                false => one.timers == other.timers,
+            };
+            if (one.up, one.clock) != (other.up, other.clock) || !same_timers {
                 return Err(format!("n{at} sets {:?}, and n{to} {:?}", one.timers, other.timers));
             }
             let includes = |at, node| self.scenario.includes_node(NodeId::at(at), node);
@@ -165,18 +174,24 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// The same thing that happens, to another node by another name.
-    fn cause_renamed(&mut self, at: usize, cause: u32, by: u16) -> u32 {
-        let OtherNames { group, letters, .. } = self.names();
-        let renamed = match &self.calls[at].causes[cause] {
+    /// Returns what a cause in a local state becomes under a renaming.
+    fn cause_renamed(&self, at: usize, local: u32, cause: &Cause, by: u16) -> Cause {
+        let OtherNames { group, locals, letters, .. } = self.names();
+        match cause {
             Cause::Letter(letter) => Cause::Letter(letters.image(group, at, *letter, by)),
             Cause::Input(input) => {
                 Cause::Input(input_renamed(self.scenario, group.renaming(by), *input))
             }
+            Cause::Timer(timer) if by > 0 => {
+                let there =
+                    self.places[group.node(by, at)].local(locals.image(group, at, local, by));
+                let image = timer_image(timer, &group.renaming(by).nodes, there);
+                Cause::Timer(
+                    there.timers[image.expect("`look_alike` matched the timers")].0.clone(),
+                )
+            }
             same @ (Cause::Timer(_) | Cause::Other(_)) => same.clone(),
-        };
-        let to = group.node(by, at);
-        self.calls[to].causes.number_of(renamed)
+        }
     }
 
     /// Calls a handler by all names, and learns from the answers what they become.
@@ -188,25 +203,31 @@ impl Values<'_> {
         cause: u32,
     ) -> Result<(), String> {
         let group = Arc::clone(&self.names().group);
-        // By renaming: the node asked, where its answers begin, and how many there are.
+        // By renaming: the node asked, and where its answers begin.
         let mut asked = Vec::with_capacity(group.len());
+        let (_, count) = self.answers_of(tables, at, local, cause);
         for by in 0..group.len() as u16 {
-            let (to, cause) = (group.node(by, at), self.cause_renamed(at, cause, by));
-            let local = self.names().locals.image(&group, at, local, by);
-            let (first, count) = self.answers_of(tables, to, local, cause);
-            asked.push((to, first, count));
+            let to = group.node(by, at);
+            let renamed = self.cause_renamed(at, local, &self.calls[at].causes[cause], by);
+            let renamed = self.calls[to].causes.number_of(renamed);
+            let there = self.names().locals.image(&group, at, local, by);
+            let (first, other_count) = self.answers_of(tables, to, there, renamed);
+            if other_count != count {
+                return Err(self.differs_there(at, local, cause, to, "it has other choices"));
+            }
+            asked.push((to, first));
         }
-        let (_, _, count) = asked[0];
-        if let Some((to, ..)) = asked.iter().find(|(.., other)| *other != count) {
-            return Err(self.differs_there(at, local, cause, *to, "it has other choices"));
-        }
+        let partners = (count > 1).then(|| self.pair_answers(&group, &asked, count));
         for nth in 0..count {
-            let learned = self.learn_from(&group, at, &asked, nth);
+            let partner = |by: usize| partners.as_ref().map_or(nth, |it| it[by][nth as usize]);
+            let answers = asked.iter().enumerate();
+            let answers: Vec<_> =
+                answers.map(|(by, (to, first))| (*to, first + partner(by))).collect();
+            let learned = self.learn_from(&group, at, &answers);
             learned.map_err(|(by, how)| {
                 self.differs_there(at, local, cause, group.node(by, at), how)
             })?;
-            let HandlerAnswer { local, sent, .. } =
-                &self.calls[at].answers[(asked[0].1 + nth) as usize];
+            let HandlerAnswer { local, sent, .. } = &self.calls[at].answers[answers[0].1 as usize];
             self.look_alike(at, *local)?;
             sent.iter().try_for_each(|(to, letter)| self.await_alike(*to as usize, *letter))?;
         }
@@ -229,12 +250,10 @@ impl Values<'_> {
         &mut self,
         group: &Group,
         at: usize,
-        asked: &[(usize, u32, u32)],
-        nth: u32,
+        answers: &[(usize, u32)],
     ) -> Result<(), (u16, &'static str)> {
-        let answer =
-            |(to, first, _): &(usize, u32, u32)| &self.calls[*to].answers[(first + nth) as usize];
-        let answers: Vec<&HandlerAnswer> = asked.iter().map(answer).collect();
+        let answer = |(to, number): &(usize, u32)| &self.calls[*to].answers[*number as usize];
+        let answers: Vec<&HandlerAnswer> = answers.iter().map(answer).collect();
         for (by, other) in (0..).zip(&answers) {
             if other.note != answers[0].note || other.panicked() != answers[0].panicked() {
                 return Err((by, "it reaches other goals, or panics"));
@@ -533,25 +552,51 @@ impl Values<'_> {
         else {
             return whole;
         };
-        let (at, renaming) = (step.node, group.renaming(step.by));
-        let to = group.node(step.by, at);
-        let letter = |fate: MailFate, letter: u32| {
-            let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
-            fate.of(letter.from, letter.message.clone())
+        let (at, to) = (step.node, group.node(step.by, step.node));
+        let cause = match self.calls[at].actions[step.action as usize] {
+            ActionKind::Letter(MailFate::Deliver, letter) => Cause::Letter(letter),
+            ActionKind::Letter(fate, letter) => {
+                let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
+                return AnyStep::new(NodeId::at(to), fate.of(letter.from, letter.message.clone()));
+            }
+            ActionKind::Call(cause) => self.calls[at].causes[cause].clone(),
         };
-        let act = match self.calls[at].actions[step.action as usize] {
-            ActionKind::Letter(fate, number) => letter(fate, number),
-            ActionKind::Call(cause) => match &self.calls[at].causes[cause] {
-                Cause::Letter(number) => letter(MailFate::Deliver, *number),
-                Cause::Input(input) => {
-                    let input = input_renamed(self.scenario, renaming, *input);
-                    let (client, _, input) = self.inputs[input as usize].clone();
-                    AnyAct::Input { client, input }
-                }
-                Cause::Timer(_) | Cause::Other(_) => whole.act,
-            },
+        let (local, _) = self.places[at].parts(step.slot);
+        let renamed = self.cause_renamed(at, local, &cause, step.by);
+        let number = self.calls[to].causes.find(&renamed).expect("it was called by all names");
+        let mut there = self.seen_step(NodeId::at(to), number);
+        if step.nth != UNCHOSEN {
+            // The same answer may take other choices under another name.
+            let answer = &self.known_answers(at, local, &cause)[step.nth as usize];
+            let local = self.names().locals.image(group, at, local, step.by);
+            let others = self.known_answers(to, local, &renamed);
+            let mut others = [&others[step.nth as usize]].into_iter().chain(others);
+            let image = others.find(|other| self.is_image(at, answer, step.by, other));
+            there.choices = image.expect("the proof paired the answers").choices.to_vec();
+        }
+        there
+    }
+
+    /// The answers of a handler call that has been made.
+    fn known_answers(&self, at: usize, local: u32, cause: &Cause) -> &[HandlerAnswer] {
+        let calls = &self.calls[at];
+        let known = calls.causes.find(cause).and_then(|cause| calls.known.get(local, cause));
+        let (first, count) = calls.ranges[known.expect("it was called by all names") as usize];
+        &calls.answers[first as usize..][..count as usize]
+    }
+
+    /// Returns whether `other` is what an answer of the node `at` becomes under a renaming.
+    fn is_image(&self, at: usize, answer: &HandlerAnswer, by: u16, other: &HandlerAnswer) -> bool {
+        let OtherNames { group, locals, letters, observations, .. } = self.names();
+        let image = |&(to, letter): &(u32, u32)| {
+            (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
         };
-        AnyStep { act, node: NodeId::at(to), ..whole }
+        let mut sent: [Vec<_>; 2] = [answer.sent.iter().map(image).collect(), other.sent.to_vec()];
+        sent.iter_mut().for_each(|sent| sent.sort_by_key(|(to, _)| *to));
+        locals.image(group, at, answer.local, by) == other.local
+            && observations.image(group, 0, answer.observed, by) == other.observed
+            && (answer.note, answer.panicked()) == (other.note, other.panicked())
+            && sent[0] == sent[1]
     }
 }
 

@@ -8,9 +8,11 @@
 //! Which nodes are interchangeable is found out by short searches, two nodes at a time. Where names matter
 //! only later, the search begins anew without them: nothing is lost but time.
 
+mod asymmetry;
 pub(super) mod by_all_names;
 pub(super) mod group;
 pub(super) mod least_forms;
+mod matching;
 mod once_calm;
 pub(super) mod orbits;
 
@@ -19,6 +21,7 @@ use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::level::Core;
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::symmetry::asymmetry::Asymmetry;
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
 use crate::explore::packed::symmetry::least_forms::{Least, LeastAsleep};
 use crate::explore::packed::team::Worker;
@@ -89,7 +92,9 @@ pub(super) fn explored(
     }
 }
 
-/// Explores with the nodes taken for interchangeable that [`Limits::alike`] names. That two are not is a violation.
+/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them behave
+/// differently is a violation. If the proof merely fails, the result says why, and the caller reports
+/// that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
 pub(super) fn explored_alike(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -113,7 +118,11 @@ pub(super) fn explored_alike(
     explored_with(scenario, limits, observer, &exchanges).or_else(|reason| {
         let explored = by_waypoints::<Packed<'_>>(scenario, limits, observer)?;
         let mut explored = told_apart(explored, &reason);
-        if explored.found.is_empty() {
+        if explored.found.is_empty()
+            && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
+        {
+            let reason =
+                format!("{}; the proof failed here: {reason}", scenario.in_names(&evidence));
             let violation = Violation { invariant: "interchangeable".to_string(), reason };
             explored.amend(|evidence| evidence.violation = Some(violation));
         }

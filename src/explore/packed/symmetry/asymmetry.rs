@@ -1,0 +1,265 @@
+//! Looks for evidence that two nodes behave differently, after a proof of their symmetry has failed.
+//!
+//! A failed proof shows little: it guesses which states, messages, timers and choices correspond, and it
+//! also compares invariants, goals and bounds. The evidence here needs no such guess. It uses only what is
+//! visible without looking into a value: the node and kind of a step, the sender of the message that it
+//! handles, the receivers of those that it sends, the number of its events, and whether it panics.
+//!
+//! If two nodes are symmetric, then every run has a mirror image: a run that looks the same with the two
+//! exchanged. This module follows random runs, each with *all* of its mirror images. A step that leaves
+//! none is the evidence.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rand_chacha::ChaCha8Rng;
+use splitbrain_invariants::interrupt::poll;
+
+use crate::explore::packed::symmetry::group::Renaming;
+use crate::explore::packed::symmetry::matching::renamed_text;
+use crate::protocol::choices::Chooser;
+use crate::protocol::node::Node;
+use crate::protocol::{ClientId, NodeId};
+use crate::random::{Purpose, below, stream};
+use crate::system::situation::Situation;
+use crate::system::starts::{Start, starts_in_at_most};
+use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld};
+use crate::words::many;
+
+/// The most handler calls of the whole search.
+const CALLS: u32 = 100_000;
+
+/// The most calls spent on shorter evidence once some is found.
+const CALLS_TO_SHORTEN: u32 = 5_000;
+
+/// The most steps of one run.
+const STEPS: usize = 100;
+
+/// The most mirror images of one run. A run that has more is given up.
+const MIRRORS: usize = 256;
+
+/// Why nodes that were declared symmetric could not be treated as such.
+pub(super) enum Asymmetry {
+    /// Two of them behave differently. Holds the evidence.
+    Differs(String),
+    /// The proof failed, and nothing shows that they differ.
+    Unproved,
+}
+
+impl Asymmetry {
+    /// Looks for a run that has no mirror image under one of `exchanges`.
+    pub(super) fn find(scenario: &AnyScenario, exchanges: &[Renaming]) -> Asymmetry {
+        let mut search = MirrorSearch {
+            scenario,
+            out: scenario.outbox(),
+            random: stream(0, 0, Purpose::Run),
+            calls_left: CALLS,
+        };
+        let Some(starts) = search.starts() else { return Asymmetry::Unproved };
+        let (mut found, mut most_steps) = (Asymmetry::Unproved, STEPS);
+        for exchange in exchanges.iter().cycle() {
+            if search.spend().is_none() {
+                break;
+            }
+            if let Some((steps, evidence)) = search.follow(&starts, &exchange.nodes, most_steps) {
+                (found, most_steps) = (Asymmetry::Differs(evidence), steps - 1);
+                search.calls_left = search.calls_left.min(CALLS_TO_SHORTEN);
+            }
+        }
+        found
+    }
+}
+
+/// What a step does, as far as that is visible without looking into values.
+#[derive(PartialEq, Eq)]
+enum VisibleEffect {
+    Panics,
+    Returns { receivers: Vec<NodeId>, events: usize },
+}
+
+impl VisibleEffect {
+    fn renamed(&self, names: &[u8]) -> VisibleEffect {
+        let VisibleEffect::Returns { receivers, events } = self else {
+            return VisibleEffect::Panics;
+        };
+        let mut receivers: Vec<_> = receivers.iter().map(|to| NodeId(names[to.index()])).collect();
+        receivers.sort_unstable();
+        VisibleEffect::Returns { receivers, events: *events }
+    }
+
+    fn in_words(&self) -> String {
+        let VisibleEffect::Returns { receivers, events } = self else {
+            return "panics".to_string();
+        };
+        let receivers: Vec<String> = receivers.iter().map(NodeId::to_string).collect();
+        let sends = match receivers.is_empty() {
+            true => "nothing".to_string(),
+            false => format!("to {}", receivers.join(", ")),
+        };
+        format!("sends {sends} and emits {}", many(*events, "event"))
+    }
+}
+
+/// A step with its choices, what it does, and the global state after it.
+type VisibleStep = (AnyStep, VisibleEffect, AnyWorld);
+
+struct MirrorSearch<'a> {
+    scenario: &'a AnyScenario,
+    out: AnyOutbox,
+    random: ChaCha8Rng,
+    calls_left: u32,
+}
+
+impl MirrorSearch<'_> {
+    fn spend(&mut self) -> Option<()> {
+        poll();
+        self.calls_left = self.calls_left.checked_sub(1)?;
+        Some(())
+    }
+
+    fn one_of<T>(&mut self, mut all: Vec<T>) -> Option<T> {
+        let count = Some(all.len() as u64).filter(|count| *count > 0)?;
+        Some(all.swap_remove(below(&mut self.random, count) as usize))
+    }
+
+    /// Calls a handler with every combination of choices. Returns `None` if that is not possible: the
+    /// budget is spent, or the handler samples, so that its alternatives are unknown.
+    fn with_all_choices<T>(&mut self, mut call: impl FnMut(&mut AnyOutbox) -> T) -> Option<Vec<T>> {
+        let (mut results, mut next) = (Vec::new(), Some(Vec::new()));
+        while let Some(script) = next {
+            self.spend()?;
+            self.out.choices.chooser = Chooser::Script(script);
+            results.push(call(&mut self.out));
+            if self.out.choices.made.iter().any(|choice| choice.of == 0) {
+                return None;
+            }
+            next = self.out.choices.next_script();
+        }
+        Some(results)
+    }
+
+    /// Returns all initial states, or `None` if they cannot be listed.
+    fn starts(&mut self) -> Option<Vec<Situation>> {
+        let scenario = self.scenario;
+        starts_in_at_most(scenario, MIRRORS).then_some(())?;
+        for me in scenario.node_ids() {
+            let clock = scenario.first_clock(me);
+            self.with_all_choices(|out| Node::start(&scenario.protocol, me, clock, out))?;
+        }
+        let starts = Start::all(scenario).into_iter();
+        starts.map(|start| start.here.panicked.is_none().then_some(start.here)).collect()
+    }
+
+    fn results(&mut self, world: &AnyWorld, step: &AnyStep) -> Option<Vec<VisibleStep>> {
+        let scenario = self.scenario;
+        self.with_all_choices(|out| {
+            let mut next = world.clone();
+            let effect = match next.apply(scenario, step, out) {
+                Err(_) => VisibleEffect::Panics,
+                Ok(()) => {
+                    let mut receivers: Vec<NodeId> = out.sends.iter().map(|(to, _)| *to).collect();
+                    receivers.sort_unstable();
+                    VisibleEffect::Returns { receivers, events: out.events.len() }
+                }
+            };
+            (AnyStep { choices: out.choices.taken(), ..step.clone() }, effect, next)
+        })
+    }
+
+    /// Follows one random run within the scenario's bounds. If it loses all mirror images, returns its
+    /// length and its description.
+    fn follow(
+        &mut self,
+        starts: &[Situation],
+        names: &[u8],
+        most_steps: usize,
+    ) -> Option<(usize, String)> {
+        let scenario = self.scenario;
+        let mut here = self.one_of(starts.iter().collect())?.clone();
+        let mut mirrors: BTreeSet<AnyWorld> = starts.iter().map(|it| it.world.clone()).collect();
+        let mut run = Vec::new();
+        while run.len() < most_steps && mirrors.len() <= MIRRORS {
+            let mut steps = here.acts(scenario, &mut BTreeSet::new());
+            steps.retain(|step| can_be_mirrored(scenario, step, names));
+            let step = self.one_of(steps)?;
+            let results = self.results(&here.world, &step)?;
+            let (step, effect, world) = self.one_of(results)?;
+            let wanted = effect.renamed(names);
+            for mirror in std::mem::take(&mut mirrors) {
+                for image in images(scenario, &mirror, &step, names) {
+                    let results = self.results(&mirror, &image)?.into_iter();
+                    mirrors.extend(results.filter(|it| it.1 == wanted).map(|(.., world)| world));
+                }
+            }
+            if let Ok(Some(ledger)) = here.ledger.after(scenario, &step) {
+                here.ledger = Arc::new(ledger);
+            }
+            run.push(step);
+            if mirrors.is_empty() {
+                return Some((run.len(), evidence(&run, &effect, names)));
+            }
+            if effect == VisibleEffect::Panics || !scenario.includes(&world) {
+                break;
+            }
+            here.world = world;
+        }
+        None
+    }
+}
+
+/// Returns whether a missing mirror image of the step would be due to the nodes. An input that names a
+/// node needs a counterpart in the workload. Lost and duplicated messages say nothing about nodes.
+fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, names: &[u8]) -> bool {
+    match &step.act {
+        AnyAct::Drop { .. } | AnyAct::Duplicate { .. } => false,
+        AnyAct::Input { input, .. } => {
+            let renamed = renamed_text(input, names);
+            let mut inputs = scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+            inputs.any(|(_, other)| renamed_text(other, &[]) == renamed)
+        }
+        _ => true,
+    }
+}
+
+/// Returns every step in `mirror` that may correspond to `step`: any message from the renamed sender,
+/// any timer, or any input. Bounds and timing assumptions belong to the scenario, so they are ignored.
+fn images(scenario: &AnyScenario, mirror: &AnyWorld, step: &AnyStep, names: &[u8]) -> Vec<AnyStep> {
+    let me = NodeId(names[step.node.index()]);
+    let node = &mirror.nodes[me.index()];
+    let acts: Vec<AnyAct> = match &step.act {
+        AnyAct::Deliver { from, .. } => {
+            let from = NodeId(names[from.index()]);
+            let mail = mirror.mail[me.index()].deliverable(scenario.links);
+            mail.filter(|it| {
+                it.from == from && node.takes(&scenario.protocol, me, from, &it.message)
+            })
+            .map(|it| AnyAct::Deliver { from, message: it.message.clone() })
+            .collect()
+        }
+        AnyAct::Timeout(_) => {
+            node.timers.iter().map(|(it, _)| AnyAct::Timeout(it.clone())).collect()
+        }
+        AnyAct::Input { .. } => {
+            let inputs = scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+            inputs
+                .filter(|(_, input)| node.accepts(&scenario.protocol, me, input))
+                .map(|(_, input)| AnyAct::Input { client: ClientId(0), input: input.clone() })
+                .collect()
+        }
+        same => vec![same.clone()],
+    };
+    acts.into_iter().map(|act| AnyStep::new(me, act)).collect()
+}
+
+fn evidence(run: &[AnyStep], last: &VisibleEffect, names: &[u8]) -> String {
+    let exchanged = (0..).zip(names).filter(|(node, name)| node != *name);
+    let exchanged: Vec<String> = exchanged.map(|(node, _)| NodeId(node).to_string()).collect();
+    let steps: Vec<String> = run.iter().map(|step| format!("`{step}`")).collect();
+    format!(
+        "{} behave differently: the run {} is possible and its last step {}, but no run does the same \
+         with the two exchanged",
+        exchanged.join(" and "),
+        steps.join(", "),
+        last.in_words()
+    )
+}

@@ -1,0 +1,176 @@
+//! Guesses which timers and which choices correspond to each other when nodes are renamed.
+//!
+//! A timer `Retry(n1)` corresponds to `Retry(n2)`, and the first alternative of `out.pick(&peers)` at one
+//! node may be the last at another. The guesses come from the node names in `Debug` output. No verdict
+//! rests on them: [`by_all_names`](super::by_all_names) checks each, and a wrong one fails the proof.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+
+use crate::explore::packed::symmetry::group::Group;
+use crate::explore::packed::values::{HandlerAnswer, Values};
+use crate::protocol::NodeId;
+use crate::system::untyped::{AnyNode, AnyScenario, Value};
+
+/// Returns the `Debug` output of a value with its nodes renamed. Entries in braces are sorted, because
+/// renaming changes the order of sets and maps. Nodes beyond `names` keep their names.
+pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
+    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+    // For each open bracket: the text up to it, and the entries after it.
+    let mut open: Vec<(String, Vec<String>)> = Vec::new();
+    let mut text = String::new();
+    for piece in format!("{value:?}").split_inclusive(|letter| !is_letter(letter)) {
+        let word = piece.trim_end_matches(|letter| !is_letter(letter));
+        match NodeId::printed(word).and_then(|node| names.get(node.index())) {
+            Some(name) => text += &NodeId(*name).to_string(),
+            None => text += word,
+        }
+        match (&piece[word.len()..], open.last_mut()) {
+            (" ", _) => {}
+            (sign @ ("(" | "[" | "{"), _) => {
+                open.push((std::mem::take(&mut text) + sign, Vec::new()));
+            }
+            (",", Some((_, entries))) => entries.push(std::mem::take(&mut text)),
+            (sign @ (")" | "]" | "}"), Some((before, entries))) => {
+                entries.push(text);
+                if sign == "}" {
+                    entries.sort();
+                }
+                text = format!("{before}{}{sign}", entries.join(","));
+                open.pop();
+            }
+            (sign, _) => text += sign,
+        }
+    }
+    open.into_iter().map(|(before, entries)| before + &entries.join(",")).collect::<String>()
+        + &text
+}
+
+/// Returns whether the `Debug` output of a value names a node.
+pub(super) fn names_a_node(value: &dyn Debug) -> bool {
+    let text = format!("{value:?}");
+    let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    words.any(|word| NodeId::printed(word).is_some())
+}
+
+/// Returns the position among the timers of `other` of what `timer` becomes under `names`.
+pub(super) fn timer_image(timer: &Value, names: &[u8], other: &AnyNode) -> Option<usize> {
+    let mut timers = other.timers.iter().map(|(timer, _)| timer);
+    if !names_a_node(timer) {
+        return timers.position(|it| it == timer);
+    }
+    let renamed = renamed_text(timer, names);
+    timers.position(|it| renamed_text(it, &[]) == renamed)
+}
+
+/// Returns whether the timers of `one` correspond one to one to those of `other`, with the same delays,
+/// bounds and timing assumptions.
+pub(super) fn timers_match(
+    scenario: &AnyScenario,
+    one: &AnyNode,
+    names: &[u8],
+    other: &AnyNode,
+) -> bool {
+    let mut unmatched = vec![true; other.timers.len()];
+    let matches = |(timer, delay): &(Value, _)| {
+        let Some(at) = timer_image(timer, names, other) else { return false };
+        let (image, image_delay) = &other.timers[at];
+        std::mem::take(&mut unmatched[at])
+            && delay == image_delay
+            && scenario.timers.iter().all(|rule| rule.of.include(timer) == rule.of.include(image))
+            && (0..scenario.patience.len()).all(|rule| {
+                scenario.is_held_back(rule, timer) == scenario.is_held_back(rule, image)
+            })
+    };
+    one.timers.len() == other.timers.len() && one.timers.iter().all(matches)
+}
+
+/// Returns, for each of `keys`, the position of an equal one among `others`, using each once. Equal
+/// keys keep their order.
+fn pair_equal<K: Ord>(keys: &[K], others: &[K]) -> Option<Vec<u32>> {
+    let order = |keys: &[K]| {
+        let mut order: Vec<usize> = (0..keys.len()).collect();
+        order.sort_by_key(|at| &keys[*at]);
+        order
+    };
+    let mut positions = vec![0; keys.len()];
+    for (one, other) in order(keys).into_iter().zip(order(others)) {
+        if keys[one] != others[other] {
+            return None;
+        }
+        positions[one] = other as u32;
+    }
+    Some(positions)
+}
+
+impl Values<'_> {
+    /// Pairs the answers of one handler call with those of the same call under each renaming.
+    ///
+    /// `calls` has, by renaming, the node and the number of its first answer. Each has `count` answers.
+    /// Returns, by renaming, the position of the partner of each answer of the first call. Answers are
+    /// paired by their text, or else by the receivers of their messages, or else in order.
+    pub(super) fn pair_answers(
+        &self,
+        group: &Group,
+        calls: &[(usize, u32)],
+        count: u32,
+    ) -> Vec<Vec<u32>> {
+        let back = |by: usize| &group.renaming(group.inverse(by as u16)).nodes;
+        let answers = |by: usize| {
+            let (at, first) = calls[by];
+            self.calls[at].answers[first as usize..][..count as usize].iter()
+        };
+        let sent_to = |by| answers(by).map(|it| receivers(it, back(by))).collect::<Vec<_>>();
+        let texts = |by: usize| -> Vec<String> {
+            answers(by).map(|it| self.answer_text(calls[by].0, it, back(by))).collect()
+        };
+        let own_receivers = sent_to(0);
+        // Formatting is slow, and needless if the receivers alone decide.
+        let distinct = own_receivers.iter().collect::<BTreeSet<_>>().len() == own_receivers.len();
+        let own_texts = (!distinct).then(|| texts(0));
+        let pair = |by: usize| {
+            (own_texts.as_ref().filter(|_| by > 0))
+                .and_then(|own| pair_equal(own, &texts(by)))
+                .or_else(|| pair_equal(&own_receivers, &sent_to(by)))
+                .unwrap_or_else(|| (0..count).collect())
+        };
+        (0..calls.len()).map(pair).collect()
+    }
+
+    /// Describes the state, timers, messages and events of an answer, with its nodes renamed.
+    fn answer_text(&self, at: usize, answer: &HandlerAnswer, names: &[u8]) -> String {
+        let node = self.places[at].local(answer.local);
+        let mut parts: Vec<String> = node.timers.iter().map(|it| renamed_text(it, names)).collect();
+        for &(to, letter) in &answer.sent {
+            let message = &self.places[to as usize].letter(letter).message;
+            parts.push(renamed_text(&(NodeId::at(to as usize), message), names));
+        }
+        parts.sort();
+        let events = &self.observations[answer.observed].events;
+        renamed_text(&(&node.state, events), names) + &parts.join(";")
+    }
+}
+
+/// The renamed receivers of an answer's messages, sorted.
+fn receivers(answer: &HandlerAnswer, names: &[u8]) -> Vec<u8> {
+    let mut receivers: Vec<u8> = answer.sent.iter().map(|(to, _)| names[*to as usize]).collect();
+    receivers.sort_unstable();
+    receivers
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn a_renamed_value_has_the_text_of_its_image() {
+        let value = |one: u8, other: u8| {
+            let map = BTreeMap::from([(NodeId(one), (1, 2)), (NodeId(other), (3, 4))]);
+            (map, [NodeId(one), NodeId(other)], "n10 {n0x")
+        };
+        assert_eq!(renamed_text(&value(0, 1), &[1, 0]), renamed_text(&value(1, 0), &[]));
+        assert_ne!(renamed_text(&value(0, 1), &[1, 0]), renamed_text(&value(0, 1), &[]));
+    }
+}
