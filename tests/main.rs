@@ -5,6 +5,7 @@
 mod architecture;
 mod assertions;
 mod bugs;
+mod caspaxos;
 mod conformance;
 mod counterexamples;
 mod determinism;
@@ -16,6 +17,7 @@ mod examples;
 mod golden;
 mod large;
 mod models;
+mod monitor_search;
 mod packed;
 mod parts;
 mod protocols;

@@ -235,12 +235,12 @@ impl<S: Searchable> Of<S> {
         if !includes(&self.orphans, &other.orphans) {
             return false;
         }
-        let may_be_behind = |(mine, theirs): (&Entry<_>, &Entry<_>)| match (mine, theirs) {
+        let may_be_behind = |client: usize| match (&self.entries[client], &other.entries[client]) {
             (Entry::Done(one), Entry::Done(another)) => one == another,
             (Entry::Done(_), Entry::Open(_)) => false,
             (Entry::Open(_), _) => true,
         };
-        if !self.entries.iter().zip(&other.entries).all(may_be_behind) {
+        if !(0..self.entries.len()).all(may_be_behind) {
             return false;
         }
         // A step leaves fewer operations open, so none leads back to `self`.

@@ -383,6 +383,10 @@ mod tests {
         for _ in 0..60 {
             let mut possible = Possible::<S, usize>::new(initial.clone());
             for _ in 0..20 {
+                // The orders of a queue grow too fast for an unoptimised test.
+                if possible.configurations.len() > 12 {
+                    break;
+                }
                 let client = draws.below(4);
                 let at = match possible.place(&client) {
                     Ok(at) => at,
