@@ -176,3 +176,14 @@ fn a_folder_that_shows_nothing_is_no_success() {
     let told = said(|| assert_reproduces(&folder, &[scenario(2)]));
     assert!(told.contains("missing field `format`"), "{told}");
 }
+
+#[test]
+fn failing_checks_of_one_name_keep_their_own_files() {
+    let saved = |elections| {
+        let message = said(|| scenario(elections).explore().assert_holds());
+        message.lines().find_map(|line| line.strip_prefix("saved as ")).expect("a path").to_string()
+    };
+    let simulated = said(|| scenario(2).simulate(2_000, 1).assert_holds());
+    assert!(simulated.contains("saved as ") && !simulated.contains(&saved(2)), "{simulated}");
+    assert_eq!(saved(2), saved(2), "the same counterexample is saved once");
+}
