@@ -209,8 +209,8 @@ pub struct Limits {
     /// looks for nodes that are [interchangeable](Symmetry), and stores such states once. `None` is some
     /// number that serves well, `usize::MAX` always tells them apart.
     pub by_name: Option<usize>,
-    /// The names of nodes that must be [interchangeable](Symmetry): where one answers a step otherwise than another
-    /// would, that is a violation.
+    /// The names of nodes that must be [symmetric](Symmetry). A run in which two of them behave differently
+    /// is a violation. If there is neither such a run nor a proof, the result is inconclusive.
     pub alike: Vec<String>,
     /// The nodes and the clients that take each other's places and change nothing by it; found out if there are
     /// none.
