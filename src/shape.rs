@@ -5,8 +5,9 @@
 
 use std::fmt;
 
-/// Values nested deeper than this are taken as they are printed.
-const DEEPEST: usize = 48;
+/// The limit on nesting in everything that is read: logs, generated tests and `Debug` output. The first two
+/// are refused when they reach it. Deeper parts of a shape stay unparsed, as atoms.
+pub(crate) const MAX_DEPTH: usize = 128;
 
 /// A value, as printed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -301,7 +302,7 @@ impl<'a> Printed<'a> {
     }
 
     fn read(&self, part: TextPart, depth: usize) -> Shape {
-        let understood = if depth < DEEPEST { self.composite(part, depth) } else { None };
+        let understood = if depth < MAX_DEPTH { self.composite(part, depth) } else { None };
         understood.unwrap_or_else(|| Shape::Atom(self.text(part).to_string()))
     }
 
@@ -501,10 +502,33 @@ mod tests {
         }
     }
 
+    fn deepest_part(shape: &Shape) -> Option<&Shape> {
+        match shape {
+            Shape::Atom(_) => None,
+            Shape::Struct { fields, .. } => Some(&fields[0].1),
+            Shape::Tuple { items, .. } | Shape::List(items) | Shape::Set(items) => items.first(),
+            Shape::Map(entries) => {
+                let (key, value) = &entries[0];
+                Some(if *key == Shape::Atom("1".to_string()) { value } else { key })
+            }
+        }
+    }
+
     #[test]
     fn nesting_without_end_is_an_atom_from_some_depth_on() {
         let text = format!("{}1{}", "[".repeat(5_000), "]".repeat(5_000));
         assert_eq!(Shape::read(&text).to_string(), text);
+        for (open, close) in
+            [("[", "]"), ("A(", ")"), ("A { a: ", " }"), ("{", ": 1}"), ("{1: ", "}")]
+        {
+            let text = format!("{}1{}", open.repeat(100_000), close.repeat(100_000));
+            let shape = Shape::read(&text);
+            assert_eq!(
+                std::iter::successors(Some(&shape), |it| deepest_part(it)).count(),
+                MAX_DEPTH + 1,
+                "{open}"
+            );
+        }
     }
 
     #[test]

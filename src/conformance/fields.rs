@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
 use crate::protocol::{NodeId, Protocol, Summary};
-use crate::shape::{Shape, folded, unquoted};
+use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, Value, ValueRole};
 
 /// A value is cut to this many columns where it is shown.
@@ -183,6 +183,32 @@ pub(super) fn scalar(value: &Json) -> Option<Cow<'_, str>> {
     }
 }
 
+/// Returns the object or array that the text `value` holds as JSON, if `said` is an object or array too.
+fn in_text(said: &Json, value: &Json) -> Option<Json> {
+    let text = value.as_str().filter(|_| said.is_object() || said.is_array())?;
+    text.starts_with(['{', '[']).then(|| serde_json::from_str(text).ok())?
+}
+
+/// Returns the error message for input that exceeds the limit on nesting.
+pub(super) fn too_deep() -> String {
+    format!("it reaches the limit of {MAX_DEPTH} levels of nesting")
+}
+
+/// Returns whether parsing failed at `serde_json`'s limit on nesting, which equals [`MAX_DEPTH`].
+pub(super) fn is_too_deep(error: &serde_json::Error) -> bool {
+    error.to_string().starts_with("recursion limit exceeded")
+}
+
+/// Returns whether a value has `levels` or more levels of arrays and objects.
+pub(super) fn reaches_depth(value: &Json, levels: usize) -> bool {
+    let is_deep = |part| reaches_depth(part, levels - 1);
+    match value {
+        Json::Array(items) => levels <= 1 || items.iter().any(is_deep),
+        Json::Object(fields) => levels <= 1 || fields.values().any(is_deep),
+        _ => false,
+    }
+}
+
 /// A value, short enough for a sentence.
 pub(super) fn shown(value: &Json) -> String {
     folded(&value.to_string(), WIDEST)
@@ -253,6 +279,9 @@ impl NodeNames {
 
     /// The same of a part of a value, where `{}` says that it is empty.
     pub(super) fn fits_part(&self, said: &Json, value: &Json) -> bool {
+        if let Some(parsed) = in_text(said, value) {
+            return self.fits_part(said, &parsed);
+        }
         match (said, value, wrapped(value)) {
             (Json::Object(fields), ..) if fields.is_empty() => is_empty(bare(value)),
             (Json::Object(fields), ..) => {
@@ -349,6 +378,9 @@ impl NodeNames {
     }
 
     fn hash(&self, form: &Json, value: &Json, whose: Side, into: &mut FxHasher) -> Option<()> {
+        if let Some(parsed) = in_text(form, value) {
+            return self.hash(form, &parsed, whose, into);
+        }
         let text = match (form, wrapped(value), bare(value)) {
             (Json::Object(fields), ..) => {
                 return fields.iter().try_for_each(|(name, form)| {

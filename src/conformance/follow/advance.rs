@@ -5,6 +5,7 @@
 
 use std::rc::Rc;
 
+use super::cuts::SearchCut;
 use super::explanation::{Basis, DistinctRuns, Explanation, NodePhase, NodeSoFar};
 use super::follower::{Follower, Reaction, StepCause, cost};
 use super::line::{LogLine, Verb};
@@ -50,12 +51,6 @@ impl<'a> Follower<'a> {
         Detours { by_steps: vec![vec![run.clone()]], seen, steps: 0 }
     }
 
-    /// Whether the rest of this round is left out.
-    fn gives_up(&mut self) -> bool {
-        self.pruned |= self.is_spent();
-        self.is_spent()
-    }
-
     /// All runs in which the node has explained its next line, behind so many unlogged steps at most.
     pub(super) fn advance(&mut self, run: &Explanation, me: NodeId, most: u32) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
@@ -69,7 +64,7 @@ impl<'a> Follower<'a> {
         }
         let Some(line) = line else { return found };
         let mut detours = self.detours(run);
-        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.gives_up()) {
+        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.is_spent()) {
             for run in runs {
                 if line.verb.is_none() && self.look(&run, me, &line, &mut found) {
                     continue;
@@ -79,7 +74,7 @@ impl<'a> Follower<'a> {
                 }
                 let explains = line.verb.is_none_or(|verb| !verb.is_cause());
                 for (run, more, cause) in self.unlogged_offers(&run, me, &[me], most - spent) {
-                    if !explains && self.cut && spent + more == most {
+                    if !explains && self.cuts.has_postponed() && spent + more == most {
                         continue;
                     }
                     for reaction in self.react(&run, me, &cause, line.clock) {
@@ -175,6 +170,10 @@ impl<'a> Follower<'a> {
         let mut offers: Vec<Offer> = Vec::new();
         let sends = |from: &NodeId| line.peer.is_none_or(|peer| peer == *from);
         for from in self.scenario.node_ids().filter(sends) {
+            if self.scenario.is_liar(from) {
+                offers.extend(self.logged_lies(run, (from, me), line).into_iter().map(here));
+                continue;
+            }
             offers.extend(self.logged_arrivals(run, (from, me), (line, 0)).into_iter().map(here));
             if offers.is_empty() {
                 self.miss_message(run, (from, me), line);
@@ -233,7 +232,7 @@ impl<'a> Follower<'a> {
             return found;
         }
         let (mut detours, wait) = (self.detours(run), [wait, &[from]].concat());
-        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.gives_up()) {
+        while let Some((runs, spent)) = detours.next_ones().filter(|_| !self.is_spent()) {
             for run in runs {
                 if spent == most {
                     self.probe(&run, &wait[..wait.len() - 1]);
@@ -260,7 +259,7 @@ impl<'a> Follower<'a> {
     /// Finds out whether any node but those that wait could take an unlogged step.
     pub(super) fn probe(&mut self, run: &Explanation, wait: &[NodeId]) {
         for me in self.scenario.node_ids().filter(|node| !wait.contains(node)) {
-            if self.cut {
+            if self.cuts.has_postponed() {
                 return;
             }
             if run.of(me).phase == NodePhase::Started {
@@ -274,7 +273,7 @@ impl<'a> Follower<'a> {
     }
 
     /// The run behind a step without any line, if it may have none, changes something and is `affordable`.
-    fn take_unlogged(
+    pub(super) fn take_unlogged(
         &mut self,
         run: &Explanation,
         reaction: &Reaction,
@@ -283,12 +282,9 @@ impl<'a> Follower<'a> {
         let (me, act) = (reaction.step.node, &reaction.step.act);
         let (own, line) = (run.of(me), self.next_line(run, me));
         // It may have happened at any moment before that line's, and gone otherwise then.
-        self.pruned |= own
-            .node
-            .clock
-            .zip(line.as_ref().and_then(|it| it.clock))
-            .is_some_and(|(now, then)| now < then);
-        let shows = self.speaks(me) && reaction.effects.iter().any(|(_, effect)| effect.logged);
+        let clocks = own.node.clock.zip(line.as_ref().and_then(|it| it.clock));
+        self.cuts.cut_if(clocks.is_some_and(|(now, then)| now < then), SearchCut::EarlierClock);
+        let shows = self.needs_lines(reaction);
         if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
             return None;
         }
@@ -299,10 +295,10 @@ impl<'a> Follower<'a> {
         if !makes_way && !sends && reaction.node == own.node {
             return None;
         }
-        self.order_matters = true;
-        self.pruned |= self.clients_tie_nodes;
+        self.cuts.order_matters_if(true);
+        self.cuts.cut_if(self.clients_tie_nodes, SearchCut::ClientOrder);
         if !affordable {
-            self.cut = true;
+            self.cuts.postpone();
             return None;
         }
         let what = self.named(act);
@@ -311,6 +307,11 @@ impl<'a> Follower<'a> {
         let mut next = self.after(run, reaction, (own.at, phase), (Basis::Nothing, &[]));
         next.cost += cost::UNLOGGED;
         Some(next)
+    }
+
+    /// Returns whether a step sends or emits something that must have a line.
+    pub(super) fn needs_lines(&self, reaction: &Reaction) -> bool {
+        self.speaks(reaction.step.node) && reaction.effects.iter().any(|(_, effect)| effect.logged)
     }
 
     /// An act as its line would begin: `timeout election`.
@@ -396,8 +397,8 @@ impl<'a> Follower<'a> {
                     let sends = |line: usize, effect: usize| {
                         effects[effect].0.is_some() && tells(names, &said[line], &effects[effect])
                     };
-                    let pairings = pairing.alternatives(&sends, DEPARTURES);
-                    self.pruned |= pairings.len() == DEPARTURES;
+                    let pairings = pairing.alternatives(&sends, DEPARTURES + 1);
+                    let pairings = self.cuts.keep(pairings, DEPARTURES, SearchCut::Departures);
                     for Pairing { said_of, .. } in &pairings {
                         found.push(self.after(
                             run,
@@ -409,6 +410,7 @@ impl<'a> Follower<'a> {
                 }
                 let may_be_lost = !starts && reaction.step.act != Act::Crash;
                 if dies && next.is_some() && may_be_lost && reaction.node != run.of(me).node {
+                    self.note_crash_in(run, reaction, at);
                     found.push(self.after(
                         run,
                         reaction,

@@ -4,6 +4,7 @@
 //! Where the log says too little for that, only the likeliest runs are kept. When those end, the search goes
 //! back some rounds, and tries again with more runs and more unlogged steps.
 
+use super::cuts::SearchCut;
 use super::explanation::{DistinctRuns, Explanation, NodePhase};
 use super::follower::{Follower, cost};
 use super::line::Verb;
@@ -57,8 +58,8 @@ impl Breadth {
 pub(super) enum SearchEnd {
     /// The first run explains the whole log.
     Fits,
-    /// No run gets further.
-    Refuted,
+    /// No run gets further, and none was discarded.
+    Exhausted,
     /// Runs were left out, and the effort is spent.
     Uncertain,
     /// It was told to end, for that reason; and whether it had come to a line that it could not explain.
@@ -88,25 +89,23 @@ pub(super) struct Beam<'a> {
     breadth: Breadth,
     /// The runs that got furthest, and in which round.
     pub(super) furthest: (usize, Vec<Explanation>),
-    /// Whether the nodes' lines were tried in one order only, since the first round.
-    one_order: bool,
 }
 
 impl<'a> Beam<'a> {
     pub(super) fn new(follower: Follower<'a>, bound: Option<u32>) -> Beam<'a> {
-        Beam { follower, bound, breadth: Breadth(0), furthest: (0, Vec::new()), one_order: false }
+        Beam { follower, bound, breadth: Breadth(0), furthest: (0, Vec::new()) }
     }
 
     /// Whether nothing was left out since the first round.
     fn is_complete(&self) -> bool {
-        !(self.follower.pruned || self.one_order && self.follower.order_matters)
+        self.follower.cuts.is_exhaustive()
     }
 
     /// Searches until so many handlers were called without getting further.
     pub(super) fn search(&mut self, effort: u64) -> Result<SearchEnd, String> {
         let (mut round, mut runs) = (0, vec![self.follower.beginning()?]);
         let (mut earlier, total) = (EarlierRounds(Vec::new()), self.follower.lines.total());
-        let (mut explained, mut tries_then, mut stuck_at) = (0, 0, 0);
+        let (mut explained, mut tries_then, mut stuck_at) = (0, self.follower.work(), 0);
         self.furthest = (0, runs.clone());
         loop {
             let best = runs.iter().map(Explanation::explained).max();
@@ -127,11 +126,12 @@ impl<'a> Beam<'a> {
                 return Ok(SearchEnd::Stopped(why, self.breadth.0 > 0 && explained <= stuck_at));
             }
             if runs.is_empty() && self.is_complete() {
-                return Ok(SearchEnd::Refuted);
+                return Ok(SearchEnd::Exhausted);
             }
             // To go through the log once more is no effort.
             let end = tries_then.saturating_add(effort).saturating_add(4 * explained as u64);
-            if self.follower.work() >= end || runs.is_empty() && self.breadth.0 == 14 {
+            let is_spent = self.follower.work() >= end || runs.is_empty() && self.breadth.0 == 14;
+            if self.follower.cuts.cut_if(is_spent, SearchCut::Effort) {
                 return Ok(SearchEnd::Uncertain);
             }
             if runs.is_empty() {
@@ -139,18 +139,22 @@ impl<'a> Beam<'a> {
                 (round, runs) =
                     earlier.back_to(self.waits_since().saturating_sub(self.breadth.rounds()));
                 if round == 0 {
-                    (self.follower.pruned, self.one_order) = (false, false);
+                    self.follower.cuts.start_over();
                 }
             } else if explained > stuck_at + 8 && !self.is_complete() && self.is_in_step() {
                 self.breadth = Breadth(0);
             }
             earlier.keep(round, &runs);
-            self.follower.last_try = end;
+            self.follower.cuts.set_deadline(end);
             let is_slow = std::mem::take(&mut self.follower.views.largest) > LARGE;
-            if is_slow && self.breadth.0 == 0 && self.bound.is_none() && self.follower.pruned {
+            if is_slow
+                && self.breadth.0 == 0
+                && self.bound.is_none()
+                && self.follower.cuts.has_discarded()
+            {
                 runs.iter_mut().for_each(|run| self.catch_up(run));
             }
-            runs = self.round(&runs);
+            runs = self.round(&runs, end);
             round += 1;
         }
     }
@@ -173,10 +177,13 @@ impl<'a> Beam<'a> {
         self.furthest.1[0].lag == 0
     }
 
-    fn round(&mut self, runs: &[Explanation]) -> Vec<Explanation> {
-        self.follower.window = 4 << self.breadth.0;
+    /// Advances each run by one step, within the work limit `end`.
+    fn round(&mut self, runs: &[Explanation], end: u64) -> Vec<Explanation> {
+        self.follower.cuts.set_window(4 << self.breadth.0);
         self.follower.repeats = if self.bound.is_some() { 0 } else { 4 * self.breadth.0 as usize };
-        self.one_order |= !self.breadth.all_orders();
+        if !self.breadth.all_orders() {
+            self.follower.cuts.fix_order();
+        }
         let (mut found, mut enough) = (Vec::new(), u32::MAX);
         let usual_end = self.follower.work() + self.breadth.tries();
         for most in 0.. {
@@ -188,9 +195,11 @@ impl<'a> Beam<'a> {
                 enough = enough.min(most + self.breadth.slack());
             }
             // Only unlogged steps are rationed: what the lines name is always tried.
-            self.follower.last_try = self.follower.last_try.min(usual_end);
-            if !cut || self.follower.is_spent() || most >= enough {
-                self.follower.pruned |= cut;
+            self.follower.cuts.set_deadline(end.min(usual_end));
+            if !cut
+                || self.follower.is_spent()
+                || self.follower.cuts.cut_if(most >= enough, SearchCut::UnloggedSteps)
+            {
                 break;
             }
         }
@@ -214,11 +223,12 @@ impl<'a> Beam<'a> {
         let (all_orders, before) = (self.breadth.all_orders(), found.len());
         let (mut most, mut put_off, mut cut, mut stuck) = (most, false, false, false);
         for me in Beam::in_order(&self.follower, run) {
-            self.follower.cut = false;
             let bounded = most.min(self.bound.unwrap_or(u32::MAX));
             let next = self.follower.advance(run, me, bounded);
-            let (is_open, advances) =
-                (self.follower.cut && Some(bounded) != self.bound, !next.is_empty());
+            let (is_open, advances) = (
+                self.follower.cuts.take_postponed() && Some(bounded) != self.bound,
+                !next.is_empty(),
+            );
             let (lag, more) =
                 if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
             // To wait for a message is usual.
@@ -243,8 +253,9 @@ impl<'a> Beam<'a> {
         }
         // A node that has no more lines was never asked what it may do without.
         if found.len() == before {
-            self.follower.cut = false;
             self.follower.probe(run, &[]);
+            // Such a step explains no line. It only shows that the order of the lines matters.
+            let _ = self.follower.cuts.take_postponed();
         }
         cut
     }
@@ -261,7 +272,6 @@ impl<'a> Beam<'a> {
         let mut runs: Vec<_> = distinct.into_runs().into_iter().zip(ranks).collect();
         runs.sort_by_key(|(run, rank)| run.cost + cost::UNLOGGED * *rank as u64);
         let most = self.breadth.runs().max(if self.is_complete() { ALL } else { 0 });
-        self.follower.pruned |= runs.len() > most;
-        runs.into_iter().take(most).map(|(run, _)| run).collect()
+        self.follower.cuts.keep(runs.into_iter().map(|(run, _)| run), most, SearchCut::Width)
     }
 }

@@ -14,9 +14,9 @@ use crate::words::many;
 #[non_exhaustive]
 #[must_use = "a check that is not asserted shows nothing"]
 pub struct Followed {
-    /// It holds where a run of the model explains the log. It is violated where none does
-    /// ([`NO_RUN`](Followed::NO_RUN)), or where that run breaks an invariant. It is inconclusive where the log
-    /// says too little to decide.
+    /// Holds if a run of the model explains the whole log and satisfies the safety invariants after every step.
+    /// Violated if no run explains the log ([`NO_RUN`](Followed::NO_RUN)), or if every run that does violates
+    /// the same invariant. Otherwise inconclusive.
     #[serde(flatten)]
     pub verdict: Verdict,
     /// How many lines say something of the model.
@@ -31,6 +31,13 @@ pub struct Followed {
     pub logged: Vec<String>,
     /// What the model has shown, and is not compared, since it has no lines or only sometimes.
     pub unlogged: Vec<String>,
+    /// The fields of the log that were not compared.
+    pub ignored: Vec<String>,
+    /// The scenario's liveness invariants (`recovers`, `settles`). A finite log cannot violate them, so they are
+    /// not checked.
+    pub unchecked: Vec<String>,
+    /// The kinds of run that were not tried, if no run was found.
+    pub untried: Vec<String>,
     /// What the search has taken for granted.
     pub assumed: Vec<String>,
     /// What the log calls the nodes, if it has names of its own.
@@ -149,8 +156,14 @@ impl Followed {
                 .as_slice(),
         );
         row("would help", &self.advice.iter().map(|it| format!("· {it}")).collect::<Vec<_>>());
+        row("not tried", &[self.untried.join("; ")]);
         row("logged", &[self.logged.join("; ")]);
         row("not logged", &[self.unlogged.join("; ")]);
+        row("ignored", &[self.ignored.join(", ")]);
+        if !self.unchecked.is_empty() {
+            let names = self.unchecked.join(", ");
+            row("not checked", &[format!("{names}: a finite log cannot violate liveness")]);
+        }
         let guessed: Vec<String> =
             self.guessed.iter().map(|(what, times)| format!("{times} × {what}")).collect();
         row("guessed", &[guessed.join(", ")]);
@@ -159,7 +172,7 @@ impl Followed {
         rows
     }
 
-    /// Asserts that a run of the model explains the log, and breaks no invariant.
+    /// Asserts that a run of the model explains the log, and satisfies every safety invariant to its end.
     ///
     /// # Panics
     /// When it does not, or nobody knows; with all that is to be said of it.

@@ -8,11 +8,13 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use super::channel::{Channel, LinkFaults, Parcel};
+use super::cuts::{SearchCut, SearchCuts};
 use super::explanation::{Basis, Explanation, Move, NodePhase, NodeSoFar};
 use super::line::{LogLine, Verb};
 use super::log::NodeLines;
 use super::mismatch::{NearMiss, step_in_words};
-use super::views::{Viewed, Views};
+use super::torn_writes::TornStep;
+use super::views::{Viewed, Views, worth_viewing};
 use crate::conformance::Oversight;
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;
@@ -37,29 +39,23 @@ pub(super) struct Follower<'a> {
     pub(super) lines: NodeLines<'a>,
     pub(super) faults: LinkFaults,
     pub(super) views: Views,
-    out: AnyOutbox,
+    pub(super) out: AnyOutbox,
     /// What has been sent in any run, by link and key.
     pub(super) sent: IndexMap<u64, SentAlike, FxBuildHasher>,
     /// How many handlers were called.
     tries: u64,
-    /// The [work](Follower::work) at which this round ends.
-    pub(super) last_try: u64,
     /// Who is told how many lines are explained; and why the search ends, once it has said so.
-    watch: Oversight<'a>,
+    pub(super) watch: Oversight<'a>,
     pub(super) explained: usize,
     pub(super) stopped: Option<String>,
     /// To say why a search ended takes a moment more.
     pub(super) heeds_watch: bool,
     /// How often a timer may fire again at once, as a part of the same unlogged step.
     pub(super) repeats: usize,
-    /// How many messages of a link are tried, the newest ones.
-    pub(super) window: usize,
-    /// Whether a step was left out that more unlogged steps would have allowed.
-    pub(super) cut: bool,
-    /// Whether anything else was left out that may explain the log.
-    pub(super) pruned: bool,
-    /// Whether the order in which the nodes' lines are explained may matter.
-    pub(super) order_matters: bool,
+    /// The limits of the search, and what they have discarded.
+    pub(super) cuts: SearchCuts,
+    /// The steps of which a crash may have persisted only a part.
+    pub(super) torn: Vec<TornStep>,
     /// Whether a client may ask one node unlogged, and then another. Nodes then meet otherwise than by
     /// messages, and the search does not try every order of that.
     pub(super) clients_tie_nodes: bool,
@@ -127,16 +123,13 @@ impl<'a> Follower<'a> {
             out,
             sent: IndexMap::default(),
             tries: 0,
-            last_try: u64::MAX,
             watch,
             explained: 0,
             stopped: None,
             heeds_watch: true,
             repeats: 0,
-            window: 0,
-            cut: false,
-            pruned: false,
-            order_matters: false,
+            cuts: SearchCuts::default(),
+            torn: Vec::new(),
             clients_tie_nodes: false,
             guesses: BTreeMap::new(),
             misses: None,
@@ -176,9 +169,10 @@ impl<'a> Follower<'a> {
         self.lines.count(node.index()) > 0
     }
 
-    /// Whether no more handlers may be called in this round.
-    pub(super) fn is_spent(&self) -> bool {
-        self.work() >= self.last_try || self.heeds_watch && self.stopped.is_some()
+    /// Returns whether no more handlers may be called in this round, and records that as a cut.
+    pub(super) fn is_spent(&mut self) -> bool {
+        let is_stopped = self.heeds_watch && self.stopped.is_some();
+        self.cuts.cut_if(is_stopped, SearchCut::Effort) || self.cuts.stops_at(self.work())
     }
 
     /// How much it has done, in calls of handlers.
@@ -206,7 +200,6 @@ impl<'a> Follower<'a> {
                 self.stopped = (self.watch)(self.explained, self.lines.total());
             }
             if self.is_spent() {
-                self.pruned = true;
                 break;
             }
             self.tries += 1;
@@ -219,9 +212,8 @@ impl<'a> Follower<'a> {
             let happened =
                 { happens }.try_for_each(|it| node.happen(protocol, me, it, &mut self.out));
             script = self.out.choices.next_script();
-            if self.out.choices.made.iter().any(|choice| choice.of == 0) {
-                self.pruned = true;
-            }
+            let samples = self.out.choices.made.iter().any(|choice| choice.of == 0);
+            self.cuts.cut_if(samples, SearchCut::SampledChoice);
             let step = Step { node: me, act: cause.act.clone(), choices: self.out.choices.taken() };
             if let Err(panicked) = happened {
                 self.refuse(run, me, || {
@@ -230,7 +222,8 @@ impl<'a> Follower<'a> {
                 continue;
             }
             let sends = self.out.sends.iter().map(|(to, it)| (Some(*to), Verb::Send, it));
-            let events = self.out.events.iter().map(|it| (None, Verb::Event, it));
+            let events = worth_viewing(&self.out.events, &self.lines.kinds);
+            let events = events.map(|it| (None, Verb::Event, it));
             let view = |(to, verb, it)| (to, self.views.of((protocol, &self.lines), verb, it));
             let effects = sends.chain(events).map(view).collect();
             reactions.push(Reaction { cause: cause.clone(), step, node, effects });
@@ -263,7 +256,7 @@ impl<'a> Follower<'a> {
         }
         if let Some(client) = cause.asker {
             Rc::make_mut(&mut next.asked)[client] += 1;
-            self.pruned |= self.clients_tie_nodes;
+            self.cuts.cut_if(self.clients_tie_nodes, SearchCut::ClientOrder);
         }
         for (effect, (to, viewed)) in effects.iter().enumerate() {
             // A node logs a message before it leaves.
@@ -292,11 +285,11 @@ impl<'a> Follower<'a> {
             alike.earliest = alike.earliest.min(stamp);
             alike.mixed |= !alike.first.is(parcel);
             // A line that was explained by another message may have meant this one.
-            self.order_matters |= alike.mixed && alike.guessed;
+            self.cuts.order_matters_if(alike.mixed && alike.guessed);
             earliest = alike.earliest;
         }
         let logged = parcel.logged && self.speaks(to);
-        self.order_matters |= !logged;
+        self.cuts.order_matters_if(!logged);
         let lane = usize::from(logged && !self.faults.in_order);
         run.link_mut(from, to).put(self.faults, Rc::clone(parcel), lane, earliest);
     }

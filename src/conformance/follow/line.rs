@@ -1,13 +1,17 @@
 //! One line of a log: what it says of a node.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value as Json};
 
-use crate::conformance::fields::{self, NodeNames, scalar, shown};
+use super::log_records::{LogTime, not_json};
+use crate::conformance::fields::{self, NodeNames, plain, scalar, shown, too_deep};
 use crate::names::choose_among;
 use crate::protocol::NodeId;
+use crate::shape::MAX_DEPTH;
 
 /// Fields that loggers add to every line.
-const ENVELOPE: [&str; 17] = [
+pub(super) const ENVELOPE: [&str; 17] = [
     "timestamp",
     "time",
     "ts",
@@ -26,6 +30,9 @@ const ENVELOPE: [&str; 17] = [
     "pid",
     "hostname",
 ];
+
+/// A field with a name in [`ENVELOPE`]: the verb and the plain kind of its line, and the name.
+pub(super) type EnvelopeField = (Verb, String, String);
 
 /// What people write for a field, and the field.
 const NEAR_NAMES: [(&str, &str); 5] = [
@@ -80,10 +87,19 @@ pub(super) struct LogLine {
     pub(super) state: Option<Json>,
     pub(super) clock: Option<u64>,
     /// When it was written, by the clock of its machine.
-    pub(super) time: Option<Json>,
+    pub(super) time: Option<LogTime>,
+    /// The names of its fields that are not compared.
+    pub(super) ignored: Vec<String>,
+    /// Whether the fields of its value stand beside the verb, among those of the logger.
+    pub(super) is_flat: bool,
 }
 
 impl LogLine {
+    /// Returns whether it says that the node starts, with or without its disk.
+    pub(super) fn is_restart(&self) -> bool {
+        self.ends_a_life() && self.kind != "crash"
+    }
+
     /// Whether it says that the node has crashed, or starts again.
     pub(super) fn ends_a_life(&self) -> bool {
         self.verb == Some(Verb::Life)
@@ -96,6 +112,10 @@ pub(super) struct LineReader {
     pub(super) nodes: usize,
     /// Fields that say nothing of the model.
     pub(super) ignored: Vec<String>,
+    /// Fields that have the name of a logger's field, but are compared with the model's.
+    pub(super) compared: BTreeSet<EnvelopeField>,
+    /// The Byzantine nodes.
+    pub(super) liars: Vec<NodeId>,
 }
 
 impl LineReader {
@@ -119,16 +139,15 @@ impl LineReader {
             Some(Json::Object(inner)) => fields.extend(inner),
             other => fields.extend(other.map(|it| ("fields".to_string(), it))),
         }
-        let time = ENVELOPE[..3].iter().find_map(|name| fields.remove(*name));
-        fields.retain(|name, _| !ENVELOPE.contains(&name.as_str()) && !self.ignored.contains(name));
+        let is_ignored = |name: &String| self.ignored.contains(name);
+        let mut times = ENVELOPE[..3].iter().filter_map(|name| fields.get_key_value(*name));
+        let time = times.find(|(name, _)| !is_ignored(name)).map(|(_, time)| LogTime::of(time));
+        let mut ignored = self.take_ignored(&mut fields);
         fields.values_mut().filter(|_| tidies).try_for_each(tidy)?;
         let mut fields = nested(fields)?;
         let node = fields.remove("node").or(in_span);
         let verb = verb_of(&fields, node.is_some())?;
         let mut state = fields.remove("state").map(|state| opened(state, "state", &mut false));
-        for path in self.ignored.iter().filter_map(|it| it.strip_prefix("state.")) {
-            state.iter_mut().for_each(|state| leave_out(state, path));
-        }
         if verb.is_none() && state.is_none() {
             return Ok(None);
         }
@@ -148,8 +167,27 @@ impl LineReader {
             ticks.ok_or_else(|| format!("its `clock` is {}; expected ticks", shown(&clock)))
         });
         let clock = clock.transpose()?;
-        let mut printed = false;
-        let (value, kind) = value_of(verb, fields, &mut printed)?;
+        let own = verb.and_then(|verb| fields.get(verb.name()));
+        let (is_flat, mut printed) =
+            (own.is_some_and(|it| it.is_string() || it.is_boolean()), false);
+        let (mut value, mut kind) = value_of(verb, fields, &mut printed)?;
+        if state.iter().chain([&value]).any(|it| fields::reaches_depth(it, MAX_DEPTH - 1)) {
+            return Err(too_deep());
+        }
+        if let (Some(Verb::Timeout), false, Some(own)) =
+            (verb, self.liars.is_empty(), value.get("own"))
+        {
+            (kind, value) = (fields::kind(own).to_string(), own.clone());
+        }
+        for path in self.ignored.iter().filter(|it| it.contains('.') && !it.contains('=')) {
+            let is_found = match (path.strip_prefix("state."), &mut state) {
+                (Some(field), Some(state)) => leave_out(state, field),
+                (Some(_), None) => false,
+                (None, _) => leave_out(&mut value, path),
+            };
+            ignored.extend(is_found.then(|| path.clone()));
+        }
+        let is_flat = is_flat && !printed;
         Ok(Some(LogLine {
             node,
             verb,
@@ -161,7 +199,25 @@ impl LineReader {
             state,
             clock,
             time,
+            ignored,
+            is_flat,
         }))
+    }
+
+    /// Removes the top-level fields that are not compared, and returns their names.
+    fn take_ignored(&self, fields: &mut Map<String, Json>) -> Vec<String> {
+        let is_compared = |name: &String| {
+            self.compared.iter().filter(|(.., field)| field == name).any(|(verb, kind, _)| {
+                let own = fields.get(verb.name()).filter(|it| it.is_string() || it.is_boolean());
+                own.is_some_and(|it| plain(fields::kind(it)) == *kind && !has_parts(it))
+            })
+        };
+        let is_ignored = |name: &&String| {
+            self.ignored.contains(name) || ENVELOPE.contains(&name.as_str()) && !is_compared(name)
+        };
+        let names: Vec<String> = fields.keys().filter(is_ignored).cloned().collect();
+        fields.retain(|name, _| !names.contains(name));
+        names
     }
 
     fn node(&self, name: &Json) -> Result<NodeId, String> {
@@ -181,10 +237,10 @@ fn object(text: &str) -> Result<Map<String, Json>, String> {
     match serde_json::from_str(text) {
         Ok(Json::Object(fields)) => Ok(fields),
         Ok(_) => Err("it is no JSON object; write one object on each line".to_string()),
+        Err(error) if fields::is_too_deep(&error) => Err(too_deep()),
         Err(error) => Err(format!(
-            "it is no JSON ({}, at column {}); write one object on each line, and take other lines out (grep '^{{')",
-            error.to_string().split(" at line ").next().unwrap_or_default(),
-            error.column()
+            "{}; write one object on each line, and take other lines out (grep '{{\"')",
+            not_json(&error)
         )),
     }
 }
@@ -197,18 +253,28 @@ fn has(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
     })
 }
 
-/// Removes a field such as `peers.down`, whatever names are around its parts.
-fn leave_out(value: &mut Json, path: &str) {
-    let Json::Object(fields) = value else { return };
+/// Removes a field such as `peers.down`, whatever names and lists are around its parts. Returns whether it
+/// was there.
+fn leave_out(value: &mut Json, path: &str) -> bool {
+    let fields = match value {
+        Json::Object(fields) => fields,
+        Json::Array(items) => {
+            return items.iter_mut().map(|it| leave_out(it, path)).filter(|it| *it).count() > 0;
+        }
+        _ => return false,
+    };
     let (name, rest) = path.split_once('.').unwrap_or((path, ""));
-    match (fields.contains_key(name), rest, fields.len()) {
-        (true, "", _) => drop(fields.remove(name)),
+    let is_found = match (fields.contains_key(name), rest, fields.len()) {
+        (true, "", _) => fields.remove(name).is_some(),
         (true, ..) => leave_out(&mut fields[name], rest),
-        (false, _, 1) => fields.values_mut().for_each(|inner| leave_out(inner, path)),
-        (false, ..) => return,
-    }
+        (false, _, 1) => fields.values_mut().any(|inner| leave_out(inner, path)),
+        (false, ..) => false,
+    };
     // `{}` would say that the part is empty.
-    fields.retain(|own, it| own != name || it.as_object().is_none_or(|it| !it.is_empty()));
+    fields.retain(|own, it| {
+        !is_found || own != name || it.as_object().is_none_or(|it| !it.is_empty())
+    });
+    is_found
 }
 
 /// The node that the innermost of `tracing`'s spans names.
@@ -221,6 +287,9 @@ fn node_of_spans(fields: &Map<String, Json>) -> Option<Json> {
 fn nested(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
     let mut fields = Map::new();
     for (path, value) in flat {
+        if path.matches('.').count() + 1 >= MAX_DEPTH {
+            return Err(too_deep());
+        }
         let (mut within, mut name) = (&mut fields, path.as_str());
         while let Some((outer, rest)) = name.split_once('.') {
             let inner = within.entry(outer).or_insert_with(|| Json::Object(Map::new()));
@@ -253,13 +322,17 @@ fn tidy(value: &mut Json) -> Result<(), String> {
     Ok(())
 }
 
-/// What stands in a text, where a logger has made a text of a value: JSON, or what `Debug` prints.
-fn opened(value: Json, field: &str, printed: &mut bool) -> Json {
-    let has_parts = |text: &&str| {
+/// Returns whether a value is a text that a logger has made of JSON, or of what `Debug` prints.
+fn has_parts(value: &Json) -> bool {
+    value.as_str().is_some_and(|text| {
         text.starts_with(|it: char| it.is_uppercase() || "([{".contains(it))
             && text.ends_with([')', ']', '}'])
-    };
-    let Some(text) = value.as_str().filter(has_parts) else { return value };
+    })
+}
+
+/// Parses a text that [has parts](has_parts). Returns any other value unchanged.
+fn opened(value: Json, field: &str, printed: &mut bool) -> Json {
+    let Some(text) = value.as_str().filter(|_| has_parts(&value)) else { return value };
     serde_json::from_str(text).unwrap_or_else(|_| {
         *printed = true;
         fields::read_printed(text, field)
@@ -274,20 +347,26 @@ fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, S
             one.name(),
             other.name()
         )),
-        (None, _) if has_node => match fields.keys().find_map(|it| Some((it, meant_by(it)?))) {
-            Some((near, meant)) => Err(format!(
-                "it has a field `{near}`; write `{meant}`, or leave the field out (--ignore {near})"
-            )),
-            None => Ok(None),
-        },
+        (None, _) if has_node || fields.keys().any(|it| plain(it) == "node") => {
+            match fields.keys().filter(|it| *it != "state").find_map(|it| Some((it, meant_by(it)?)))
+            {
+                Some((near, meant)) => Err(format!(
+                    "it has a field `{near}`; write `{meant}`, or leave the field out (--ignore {near})"
+                )),
+                None => Ok(None),
+            }
+        }
         (verb, _) => Ok(verb),
     }
 }
 
 /// The field that was probably meant by a name.
 fn meant_by(name: &str) -> Option<&'static str> {
+    let name = name.trim().to_lowercase();
     let mut long = ["receive", "timeout", "input", "event", "state"].into_iter();
-    let misspelt = long.find(|known| strsim::damerau_levenshtein(known, name) == 1);
+    let misspelt = long.find(|known| strsim::damerau_levenshtein(known, &name) == 1);
+    let mut exact = Verb::ALL.map(Verb::name).into_iter().chain(["state"]);
+    let misspelt = misspelt.or(exact.find(|it| *it == name));
     misspelt.or(NEAR_NAMES.iter().find(|(near, _)| *near == name).map(|(_, meant)| *meant))
 }
 

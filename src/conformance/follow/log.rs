@@ -6,7 +6,10 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
-use super::line::{LineReader, LogLine, Verb};
+use super::line::{ENVELOPE, EnvelopeField, LineReader, LogLine, Verb};
+use super::log_order::{WrittenAt, order_files, ranks};
+use super::log_records::records;
+use super::vocabulary::Vocabulary;
 use crate::conformance::fields::{NodeNames, form_of, plain};
 use crate::counterexample::{FileError, read};
 use crate::names::choose_among;
@@ -42,7 +45,8 @@ impl Log {
         Log::default().and(name, text)
     }
 
-    /// Adds a text. Where several have lines of one node, they come in the order in which they are added.
+    /// Adds a text. If several have lines of one node, they are ordered by the times of those lines, or else
+    /// as they were added.
     pub fn and(mut self, name: &str, text: impl Into<String>) -> Log {
         self.files.push((name.to_string(), text.into()));
         self
@@ -78,7 +82,7 @@ impl Log {
         self
     }
 
-    /// Names a field of its lines that says nothing of the model: `host`, `state.commit`. With
+    /// Names a field of its lines that says nothing of the model: `host`, `state.commit`, `vote.id`. With
     /// `granted=false`, the lines that have that are left out.
     pub fn ignore(mut self, field: &str) -> Log {
         self.ignored.push(field.to_string());
@@ -148,14 +152,33 @@ pub(super) struct NodeLines<'a> {
     pub(super) has_states: bool,
     /// What is to be said of lines that were passed over.
     pub(super) notes: Vec<String>,
+    pub(super) vocabulary: Vocabulary,
+    /// The number of `input` lines.
+    pub(super) inputs: usize,
+    /// The names of the fields that are not compared.
+    pub(super) ignored: BTreeSet<String>,
+    /// Those that were taken for the logger's, but may belong to the value of their line.
+    pub(super) ambiguous: BTreeSet<EnvelopeField>,
+    /// A problem with the log's format that may be the reason if no run explains it.
+    pub(super) doubt: Option<String>,
 }
 
 impl<'a> NodeLines<'a> {
-    pub(super) fn of(log: &'a Log, scenario: &AnyScenario) -> Result<NodeLines<'a>, String> {
-        let names = names_of(log, scenario)?;
+    /// Reads a log. The fields in `compared` are not taken for the logger's.
+    pub(super) fn of(
+        log: &'a Log,
+        scenario: &AnyScenario,
+        compared: &BTreeSet<EnvelopeField>,
+    ) -> Result<NodeLines<'a>, String> {
         let mut lines = NodeLines {
             log,
-            reader: LineReader { names, nodes: scenario.nodes, ignored: log.ignored.clone() },
+            reader: LineReader {
+                names: names_of(log, scenario)?,
+                nodes: scenario.nodes,
+                ignored: log.ignored.clone(),
+                compared: compared.clone(),
+                liars: scenario.node_ids().filter(|node| scenario.is_liar(*node)).collect(),
+            },
             places: vec![Vec::new(); scenario.nodes],
             kept: vec![vec![None; KEPT]; scenario.nodes],
             kinds: LoggedKinds::of(log)?,
@@ -163,35 +186,13 @@ impl<'a> NodeLines<'a> {
             timed: BTreeSet::new(),
             has_states: false,
             notes: Vec::new(),
+            vocabulary: Vocabulary::of(scenario),
+            inputs: 0,
+            ignored: BTreeSet::new(),
+            ambiguous: BTreeSet::new(),
+            doubt: None,
         };
-        let (mut others, mut written) = (Vec::new(), Vec::new());
-        for ((name, text), file) in log.files.iter().zip(0..) {
-            for (text, number) in text.split_inclusive('\n').zip(1..) {
-                let place = LinePlace { text: text.trim(), file, number, rank: 0 };
-                if place.text.is_empty() {
-                    continue;
-                }
-                match lines.reader.read(place.text) {
-                    Ok(Some(line)) => written.push(lines.add(place, line)),
-                    Ok(None) => others.push(place),
-                    Err(_) if !text.ends_with('\n') && number > 1 && is_cut_off(text) => {
-                        lines.notes.push(format!("{name}, line {number} is cut off, and left out"));
-                    }
-                    Err(why) => return Err(format!("{name}, line {number}: {why}")),
-                }
-            }
-        }
-        let verbs = "`receive`, `timeout`, `input`, `life`, `send`, `event` or `state`";
-        if written.is_empty() {
-            let names: Vec<&str> = log.files.iter().map(|(name, _)| name.as_str()).collect();
-            return Err(format!("no line of {} has a field {verbs}", names.join(", ")));
-        }
-        if let Some(first) = others.first() {
-            let (all, first) = (many(others.len(), "line"), lines.in_words(first));
-            lines
-                .notes
-                .push(format!("{all} left out as ignored, or without {verbs}; the first: {first}"));
-        }
+        let written = lines.read_files()?;
         if lines.timed.iter().any(|node| scenario.first_clock(*node).is_none()) {
             lines.notes.push(
                 "`clock` is not compared where the scenario gives a node no clock".to_string(),
@@ -201,9 +202,73 @@ impl<'a> NodeLines<'a> {
         Ok(lines)
     }
 
-    fn add(&mut self, place: LinePlace<'a>, line: LogLine) -> WrittenAt {
+    /// Reads all files, and returns by node where and when each line was written.
+    fn read_files(&mut self) -> Result<Vec<Vec<WrittenAt>>, String> {
+        let log = self.log;
+        let mut written: Vec<Vec<WrittenAt>> = self.places.iter().map(|_| Vec::new()).collect();
+        let (mut others, mut byzantine, mut position) = (Vec::new(), Vec::new(), 0);
+        for ((name, text), file) in log.files.iter().zip(0..) {
+            for record in records(text).map_err(|why| format!("{name}, {why}"))? {
+                let (text, number) = (record.text, record.line);
+                let place = LinePlace { text, file, number, rank: 0 };
+                let at_line = |why| format!("{name}, line {number}: {why}");
+                match self.reader.read(text) {
+                    Ok(Some(line)) if self.is_byzantine(&line) => byzantine.push(place),
+                    Ok(Some(mut line)) => {
+                        self.vocabulary.check(&line).map_err(at_line)?;
+                        let (time, own) =
+                            (line.time.take().or(record.time), &mut written[line.node.index()]);
+                        let is_start = line.ends_a_life() && line.kind == "start";
+                        own.push(WrittenAt { index: own.len(), position, file, time, is_start });
+                        position += 1;
+                        self.add(place, line);
+                    }
+                    Ok(None) => others.push(place),
+                    Err(_) if record.is_unterminated && number > 1 && is_cut_off(text) => {
+                        self.notes.push(format!("{name}, line {number} is cut off, and left out"));
+                    }
+                    Err(why) => return Err(at_line(why)),
+                }
+            }
+        }
+        let verbs = "`receive`, `timeout`, `input`, `life`, `send`, `event` or `state`";
+        if position == 0 && byzantine.is_empty() {
+            let names: Vec<&str> = log.files.iter().map(|(name, _)| name.as_str()).collect();
+            return Err(format!("no line of {} has a field {verbs}", names.join(", ")));
+        }
+        for (skipped, why) in [
+            (others, format!("as ignored, or without {verbs}")),
+            (byzantine, "as written by a Byzantine node, or sent to one".to_string()),
+        ] {
+            if let Some(first) = skipped.first() {
+                let (all, first) = (many(skipped.len(), "line"), self.in_words(first));
+                self.notes.push(format!("{all} left out {why}; the first: {first}"));
+            }
+        }
+        Ok(written)
+    }
+
+    /// Returns whether a line is about what a Byzantine node does or is sent. The model has neither.
+    fn is_byzantine(&self, line: &LogLine) -> bool {
+        let receiver = line.peer.filter(|_| line.verb == Some(Verb::Send));
+        self.reader.liars.iter().any(|liar| *liar == line.node || Some(*liar) == receiver)
+    }
+
+    fn add(&mut self, place: LinePlace<'a>, line: LogLine) {
         self.timed.extend(line.clock.map(|_| line.node));
         self.has_states |= line.state.is_some();
+        self.inputs += usize::from(line.verb == Some(Verb::Input));
+        if line.verb == Some(Verb::Send) && line.peer.is_none() && !self.reader.liars.is_empty() {
+            let why = "it may be sent to a Byzantine node; name its receiver in the field `to`";
+            self.doubt =
+                self.doubt.take().or_else(|| Some(format!("{}: {why}", self.in_words(&place))));
+        }
+        for name in line.ignored {
+            let is_guess = ENVELOPE.contains(&name.as_str()) && !self.log.ignored.contains(&name);
+            let verb = line.verb.filter(|_| is_guess && line.is_flat);
+            self.ambiguous.extend(verb.map(|verb| (verb, plain(&line.kind), name.clone())));
+            self.ignored.insert(name);
+        }
         if let Some(verb) = line.verb {
             self.kinds.note(verb, &line.kind);
         }
@@ -212,28 +277,21 @@ impl<'a> NodeLines<'a> {
             let form = if is_full { Json::Object(Default::default()) } else { line.value };
             self.forms.entry((form_of(&form), line.printed && !is_full)).or_insert(form);
         }
-        let own = &mut self.places[line.node.index()];
-        own.push(place);
-        WrittenAt { node: line.node.index(), at: own.len() - 1, time: line.time }
+        self.places[line.node.index()].push(place);
     }
 
-    /// Guesses in which order the lines were written: by their times, or as they stand. Where one node
-    /// stands after the other, each is taken to have written at an even pace.
-    fn put_in_order(&mut self, mut written: Vec<WrittenAt>) {
-        let turns = written.windows(2).filter(|pair| pair[0].node != pair[1].node).count();
-        let speakers = self.places.iter().filter(|own| !own.is_empty()).count();
-        if written.iter().all(|line| line.time.is_some()) {
-            let number =
-                |line: &WrittenAt| line.time.as_ref().and_then(Json::as_f64).unwrap_or(0.0);
-            written.sort_by(|one, other| {
-                let [text, others] = [one, other].map(|it| it.time.as_ref().and_then(Json::as_str));
-                number(one).total_cmp(&number(other)).then(text.cmp(&others))
-            });
-        } else if turns < speakers {
-            written.sort_by_key(|line| ((line.at as u64) << 24) / self.count(line.node) as u64);
+    /// Orders each node's files, and guesses in which order the nodes wrote their lines.
+    fn put_in_order(&mut self, mut written: Vec<Vec<WrittenAt>>) {
+        for (own, places) in written.iter_mut().zip(&self.places) {
+            if let Some((index, why)) = order_files(own) {
+                self.doubt =
+                    self.doubt.take().or(Some(format!("{}: {why}", self.in_words(&places[index]))));
+            }
         }
-        for (line, rank) in written.iter().zip(0..) {
-            self.places[line.node][line.at].rank = rank;
+        for ((own, ranks), places) in written.iter().zip(ranks(&written)).zip(&mut self.places) {
+            let ranked =
+                own.iter().zip(ranks).map(|(it, rank)| LinePlace { rank, ..places[it.index] });
+            *places = ranked.collect();
         }
     }
 
@@ -271,13 +329,6 @@ impl<'a> NodeLines<'a> {
     fn in_words(&self, place: &LinePlace<'_>) -> String {
         format!("{}, line {}", self.log.files[place.file as usize].0, place.number)
     }
-}
-
-/// A line's node, its place among that node's lines, and its time.
-struct WrittenAt {
-    node: usize,
-    at: usize,
-    time: Option<Json>,
 }
 
 fn is_cut_off(text: &str) -> bool {
@@ -325,6 +376,11 @@ impl LoggedKinds {
 
     fn note(&mut self, verb: Verb, kind: &str) {
         self.found.entry((verb, plain(kind))).or_insert_with(|| kind.to_string());
+    }
+
+    /// Returns whether any line names that kind.
+    pub(super) fn has_lines(&self, verb: Verb, kind: &str) -> bool {
+        self.found.contains_key(&(verb, plain(kind)))
     }
 
     /// Whether that kind has a line each time.

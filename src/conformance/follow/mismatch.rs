@@ -182,12 +182,12 @@ impl Follower<'_> {
         self.miss(run, (me, at), far, (Some(reaction), why, differences));
     }
 
-    /// The line at which these runs end, and why.
+    /// Returns the line at which these runs end and why, and the index of that line among its node's.
     pub(super) fn mismatch(
         &mut self,
         runs: &[Explanation],
         bound: Option<u32>,
-    ) -> Option<Mismatch> {
+    ) -> Option<(Mismatch, usize)> {
         let first = runs.first()?;
         self.heeds_watch = false;
         let mut stuck = Vec::new();
@@ -202,8 +202,8 @@ impl Follower<'_> {
             let has_step = misses.first().is_some_and(|it| it.alternative.step.is_some());
             match self.next_line(first, *me).and_then(|line| line.verb) {
                 Some(Verb::Receive) => !has_step,
-                Some(verb) if verb.is_cause() => self.order_matters && !has_step,
-                _ => !begun && self.order_matters,
+                Some(verb) if verb.is_cause() => self.cuts.order_matters() && !has_step,
+                _ => !begun && self.cuts.order_matters(),
             }
         };
         let culprit = stuck.iter().position(|it| !waits(it)).unwrap_or(0);
@@ -241,15 +241,16 @@ impl Follower<'_> {
                 format!("{other}, line {number}")
             })
         });
-        Some(Mismatch {
+        let mismatch = Mismatch {
             file: file.to_string(),
             line: number,
-            text: folded(text, 2 * WIDEST),
+            text: folded(&text.lines().map(str::trim).collect::<String>(), 2 * WIDEST),
             node,
             could,
             hints,
             others: others.collect(),
-        })
+        };
+        Some((mismatch, at))
     }
 
     /// Why the node does not get over its next line in these runs, the nearest first; nothing if it does.
@@ -259,7 +260,9 @@ impl Follower<'_> {
         me: NodeId,
         bound: Option<u32>,
     ) -> Option<Vec<NearMiss>> {
-        (self.misses, self.window, self.last_try) = (Some(Vec::new()), 16, self.work() + 20_000);
+        self.misses = Some(Vec::new());
+        self.cuts.set_window(16);
+        self.cuts.set_deadline(self.work() + 20_000);
         let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
             .any(|most| runs.iter().any(|run| !self.advance(run, me, most).is_empty()));
         let mut misses = self.misses.take().filter(|_| !advances)?;

@@ -1,35 +1,47 @@
 //! The search for a run of the model that explains a log.
 //!
-//! - `line` reads a line, `log` all of them; `views` are the model's values as lines see them;
-//! - `explanation` is a run that explains the lines so far, `channel` its mail, `chain` what lets runs share;
-//! - `follower` lets steps happen; `offers` says what may reach a node, `advance` takes a node over its next
-//!   line, and `beam` all nodes over the whole log;
-//! - `mismatch` says why no run gets further, `witness` makes a trace of the run, `followed` is the report.
+//! - `log_records` splits a file, `line` parses a record, `log_order` orders them, and `log` holds them all.
+//!   `vocabulary` recognises format problems, and `views` converts the model's values to JSON.
+//! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and `chain` the
+//!   list that runs share.
+//! - `follower` calls handlers, `offers` lists what may reach a node, `advance` takes a node over its next line,
+//!   and `beam` takes all nodes over the whole log.
+//! - `cuts` records every run that is not tried, and `torn_writes` finds crashes that the model cannot express.
+//! - `witness` checks the invariants on the run that was found, and `inevitable` on all other runs.
+//! - `mismatch` explains why no run gets further, and `followed` is the report.
 
 mod advance;
 mod beam;
 mod chain;
 mod channel;
+mod cuts;
 mod explanation;
 pub(super) mod followed;
 mod follower;
+mod inevitable;
 mod line;
 pub(super) mod log;
+mod log_order;
+mod log_records;
 mod mismatch;
 mod offers;
+mod torn_writes;
 mod views;
+mod vocabulary;
 mod witness;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use self::beam::{Beam, SearchEnd};
-use self::explanation::{Basis, Move};
-use self::followed::Followed;
+use self::cuts::SearchCut;
+use self::explanation::{Basis, Explanation, Move};
+use self::followed::{Followed, Mismatch};
 use self::follower::Follower;
-use self::line::Verb;
+use self::inevitable::Inevitability;
+use self::line::{EnvelopeField, Verb};
 use self::log::{Log, NodeLines};
 use self::mismatch::step_in_words;
-use self::witness::{LONGEST, Witness, WitnessEnd};
+use self::witness::{Extent, SAVED_STEPS, Truncation, Witness, is_safety};
 use super::Oversight;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Saved;
@@ -38,8 +50,8 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
 use crate::system::starts::starts_in;
-use crate::system::untyped::AnyScenario;
-use crate::verdict::Verdict;
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
 /// How many steps are tried without getting further, unless the log says otherwise.
@@ -52,7 +64,8 @@ const LAST_STEPS: usize = 6;
 /// [`Scenario::follow`] is shorter.
 ///
 /// # Errors
-/// A sentence where the log cannot be read, with its line.
+/// Returns an error message, with the file and the line, if the log cannot be parsed or does not use the model's
+/// vocabulary.
 pub fn follow<P: Saved>(
     scenario: &Scenario<P>,
     log: &Log,
@@ -66,81 +79,97 @@ pub(crate) fn followed(
     log: &Log,
     watch: Oversight<'_>,
 ) -> Result<Followed, String> {
-    let (found, is_spent) = search(scenario, (log, NodeLines::of(log, scenario)?), watch)?;
-    if !is_spent {
+    let mut attempt = read_and_search(scenario, log, &BTreeSet::new(), watch)?;
+    if let Some((verb, kind, field)) = attempt.shadowed.first().filter(|_| attempt.fits()) {
+        // The model has a field that was taken for the logger's. If it matches too, both readings agree.
+        let compared = read_and_search(scenario, log, &attempt.shadowed, watch);
+        if let Some(compared) = compared.ok().filter(Attempt::fits) {
+            return Ok(compared.report);
+        }
+        let lines = format!("{} {kind}", verb.name());
+        attempt.evidence.omitted.push(Omission::Unchecked(format!(
+            "the field `{field}` of `{}` may be the logger's or the model's, and a run was found only without \
+             comparing it; put the model's fields inside `{}`, or pass --ignore {field}",
+            lines.trim_end(),
+            verb.name()
+        )));
+    }
+    Ok(Followed { verdict: attempt.evidence.verdict(), ..attempt.report })
+}
+
+/// The result of one search.
+struct Attempt {
+    report: Followed,
+    evidence: Evidence,
+    /// Whether it used up its effort without an answer.
+    is_spent: bool,
+    /// The fields that were taken for the logger's although the model's value has a field of that name.
+    shadowed: BTreeSet<EnvelopeField>,
+}
+
+impl Attempt {
+    fn fits(&self) -> bool {
+        self.report.explained == self.report.lines
+    }
+}
+
+fn read_and_search(
+    scenario: &AnyScenario,
+    log: &Log,
+    compared: &BTreeSet<EnvelopeField>,
+    watch: Oversight<'_>,
+) -> Result<Attempt, String> {
+    let mut found = search(scenario, NodeLines::of(log, scenario, compared)?, true, watch)?;
+    if !found.is_spent {
         return Ok(found);
     }
     // A short log lacks kinds of message that its system would log. So try it as if it had all.
-    let mut lines = NodeLines::of(log, scenario)?;
+    let mut lines = NodeLines::of(log, scenario, compared)?;
     if !lines.kinds.assume_causes() {
         return Ok(found);
     }
-    let (strict, _) = search(scenario, (log, lines), watch)?;
-    let sure = "--always receive,timeout,input, if those all have lines: then the log does not fit";
-    Ok(match strict.verdict {
-        _ if strict.explained == strict.lines => strict,
-        Verdict::Violated { .. } if strict.explained >= found.explained => {
-            let advice = [vec![sure.to_string()], found.advice].concat();
-            Followed { mismatch: strict.mismatch, advice, ..found }
-        }
-        _ => found,
-    })
+    let strict = search(scenario, lines, false, watch)?;
+    if strict.fits() {
+        return Ok(strict);
+    }
+    if strict.evidence.violation.is_some() && strict.report.explained >= found.report.explained {
+        let sure =
+            "--always receive,timeout,input, if those all have lines: then the log does not fit";
+        found.report.advice.insert(0, sure.to_string());
+        found.report.mismatch = strict.report.mismatch;
+    }
+    Ok(found)
 }
 
-/// What a search finds, and whether it has spent its effort without an answer.
+/// Searches for a run and judges it. `has_all_runs` is false if `lines` assumes more than the user said.
 fn search(
     scenario: &AnyScenario,
-    (log, lines): (&Log, NodeLines<'_>),
+    lines: NodeLines<'_>,
+    has_all_runs: bool,
     watch: Oversight<'_>,
-) -> Result<(Followed, bool), String> {
-    let effort = log.effort.unwrap_or(EFFORT);
+) -> Result<Attempt, String> {
+    let log = lines.log;
     let mut beam = Beam::new(Follower::new(scenario, lines, watch), log.unlogged);
-    let end = beam.search(effort)?;
+    let end = beam.search(log.effort.unwrap_or(EFFORT))?;
     let Beam { mut follower, furthest: (_, runs), .. } = beam;
-    let is_spent = matches!(end, SearchEnd::Uncertain);
-    let is_uncertain = is_spent || matches!(end, SearchEnd::Stopped(_, true));
-    let advice = if is_uncertain { follower.advice(&runs) } else { Vec::new() };
-    let is_stuck = is_uncertain || matches!(end, SearchEnd::Refuted);
-    let mismatch = is_stuck.then(|| follower.mismatch(&runs, log.unlogged)).flatten();
     let mut moves: Vec<&Move> = runs[0].moves.iter().collect();
     moves.reverse();
-    let Witness { steps: trace, end: witness } = Witness::of(scenario, &moves);
-    let notes = follower.notes(&moves, (&witness, trace.len()));
-    moves.retain(|it| !matches!(it.evidence, Basis::Start | Basis::Undone));
-
-    let is_whole = matches!(witness, WitnessEnd::Whole);
-    let steps = if is_whole { trace.len() - starts_in(&trace) } else { moves.len() };
     let (lines, explained) = (follower.lines.total(), runs[0].explained());
     let covered = format!("{explained} of {}", many(lines, "line"));
-    let place = mismatch
-        .as_ref()
-        .map_or("its next line".to_string(), |it| format!("{}, line {}", it.file, it.line));
-    let violation =
-        if let WitnessEnd::Breaks(violation) = witness { violation } else { Violation::none() };
-    let verdict = match end {
-        SearchEnd::Fits if !violation.invariant.is_empty() => {
-            let Violation { invariant, reason } = violation.clone();
-            let has_names = log.names_in_words().is_some();
-            let reason = if has_names { log.in_names(&reason) } else { scenario.in_names(&reason) };
-            Verdict::Violated { invariant, reason }
-        }
-        SearchEnd::Fits if moves.is_empty() => {
-            Verdict::Vacuous { missing: vec!["line that takes a step of the model".to_string()] }
-        }
-        SearchEnd::Fits => Verdict::Holds { covered },
-        SearchEnd::Refuted => {
-            let reason = format!("no run of the model explains {place}");
-            Verdict::Violated { invariant: Followed::NO_RUN.to_string(), reason }
-        }
-        SearchEnd::Uncertain => {
-            let why = format!(
-                "no run was found that explains {place}, and the log says too little to rule one out \
-                 (--effort {effort})"
-            );
-            Verdict::Inconclusive { why, covered }
-        }
-        SearchEnd::Stopped(why, _) => Verdict::Inconclusive { why, covered },
+    let mut judged = match &end {
+        SearchEnd::Fits => follower.judge_run(&moves, has_all_runs)?,
+        _ => follower.judge_failure(&end, &runs, &moves)?,
     };
+    judged.evidence.covered = covered;
+    let notes = follower.notes(&moves, &judged.witness);
+    moves.retain(|it| !matches!(it.evidence, Basis::Start | Basis::Undone));
+    if moves.is_empty() {
+        judged.evidence.unreached.push("line that takes a step of the model".to_string());
+    }
+    let Judgement { evidence, witness, mismatch, advice, untried } = judged;
+    let is_whole = witness.truncated.is_none() && witness.broken.is_empty();
+    let steps =
+        if is_whole { witness.steps.len() - starts_in(&witness.steps) } else { moves.len() };
     let mut guessed = BTreeMap::new();
     for it in moves.iter().filter(|it| it.evidence != Basis::Cause) {
         *guessed.entry(follower.named(&it.step.act)).or_insert(0) += 1;
@@ -148,17 +177,23 @@ fn search(
     moves.retain(|it| mismatch.as_ref().is_none_or(|at| at.node == it.step.node));
     let last_steps = moves[moves.len().saturating_sub(LAST_STEPS)..].iter();
     let (logged, unlogged) = follower.kinds_in_words();
+    let liveness = scenario.invariants.iter().filter(|it| !is_safety(it));
+    let assumed = follower.assumed(&witness);
+    let (trace, violation) = saved_trace(witness);
     let file =
         Counterexample::new(scenario, trace, violation, FoundBy::Explore, Minimality::AsFound);
-    let found = Followed {
-        verdict,
+    let report = Followed {
+        verdict: evidence.verdict(),
         lines,
         explained,
         steps,
         guessed: guessed.into_iter().collect(),
         logged,
         unlogged,
-        assumed: follower.assumed(log),
+        ignored: follower.lines.ignored.iter().cloned().collect(),
+        unchecked: liveness.map(|it| it.name.to_string()).collect(),
+        untried,
+        assumed,
         names: log.names_in_words(),
         mismatch,
         advice,
@@ -166,10 +201,142 @@ fn search(
         last_steps: last_steps.map(|it| log.in_names(&step_in_words(&it.step))).collect(),
         run: file.text(),
     };
-    Ok((found, is_spent))
+    let shadowed =
+        follower.lines.ambiguous.intersection(&follower.views.shadowed).cloned().collect();
+    Ok(Attempt { report, evidence, is_spent: matches!(end, SearchEnd::Uncertain), shadowed })
+}
+
+/// Returns the steps to save: up to the first violation listed, if the trace reaches it.
+fn saved_trace(Witness { mut steps, broken, .. }: Witness) -> (Vec<AnyStep>, Violation) {
+    let Some((violation, Some(length))) = broken.into_iter().next() else {
+        return (steps, Violation::none());
+    };
+    steps.truncate(length);
+    (steps, violation)
+}
+
+/// What the end of a search shows.
+#[derive(Default)]
+struct Judgement {
+    evidence: Evidence,
+    witness: Witness,
+    mismatch: Option<Mismatch>,
+    advice: Vec<String>,
+    untried: Vec<String>,
 }
 
 impl Follower<'_> {
+    /// Checks the invariants on a run that explains the whole log.
+    fn judge_run(&mut self, moves: &[&Move], has_all_runs: bool) -> Result<Judgement, String> {
+        let (scenario, log, lines) = (self.scenario, self.lines.log, self.lines.total());
+        let witness =
+            Witness::of(scenario, moves, Extent::Whole, &mut || (self.watch)(lines, lines));
+        let mut judged = Judgement { witness, ..Judgement::default() };
+        let Judgement { evidence, witness, advice, .. } = &mut judged;
+        evidence.omitted.extend(witness.unchecked.clone());
+        let mut first = Inevitability::Unknown;
+        for at in (0..witness.broken.len()).filter(|_| has_all_runs && evidence.omitted.is_empty())
+        {
+            let name = &witness.broken[at].0.invariant;
+            let invariant = scenario.invariants.iter().find(|it| it.name == name);
+            let found = self
+                .inevitability(invariant.expect("it was checked"), log.effort.unwrap_or(EFFORT))?;
+            if at == 0 || found == Inevitability::Proved {
+                first = found;
+                witness.broken.swap(0, at);
+            }
+            if found == Inevitability::Proved {
+                break;
+            }
+        }
+        let Some((Violation { invariant, reason }, length)) = witness.broken.first().cloned()
+        else {
+            return Ok(judged);
+        };
+        if length.is_none() && matches!(witness.truncated, Some(Truncation::Long)) {
+            // A counterexample is saved up to its violation, unless nearly all of it would be ticks.
+            let extent = Extent::Trace(SAVED_STEPS + 4 * moves.len());
+            let mut longer =
+                Witness::of(scenario, moves, extent, &mut || (self.watch)(lines, lines));
+            longer.broken.retain(|(it, length)| it.invariant == invariant && length.is_some());
+            if !longer.broken.is_empty() {
+                (witness.steps, witness.broken) = (longer.steps, longer.broken);
+            }
+        }
+        let has_names = log.names_in_words().is_some();
+        let reason = if has_names { log.in_names(&reason) } else { scenario.in_names(&reason) };
+        let others = match first {
+            Inevitability::Proved => {
+                evidence.violation = Some(Violation { invariant, reason });
+                return Ok(judged);
+            }
+            Inevitability::Avoidable => "another run explains the log and does not",
+            Inevitability::Unknown => "another run may explain the log without doing so",
+        };
+        evidence.omitted.extend(self.stopped.clone().map(Omission::Stopped));
+        let why = format!("the run that was found breaks {invariant} ({reason}), but {others}");
+        evidence.omitted.push(Omission::Pruned(why));
+        if !has_all_runs || !self.lines.kinds.include_causes() {
+            advice.push("--always receive,timeout,input, if those all have lines".to_string());
+        }
+        Ok(judged)
+    }
+
+    /// Judges a search that found no run for the whole log. `runs` got furthest, and `moves` is the first of them.
+    fn judge_failure(
+        &mut self,
+        end: &SearchEnd,
+        runs: &[Explanation],
+        moves: &[&Move],
+    ) -> Result<Judgement, String> {
+        let log = self.lines.log;
+        let torn = matches!(end, SearchEnd::Exhausted).then(|| self.torn_write()).flatten();
+        self.cuts.cut_if(torn.is_some(), SearchCut::TornWrite);
+        let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
+        let advice = if is_uncertain { self.advice(runs) } else { Vec::new() };
+        // Describing the mismatch calls handlers under limits of its own, which must not count as cuts.
+        let cuts = self.cuts.clone();
+        let is_stuck = !matches!(end, SearchEnd::Stopped(_, false));
+        let stuck = is_stuck.then(|| self.mismatch(runs, log.unlogged)).flatten();
+        let place = stuck.as_ref().map_or("its next line".to_string(), |(it, _)| {
+            format!("{}, line {}", it.file, it.line)
+        });
+        let mut evidence = Evidence::default();
+        if let SearchEnd::Stopped(why, _) = end {
+            evidence.omitted.push(Omission::Stopped(why.clone()));
+        } else {
+            let problem = stuck.as_ref().and_then(|(mismatch, at)| {
+                let line = self.lines.line(mismatch.node, *at)?;
+                Some(format!("{place}: {}", self.format_problem(&runs[0], mismatch, &line)?))
+            });
+            let doubt = self
+                .lines
+                .doubt
+                .as_ref()
+                .map(|it| format!("{it}. As it was read, no run explains {place}"));
+            if let Some(error) = problem.or(doubt) {
+                return Err(error);
+            }
+            evidence.violation = cuts.refutation(&place);
+            let why = match torn.and_then(|(node, at)| self.lines.place(node, at)) {
+                Some((file, line, _)) => format!(
+                    "no run explains {place}, but a crash may have persisted only part of the step at {file}, line \
+                     {line}, which the model cannot express; write each step atomically, and log the state after \
+                     each restart"
+                ),
+                None => format!(
+                    "no run was found that explains {place}, and the log says too little to rule one out \
+                     (--effort {})",
+                    log.effort.unwrap_or(EFFORT)
+                ),
+            };
+            evidence.omitted.extend(evidence.violation.is_none().then_some(Omission::Pruned(why)));
+        }
+        let witness = Witness::of(self.scenario, moves, Extent::Trace(SAVED_STEPS), &mut || None);
+        let mismatch = stuck.map(|(mismatch, _)| mismatch);
+        Ok(Judgement { evidence, witness, mismatch, advice, untried: cuts.untried() })
+    }
+
     /// What has a line each time, and what has not, by verb: `send vote, append`.
     fn kinds_in_words(&self) -> (Vec<String>, Vec<String>) {
         let (kinds, mut words) = (&self.lines.kinds, (Vec::new(), Vec::new()));
@@ -189,7 +356,8 @@ impl Follower<'_> {
         words
     }
 
-    fn assumed(&self, log: &Log) -> Vec<String> {
+    fn assumed(&self, witness: &Witness) -> Vec<String> {
+        let log = self.lines.log;
         let mut assumed = vec![many(self.scenario.nodes, "node"), self.faults.in_words()];
         if self.lines.kinds.include(Verb::Life, "restart") {
             assumed.push("nodes restart only where a line says so".to_string());
@@ -198,6 +366,14 @@ impl Follower<'_> {
             assumed
                 .push("inputs that no line tells are those of the scenario's clients".to_string());
         }
+        assumed.extend(self.lines.reader.liars.iter().map(|liar| {
+            log.in_names(&format!(
+                "{liar} is Byzantine, and sends only messages that the scenario lists"
+            ))
+        }));
+        if witness.skips_ticks {
+            assumed.push("clocks may jump to their next logged reading".to_string());
+        }
         assumed.extend(
             log.unlogged
                 .map(|most| format!("at most {} before each line", many(most, "unlogged step"))),
@@ -205,9 +381,10 @@ impl Follower<'_> {
         assumed
     }
 
-    fn notes(&self, moves: &[&Move], (witness, taken): (&WitnessEnd, usize)) -> Vec<String> {
+    fn notes(&self, moves: &[&Move], witness: &Witness) -> Vec<String> {
         let mut notes = self.lines.notes.clone();
-        let silent = self.scenario.node_ids().filter(|node| !self.speaks(*node));
+        let silent =
+            self.scenario.node_ids().filter(|it| !self.speaks(*it) && !self.scenario.is_liar(*it));
         notes.extend(silent.map(|node| {
             self.lines.log.in_names(&format!("{node} has no lines, so it may have done anything"))
         }));
@@ -238,33 +415,22 @@ impl Follower<'_> {
             "a crash has undone the step before it, which is right only if nodes log a step before they keep it",
         );
         of_last_steps(false, "a node's last step, before a crash or the log's end, lacks lines");
-        if let WitnessEnd::Breaks(_) = witness {
-            let has = |is: fn(&Move) -> bool| {
-                moves.iter().any(|it| it.evidence != Basis::Start && is(it))
-            };
-            if has(|it| it.step.act == Act::Wiped) && !self.has_wipes() {
-                notes.push(
-                    "the run wipes a disk, and the scenario does not claim to survive that"
-                        .to_string(),
-                );
-            }
-            if has(|it| it.evidence != Basis::Cause) {
-                notes.push(
-                    "the run has guessed steps; another one may fit and break nothing".to_string(),
-                );
-            }
+        let wipes = |it: &&Move| it.evidence != Basis::Start && it.step.act == Act::Wiped;
+        if !witness.broken.is_empty() && !self.has_wipes() && moves.iter().any(wipes) {
+            notes.push(
+                "the run wipes a disk, and the scenario does not claim to survive that".to_string(),
+            );
         }
-        notes.extend(match witness {
-            WitnessEnd::Whole | WitnessEnd::Breaks(_) => None,
-            WitnessEnd::Long => Some(format!(
-                "only the run's first {LONGEST} steps are saved, and held to the invariants"
-            )),
-            WitnessEnd::Refused(why) => Some(format!(
-                "behind step {taken}, the run goes against an assumption of the \
-                 scenario ({}); the run is saved and held to the invariants only up to there",
+        let saves_violation = witness.broken.first().is_some_and(|(_, length)| length.is_some());
+        let saved = witness.steps.len();
+        notes.extend(witness.truncated.as_ref().filter(|_| !saves_violation).map(|why| match why {
+            Truncation::Long => format!("only the run's first {saved} steps are saved"),
+            Truncation::Assumption(why) => format!(
+                "after step {saved}, the run contradicts an assumption of the scenario ({}), so only \
+                 the steps up to there are saved",
                 self.lines.log.in_names(why)
-            )),
-        });
+            ),
+        }));
         notes
     }
 }

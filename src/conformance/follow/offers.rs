@@ -2,7 +2,8 @@
 
 use serde_json::Value as Json;
 
-use super::channel::{Channel, Posted};
+use super::channel::{Channel, LinkFaults, Posted};
+use super::cuts::SearchCut;
 use super::explanation::Explanation;
 use super::follower::{Follower, StepCause, cost, on_link};
 use super::line::{LogLine, Verb};
@@ -15,8 +16,11 @@ use crate::system::untyped::{Value, ValueRole};
 /// A message is overdue once so many were sent behind it, and none of them has arrived.
 const OVERDUE: u32 = 8;
 
-/// A storm's clients ask for ever. So many of their requests are taken to show all kinds.
-const FIRST_REQUESTS: u32 = 64;
+/// At least this many requests of each simulated client are inspected, so that the report can list their kinds.
+const LISTED_REQUESTS: usize = 64;
+
+/// The number of parts of an input that are tried as text.
+const TEXT_PARTS: usize = 32;
 
 /// An input of one of the scenario's clients.
 struct ClientInput {
@@ -50,7 +54,7 @@ impl Follower<'_> {
             causes.extend(self.unlogged_arrivals(run, (from, me), 0));
         }
         for (timer, _) in &node.timers {
-            if !(speaks && self.view(Verb::Timeout, timer).logged) {
+            if !(speaks && self.is_logged_timer(timer)) {
                 causes.push(StepCause::of(Act::Timeout(timer.clone())));
             }
         }
@@ -60,6 +64,44 @@ impl Follower<'_> {
                     causes.extend(self.guessed_input(run, me, asked));
                 }
             }
+        }
+        causes
+    }
+
+    /// Returns whether a timer has a line each time it fires. The model receives a Byzantine node's message as a
+    /// timeout, which a log may write as that or as a `receive`.
+    fn is_logged_timer(&mut self, timer: &Value) -> bool {
+        let lie = self
+            .scenario
+            .lie_in(timer)
+            .filter(|_| !self.lines.kinds.has_lines(Verb::Timeout, "lie"));
+        match lie {
+            Some((_, message)) => self.view(Verb::Receive, &message).parcel.logged,
+            None => self.view(Verb::Timeout, timer).logged,
+        }
+    }
+
+    /// Returns the messages of the Byzantine node `from` that fit a `receive` line.
+    pub(super) fn logged_lies(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        line: &LogLine,
+    ) -> Vec<StepCause> {
+        let (scenario, node, mut causes) = (self.scenario, &run.of(me).node, Vec::new());
+        self.cuts.order_matters_if(line.peer.is_none());
+        for (timer, _) in &node.timers {
+            if let Some((_, message)) = scenario.lie_in(timer).filter(|(liar, _)| *liar == from)
+                && node.takes(&scenario.protocol, me, from, &message)
+                && self.view(Verb::Receive, &message).fits(&self.lines.reader.names, line)
+            {
+                causes.push(StepCause::of(Act::Timeout(timer.clone())));
+            }
+        }
+        if causes.is_empty() {
+            self.refuse(run, me, || {
+                format!("{me} takes no such message of those that the scenario lets the Byzantine node {from} send")
+            });
         }
         causes
     }
@@ -78,14 +120,10 @@ impl Follower<'_> {
     ) -> Vec<StepCause> {
         let link = run.link(from, me);
         let waiting = link.lanes[0].iter().take_while(|posted| posted.stamp > behind);
-        let mut waiting = waiting.filter(|posted| self.may_arrive_unlogged(link, me, posted));
-        let newest: Vec<_> = waiting.by_ref().take(self.window).map(|it| (0, it)).collect();
-        self.pruned |= waiting.next().is_some();
+        let (speaks, faults) = (self.speaks(me), self.faults);
+        let waiting = waiting.filter(|posted| may_arrive_unlogged(link, posted, speaks, faults));
+        let newest = self.cuts.within_window(waiting.map(|it| (0, it)));
         self.arrivals(run, (from, me), newest)
-    }
-
-    fn may_arrive_unlogged(&self, link: &Channel, me: NodeId, posted: &Posted) -> bool {
-        !(self.speaks(me) && posted.parcel.logged) && link.is_ready(self.faults, posted.stamp)
     }
 
     /// The newest message that is overdue, if it may arrive without a line.
@@ -97,7 +135,7 @@ impl Follower<'_> {
         let link = run.link(from, me);
         let unheard = link.lanes[0].iter().take_while(|posted| posted.stamp > link.heard);
         let posted = { unheard }.nth(OVERDUE as usize)?;
-        let may = self.may_arrive_unlogged(link, me, posted);
+        let may = may_arrive_unlogged(link, posted, self.speaks(me), self.faults);
         may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 
@@ -118,7 +156,7 @@ impl Follower<'_> {
             let act = Act::Deliver { from, message };
             // Where nothing is lost, the later of two equal messages makes way for those behind it. It may
             // not have been sent yet.
-            self.order_matters |= !self.faults.loses && *stamp <= heard;
+            self.cuts.order_matters_if(!self.faults.loses && *stamp <= heard);
             if !self.faults.loses || causes.iter().all(|earlier| earlier.act != act) {
                 let cost = if *stamp <= heard { cost::LATE } else { 0 };
                 causes.push(StepCause { posted: (lane, *stamp), cost, ..StepCause::of(act) });
@@ -150,8 +188,7 @@ impl Follower<'_> {
                     continue;
                 }
                 looked += 1;
-                if looked > self.window.saturating_mul(8) && !self.faults.in_order {
-                    self.pruned = true;
+                if !self.faults.in_order && self.cuts.stops_comparing(looked) {
                     break 'lanes;
                 }
                 let viewed = self.view(Verb::Receive, &posted.parcel.message);
@@ -165,7 +202,7 @@ impl Follower<'_> {
             }
         }
         self.sent[place].guessed |= vague;
-        self.order_matters |= vague && mixed || line.peer.is_none();
+        self.cuts.order_matters_if(vague && mixed || line.peer.is_none());
         let causes = self.arrivals(run, (from, me), found);
         if let [one, other, ..] = &causes[..] {
             self.guess_between([one, other]);
@@ -216,30 +253,41 @@ impl Follower<'_> {
         }
     }
 
+    /// Parses the input of a line, or returns why it is incomplete. Where the model expects a text, the log may
+    /// have any JSON value.
+    pub(super) fn whole_input(&mut self, line: &LogLine) -> Result<Value, String> {
+        let files = self.scenario.protocol.files();
+        let read = |value: &Json| files.read(ValueRole::Input, &value.to_string());
+        let input = read(&line.value).or_else(|error| {
+            let as_written = line.as_written.iter().find_map(|it| read(it).ok());
+            as_written
+                .or_else(|| with_texts(&line.value).find_map(|it| read(&it).ok()))
+                .ok_or(error)
+        });
+        let input = input.map_err(|error| crate::counterexample::what_is_wrong(&error))?;
+        match self.view(Verb::Input, &input).fits(&self.lines.reader.names, line) {
+            true => Ok(input),
+            false => Err(format!("the model reads it as {}", clear(&input))),
+        }
+    }
+
     /// The input that a line tells whole; or else those of the scenario's clients that fit it.
     fn logged_inputs(&mut self, run: &Explanation, me: NodeId, line: &LogLine) -> Vec<StepCause> {
         let mut known = self.client_inputs(run, me);
-        let read = |value: &Json| {
-            self.scenario.protocol.files().read(ValueRole::Input, &value.to_string())
-        };
-        let read = read(&line.value)
-            .or_else(|error| line.as_written.iter().find_map(|it| read(it).ok()).ok_or(error));
-        let fits = |this: &mut Self, it: &Value| {
-            this.view(Verb::Input, it).fits(&this.lines.reader.names, line)
-        };
-        let why = match read {
-            Ok(input) if fits(self, &input) => {
+        let why = match self.whole_input(line) {
+            Ok(input) => {
                 let own =
                     known.iter().find(|it| it.input == input && !it.again).map(|it| it.client);
                 let client = own.map(|it| ClientId(it as u8)).or_else(|| client_in(&line.value));
                 let act = Act::Input { client: client.unwrap_or_default(), input };
                 return vec![StepCause { asker: own, ..StepCause::of(act) }];
             }
-            Ok(input) => format!("the model reads it as {}", clear(&input)),
-            Err(error) => crate::counterexample::what_is_wrong(&error),
+            Err(why) => why,
         };
         let example = known.first().map(|it| self.view(Verb::Input, &it.input));
-        known.retain(|it| fits(self, &it.input));
+        known.retain(|it| self.view(Verb::Input, &it.input).fits(&self.lines.reader.names, line));
+        // Which request is a client's next depends on the order of the nodes' lines.
+        self.cuts.cut_if(!known.is_empty(), SearchCut::PartialInput);
         if known.is_empty() {
             self.refuse(run, me, || {
                 let like = example.map(|it| format!("; one asks {}", shown(&it.json)));
@@ -247,24 +295,28 @@ impl Follower<'_> {
                 format!("it is no whole input ({why}), and no client of the scenario asks it{like}")
             });
         } else {
-            // Which request is a client's next depends on the order of the nodes' lines.
-            self.pruned = true;
             self.guess(true, format!("all fields of `input {}`", kind(&line.value)));
         }
         // Whether the node takes it is asked later: a real node is also asked what it refuses.
         known.into_iter().map(|asked| self.input_cause(asked)).collect()
     }
 
-    /// Whether a client of the scenario asks several things, of which some need no line.
+    /// Returns whether a client of the scenario makes several requests, of which some need no line.
+    ///
+    /// A simulated client never runs out of requests. But if its first `n` requests all need a line, and the log
+    /// has fewer than `n` input lines, no run that explains the log reaches a later one.
     pub(super) fn has_unlogged_series(&mut self) -> bool {
         let scenario = self.scenario;
-        let all_speak = scenario.node_ids().all(|node| self.speaks(node));
+        let all_speak = scenario.node_ids().all(|node| self.speaks(node) || scenario.is_liar(node));
+        let reachable =
+            if self.lines.kinds.include_all(Verb::Input) { 0 } else { self.lines.inputs + 1 };
+        let requests = reachable.max(LISTED_REQUESTS) as u32;
         let lanes = scenario.lanes.iter().filter(|lane| lane.inputs.len() > 1);
         let clients = (0..scenario.storm.clients).map(ClientId);
-        let first = clients.flat_map(|client| {
-            (0..FIRST_REQUESTS).flat_map(move |number| scenario.protocol.requests(client, number))
+        let simulated = clients.flat_map(|client| {
+            (0..requests).flat_map(move |number| scenario.protocol.requests(client, number))
         });
-        let mut inputs = lanes.flat_map(|lane| lane.inputs.clone()).chain(first);
+        let mut inputs = lanes.flat_map(|lane| lane.inputs.clone()).chain(simulated);
         inputs.any(|(_, input)| !(all_speak && self.view(Verb::Input, &input).logged))
     }
 
@@ -280,7 +332,7 @@ impl Follower<'_> {
 
     fn input_cause(&mut self, ClientInput { client, input, again }: ClientInput) -> StepCause {
         // Such a storm has more clients than it says.
-        self.pruned |= self.scenario.storm.operations.is_some();
+        self.cuts.cut_if(self.scenario.storm.operations.is_some(), SearchCut::MoreClients);
         let act = Act::Input { client: ClientId(client as u8), input };
         let cost = if again { cost::UNUSUAL } else { 0 };
         StepCause { asker: (!again).then_some(client), cost, ..StepCause::of(act) }
@@ -311,8 +363,31 @@ impl Follower<'_> {
     }
 }
 
+/// Returns whether a message can arrive next without a line, at a node that has lines if it `speaks`.
+fn may_arrive_unlogged(link: &Channel, posted: &Posted, speaks: bool, faults: LinkFaults) -> bool {
+    !(speaks && posted.parcel.logged) && link.is_ready(faults, posted.stamp)
+}
+
+/// Returns copies of `value`, each with one of its parts replaced by that part's JSON text, outermost first.
+fn with_texts(value: &Json) -> impl Iterator<Item = Json> {
+    let mut waiting = std::collections::VecDeque::from([String::new()]);
+    let copies = std::iter::from_fn(move || {
+        let (pointer, mut copy) = (waiting.pop_front()?, value.clone());
+        let part = copy.pointer_mut(&pointer)?;
+        let keys = part.as_object().into_iter().flatten();
+        let keys = keys.map(|(key, _)| key.replace('~', "~0").replace('/', "~1"));
+        let indexes = (0..part.as_array().map_or(0, Vec::len)).map(|at| at.to_string());
+        waiting.extend(keys.chain(indexes).take(TEXT_PARTS).map(|key| format!("{pointer}/{key}")));
+        if !part.is_string() {
+            *part = Json::from(part.to_string());
+        }
+        Some(copy)
+    });
+    copies.take(TEXT_PARTS)
+}
+
 /// The first client that a value names.
-fn client_in(value: &Json) -> Option<ClientId> {
+pub(super) fn client_in(value: &Json) -> Option<ClientId> {
     match value {
         Json::String(text) => text.parse().ok(),
         Json::Object(fields) => fields.values().find_map(client_in),

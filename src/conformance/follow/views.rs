@@ -1,7 +1,8 @@
 //! What lines are held to: the model's messages, timers, inputs, events and states as JSON.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Write};
 use std::hash::BuildHasher;
 use std::rc::Rc;
 
@@ -10,8 +11,8 @@ use rustc_hash::FxBuildHasher;
 use serde_json::{Map, Value as Json};
 
 use super::channel::Parcel;
-use super::line::{LogLine, Verb};
-use super::log::NodeLines;
+use super::line::{ENVELOPE, EnvelopeField, LogLine, Verb};
+use super::log::{LoggedKinds, NodeLines};
 use crate::conformance::fields::{self, Difference, NodeNames, Side, plain};
 use crate::system::untyped::{AnyProtocol, AnyState, Value, ValueRole};
 
@@ -65,6 +66,8 @@ pub(super) struct Views {
     pub(super) largest: usize,
     /// The kinds that the model has shown, by their plain names.
     pub(super) kinds: BTreeMap<(Verb, String), String>,
+    /// The fields of the model's values that have the name of a logger's field.
+    pub(super) shadowed: BTreeSet<EnvelopeField>,
 }
 
 impl Views {
@@ -84,6 +87,13 @@ impl Views {
             Verb::Input => fields::saved(protocol, ValueRole::Input, value),
             Verb::Event | Verb::Life => fields::printed(value),
         };
+        let json = match fields::wrapped(&json) {
+            // With Byzantine nodes, the model wraps the protocol's timers. A log does not.
+            Some(("own", timer)) if verb == Verb::Timeout && !lines.reader.liars.is_empty() => {
+                timer.clone()
+            }
+            _ => json,
+        };
         let parts = parts_of(&json);
         (self.parts, self.work) = (self.parts + parts, self.work + parts as u64 / 8);
         if self.parts > PARTS_KEPT {
@@ -93,7 +103,7 @@ impl Views {
         let mut keys = Vec::new();
         if verb == Verb::Send {
             self.largest = self.largest.max(parts);
-            self.note(Verb::Receive, kind);
+            self.note(Verb::Receive, &json);
             for ((_, is_printed), form) in &lines.forms {
                 let json = match is_printed {
                     true => printed.get_or_init(|| fields::printed(value)),
@@ -102,7 +112,7 @@ impl Views {
                 keys.extend(lines.reader.names.key(form, json, Side::Model));
             }
         }
-        self.note(verb, kind);
+        self.note(verb, &json);
         let (digest, logged) = (FxBuildHasher.hash_one(value), lines.kinds.include(verb, kind));
         let arrives_logged = verb == Verb::Send && lines.kinds.include(Verb::Receive, kind);
         let parcel = Parcel { message: value.clone(), digest, keys, logged: arrives_logged };
@@ -111,8 +121,68 @@ impl Views {
         viewed
     }
 
-    fn note(&mut self, verb: Verb, kind: &str) {
+    fn note(&mut self, verb: Verb, value: &Json) {
+        let kind = fields::kind(value);
         self.kinds.entry((verb, plain(kind))).or_insert_with(|| kind.to_string());
+        let own = fields::wrapped(value).and_then(|(_, it)| it.as_object()).or(value.as_object());
+        for (name, _) in
+            own.into_iter().flatten().filter(|(name, _)| ENVELOPE.contains(&name.as_str()))
+        {
+            // A line need not name a kind.
+            self.shadowed
+                .extend([plain(kind), String::new()].map(|kind| (verb, kind, name.clone())));
+        }
+    }
+}
+
+/// Returns the events of a step, but only the first in a series of one kind that no line can mean.
+///
+/// A node that applies its whole log after each restart emits far more events than the log has lines.
+pub(super) fn worth_viewing<'v>(
+    events: &'v [Value],
+    kinds: &LoggedKinds,
+) -> impl Iterator<Item = &'v Value> {
+    let (mut head, mut skipped) = (VariantName::default(), String::new());
+    events.iter().filter(move |event| {
+        let Some(name) = head.of(event).filter(|_| events.len() > 1) else { return true };
+        if name == skipped {
+            return false;
+        }
+        if !kinds.include(Verb::Event, name)
+            && ![name, ""].iter().any(|it| kinds.has_lines(Verb::Event, it))
+        {
+            name.clone_into(&mut skipped);
+        }
+        true
+    })
+}
+
+/// Captures the name with which a derived `Debug` starts, and stops it there.
+#[derive(Default)]
+struct VariantName {
+    name: String,
+    has_fields: bool,
+}
+
+impl VariantName {
+    fn of(&mut self, value: &Value) -> Option<&str> {
+        self.name.clear();
+        self.has_fields = false;
+        let is_unit = write!(self, "{value:?}").is_ok();
+        let is_name =
+            self.name.starts_with(char::is_uppercase) && !["Some", "None"].contains(&&*self.name);
+        (is_name && (is_unit || self.has_fields)).then_some(&self.name)
+    }
+}
+
+impl Write for VariantName {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        if text.chars().all(char::is_alphanumeric) {
+            self.name.push_str(text);
+            return Ok(());
+        }
+        self.has_fields = text.starts_with('(') || text.starts_with(" {");
+        Err(fmt::Error)
     }
 }
 
@@ -150,7 +220,7 @@ impl<'a> StateView<'a> {
     }
 
     /// The field of that name. Where its parts are said, the summary must have parts there.
-    fn field(&self, names: &NodeNames, name: &str, said: &Json) -> Option<&Json> {
+    pub(super) fn field(&self, names: &NodeNames, name: &str, said: &Json) -> Option<&Json> {
         let short = names.field(self.summary(), name);
         let serves = short.filter(|short| short.is_object() || !said.is_object());
         serves.or_else(|| names.field(self.whole(), name)).or(short)

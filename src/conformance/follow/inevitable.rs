@@ -1,0 +1,337 @@
+//! Decides whether every run that explains a log violates an invariant.
+//!
+//! A log leaves things open: unlogged steps, the message that a partial line means, the moment of a crash, and
+//! the interleaving of concurrent steps. A violation in one run may come from such a guess. This search
+//! enumerates all runs breadth first, by the number of lines that they explain, with the invariant's monitor as
+//! part of the state. Steps that the invariant cannot observe are tried in one order only.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use super::beam::Beam;
+use super::cuts::SearchCut;
+use super::explanation::{Basis, DistinctRuns, Explanation, Move, NodePhase};
+use super::follower::{Follower, StepCause};
+use super::line::Verb;
+use super::offers::client_in;
+use super::witness::reads_messages;
+use crate::protocol::choices::Chooser;
+use crate::protocol::cluster::World;
+use crate::protocol::mail::{Links, Mailbox};
+use crate::protocol::shared::Shared;
+use crate::protocol::step::Act;
+use crate::protocol::{ClientId, NodeId};
+use crate::scenario::invariant::{Invariant, Scope, Watch};
+use crate::system::checks::asked_now;
+use crate::system::monitors::{Audience, Shown};
+use crate::system::situation::is_sighted;
+use crate::system::untyped::{AnyProtocol, Value};
+
+/// The search gives up when more runs than this explain the same number of lines.
+const WIDEST: usize = 2_048;
+
+/// The work that is allowed for each line, in addition to the log's effort.
+const WORK_PER_LINE: u64 = 64;
+
+/// Whether the runs that explain a log violate an invariant.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Inevitability {
+    /// All of them do.
+    Proved,
+    /// One does not.
+    Avoidable,
+    /// Neither was shown.
+    Unknown,
+}
+
+/// What the invariant depends on in a run, besides its nodes.
+#[derive(Clone, PartialEq, Eq, Default)]
+struct Tracked {
+    is_broken: bool,
+    monitor: Option<Rc<Watch<AnyProtocol>>>,
+    /// Empty unless the invariant reads the messages in flight.
+    mail: Vec<Arc<Mailbox<Value>>>,
+}
+
+/// The runs that explain the same number of lines.
+#[derive(Default)]
+struct RunLayer<'a> {
+    seen: Vec<(Tracked, DistinctRuns<'a>)>,
+    waiting: VecDeque<(Tracked, Explanation)>,
+    size: usize,
+}
+
+struct Enumeration<'f, 'a> {
+    follower: &'f mut Follower<'a>,
+    invariant: &'f Invariant<AnyProtocol>,
+    /// Whether unobserved steps are tried in one order only.
+    reduces: bool,
+    layers: BTreeMap<usize, RunLayer<'a>>,
+}
+
+impl Follower<'_> {
+    /// Decides whether every run that explains the log violates `invariant`.
+    pub(super) fn inevitability(
+        &mut self,
+        invariant: &Invariant<AnyProtocol>,
+        effort: u64,
+    ) -> Result<Inevitability, String> {
+        if !self.determines_inputs_of(invariant) {
+            return Ok(Inevitability::Unknown);
+        }
+        let work = effort.saturating_add(WORK_PER_LINE * self.lines.total() as u64);
+        loop {
+            let reduces = !self.cuts.order_matters();
+            self.cuts.start_over();
+            self.cuts.set_window(WIDEST);
+            self.cuts.set_deadline(self.work().saturating_add(work));
+            self.repeats = 0;
+            let layers = BTreeMap::new();
+            let found = Enumeration { follower: self, invariant, reduces, layers }.run()?;
+            if found != Inevitability::Unknown || self.cuts.has_discarded() || !reduces {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// Returns whether a run of this search determines everything that `invariant` can read. It does not say
+    /// when other nodes' clocks tick, or when messages are lost or duplicated.
+    fn determines_inputs_of(&self, invariant: &Invariant<AnyProtocol>) -> bool {
+        let (scenario, faults) = (self.scenario, self.faults);
+        let loses = scenario.faults.drops > 0 || faults.in_order && faults.loses;
+        let knows_messages = scenario.links == Links::Set || !(loses || faults.doubles);
+        matches!(invariant.scope, Scope::Node(_) | Scope::History(_))
+            || scenario.clocks.of.is_empty() && (knows_messages || !reads_messages(invariant))
+    }
+}
+
+impl Enumeration<'_, '_> {
+    fn run(mut self) -> Result<Inevitability, String> {
+        let monitor = match &self.invariant.scope {
+            Scope::History(it) => Some(Rc::new(Watch { monitor: it.copied(), broken: None })),
+            _ => None,
+        };
+        let first = self.follower.beginning()?;
+        self.add(Tracked { monitor, ..Tracked::default() }, first);
+        while let Some(mut layer) = self.layers.first_entry() {
+            let Some((tracked, run)) = layer.get_mut().waiting.pop_front() else {
+                layer.remove();
+                continue;
+            };
+            if has_started(&run) && run.explained() == self.follower.lines.total() {
+                match tracked.is_broken {
+                    true => continue,
+                    false => return Ok(Inevitability::Avoidable),
+                }
+            }
+            for next in self.successors(&tracked, &run) {
+                for tracked in self.observe(&tracked, &run, &next) {
+                    self.add(tracked, next.clone());
+                }
+            }
+            if !self.follower.cuts.is_exhaustive() {
+                return Ok(Inevitability::Unknown);
+            }
+        }
+        Ok(Inevitability::Proved)
+    }
+
+    fn add(&mut self, tracked: Tracked, run: Explanation) {
+        // The reduction is sound only if the order never matters, and a violating run may still reveal that.
+        if tracked.is_broken && !self.reduces {
+            return;
+        }
+        let started = run.nodes.iter().filter(|it| it.phase != NodePhase::Unstarted).count();
+        let layer = self.layers.entry(run.explained() + started).or_default();
+        let group = layer.seen.iter().position(|(known, _)| *known == tracked);
+        let group = group.unwrap_or_else(|| {
+            let runs = DistinctRuns::new(&self.follower.scenario.protocol, self.follower.faults);
+            layer.seen.push((tracked, runs));
+            layer.seen.len() - 1
+        });
+        let (tracked, runs) = &mut layer.seen[group];
+        if runs.insert(&run, false).is_some()
+            && !self.follower.cuts.cut_if(layer.size >= WIDEST, SearchCut::Width)
+        {
+            layer.size += 1;
+            layer.waiting.push_back((tracked.clone(), run));
+        }
+    }
+
+    /// Returns the runs that extend `run` by one step, or by one line that needs no step.
+    fn successors(&mut self, tracked: &Tracked, run: &Explanation) -> Vec<Explanation> {
+        let mut all = Vec::new();
+        if has_started(run) {
+            for me in self.follower.scenario.node_ids() {
+                all.extend(self.unlogged_steps(run, me));
+            }
+        }
+        for me in Beam::in_order(self.follower, run) {
+            // A crash without a line may have happened at any time before the restart.
+            let restarts = self.follower.next_line(run, me).is_some_and(|it| it.is_restart());
+            let own = match restarts && has_started(run) && run.of(me).node.up {
+                true => self.crashed(run, me),
+                false => self.follower.advance(run, me, 0),
+            };
+            if self.reduces
+                && !own.is_empty()
+                && (tracked.is_broken || !own.iter().any(|next| self.is_observed(run, next)))
+            {
+                self.follower.cuts.fix_order();
+                return own;
+            }
+            all.extend(own);
+        }
+        all
+    }
+
+    fn crashed(&mut self, run: &Explanation, me: NodeId) -> Vec<Explanation> {
+        let place = (run.of(me).at, run.of(me).phase);
+        let reactions = self.follower.react(run, me, &StepCause::of(Act::Crash), None);
+        let after = |it| self.follower.after(run, it, place, (Basis::Nothing, &[]));
+        reactions.iter().map(after).collect()
+    }
+
+    /// Returns the runs in which a node takes one step that leaves no line.
+    fn unlogged_steps(&mut self, run: &Explanation, me: NodeId) -> Vec<Explanation> {
+        let (scenario, own, mut found) = (self.follower.scenario, run.of(me), Vec::new());
+        // The node's log may end because it crashed.
+        let crashes = scenario.faults.crashes > 0 || scenario.storm_kinds().crashes;
+        let has_ended = own.at == self.follower.lines.count(me.index());
+        if crashes && has_ended && own.node.up && scenario.can_crash(me) {
+            found = self.crashed(run, me);
+        }
+        if own.phase == NodePhase::Dying || self.follower.lines.log.unlogged == Some(0) {
+            return found;
+        }
+        for cause in self.follower.unlogged_causes(run, me) {
+            // An unlogged restart is one step here, so no other node acts while this one is down.
+            let restarts = matches!(cause.act, Act::Restart | Act::Wiped);
+            self.follower.cuts.cut_if(restarts, SearchCut::UnloggedSteps);
+            for reaction in self.follower.react(run, me, &cause, None) {
+                // A step that changes no node explains nothing, but the invariant may observe it.
+                let next = self.follower.take_unlogged(run, &reaction, true).or_else(|| {
+                    let (place, basis) = ((own.at, own.phase), (Basis::Nothing, &[][..]));
+                    let is_silent = !self.follower.needs_lines(&reaction);
+                    is_silent.then(|| self.follower.after(run, &reaction, place, basis))
+                });
+                self.follower.cuts.order_matters_if(next.is_some());
+                found.extend(next);
+            }
+        }
+        found
+    }
+
+    /// Returns whether the order of this step and those of other nodes can matter to the invariant.
+    fn is_observed(&mut self, run: &Explanation, next: &Explanation) -> bool {
+        step_between(run, next).is_some_and(|step| match self.invariant.scope {
+            Scope::Node(_) => false,
+            Scope::History(_) => self.repeat(run, step),
+            _ => true,
+        })
+    }
+
+    /// Calls the handler of a step again, which refills the outbox. Returns whether monitors see the step.
+    fn repeat(&mut self, run: &Explanation, Move { step, clock, .. }: &Move) -> bool {
+        let (protocol, out) = (&self.follower.scenario.protocol, &mut self.follower.out);
+        let mut node = run.of(step.node).node.clone();
+        node.clock = *clock;
+        out.choices.chooser = Chooser::Script(step.choices.clone());
+        let happened = step.act.occurrence().map(|it| node.happen(protocol, step.node, it, out));
+        happened == Some(Ok(())) && is_sighted(step, out)
+    }
+
+    /// Returns what may be tracked after the step from `run` to `next`.
+    fn observe(&mut self, before: &Tracked, run: &Explanation, next: &Explanation) -> Vec<Tracked> {
+        match (step_between(run, next).filter(|_| !before.is_broken), &before.monitor) {
+            (Some(step), Some(monitor)) if self.repeat(run, step) => {
+                self.monitors_after(monitor, step, next)
+            }
+            (Some(step), None) if has_started(next) => vec![self.checked(step, next)],
+            _ => vec![before.clone()],
+        }
+    }
+
+    /// Shows the step in the outbox to a monitor: once for each client, if an input does not name its own.
+    fn monitors_after(
+        &mut self,
+        monitor: &Rc<Watch<AnyProtocol>>,
+        taken: &Move,
+        next: &Explanation,
+    ) -> Vec<Tracked> {
+        let (me, mut steps) = (taken.step.node, vec![taken.step.clone()]);
+        if let Act::Input { input, .. } = &taken.step.act
+            && next.asked.len() > 1
+            && client_in(&self.follower.view(Verb::Input, input).json).is_none()
+        {
+            steps.resize(next.asked.len(), taken.step.clone());
+            for (step, client) in steps.iter_mut().zip(0..=u8::MAX) {
+                step.act = Act::Input { client: ClientId(client), input: input.clone() };
+            }
+        }
+        let (protocol, out) = (&self.follower.scenario.protocol, &self.follower.out);
+        let mut found = Vec::new();
+        for step in &steps {
+            let (mut watches, mut shown) = ([Watch::clone(monitor)], Shown::default());
+            let mut audience = Audience::new(protocol, &[], &mut watches, &mut shown);
+            match taken.evidence {
+                Basis::Start => audience.hear(me, &next.of(me).node, out),
+                _ => audience.attend(step, &next.of(me).node, out),
+            }
+            let [watch] = watches;
+            let is_broken = watch.broken.is_some();
+            let monitor = if watch == **monitor { Rc::clone(monitor) } else { Rc::new(watch) };
+            let monitor = (!is_broken).then_some(monitor);
+            found.push(Tracked { is_broken, monitor, mail: Vec::new() });
+        }
+        found.dedup();
+        found
+    }
+
+    /// Evaluates an invariant that has no monitor at the end of `run`.
+    fn checked(&mut self, last: &Move, run: &Explanation) -> Tracked {
+        let (scenario, me) = (self.follower.scenario, last.step.node);
+        let nodes = run.nodes.iter().map(|it| Shared::new(it.node.clone())).collect();
+        let mail = if reads_messages(self.invariant) { self.mailboxes(run) } else { Vec::new() };
+        let world = World { nodes, mail };
+        let is_start = last.evidence == Basis::Start;
+        // A clock reading that no line gives is only a lower bound.
+        let line = self.follower.lines.line(me, last.at as usize);
+        let is_timed = last.evidence == Basis::Cause && line.is_some_and(|it| it.clock.is_some());
+        let is_known =
+            is_timed || if is_start { scenario.clocks.of.is_empty() } else { last.clock.is_none() };
+        let applies =
+            !matches!(self.invariant.scope, Scope::Quiet(_)) || world.is_at_rest(scenario);
+        let changed = (!is_start).then_some(me);
+        if is_known && applies && asked_now(self.invariant, scenario, &world, changed).is_err() {
+            return Tracked { is_broken: true, ..Tracked::default() };
+        }
+        Tracked { mail: world.mail, ..Tracked::default() }
+    }
+
+    fn mailboxes(&self, run: &Explanation) -> Vec<Arc<Mailbox<Value>>> {
+        let scenario = self.follower.scenario;
+        let mailbox = |to: NodeId| {
+            let mut mailbox = Mailbox::default();
+            for from in scenario.node_ids() {
+                let newest_first = run.link(from, to).lanes.iter().flat_map(|lane| lane.iter());
+                for posted in newest_first.collect::<Vec<_>>().into_iter().rev() {
+                    mailbox.put(scenario.links, from, posted.parcel.message.clone());
+                }
+            }
+            Arc::new(mailbox)
+        };
+        scenario.node_ids().map(mailbox).collect()
+    }
+}
+
+fn has_started(run: &Explanation) -> bool {
+    run.nodes.iter().all(|node| node.phase != NodePhase::Unstarted)
+}
+
+/// Returns the step that leads from `run` to `next`, unless there is none or a crash undoes it.
+fn step_between<'r>(run: &Explanation, next: &'r Explanation) -> Option<&'r Move> {
+    let last = next.moves.iter().next().filter(|_| next.moves.len() > run.moves.len());
+    last.filter(|it| it.evidence != Basis::Undone)
+}

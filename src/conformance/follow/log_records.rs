@@ -1,0 +1,147 @@
+//! Splits a file into its JSON records, and reads their times.
+
+use serde_json::Value as Json;
+use serde_json::value::RawValue;
+use toml::value::{Datetime, Offset};
+
+/// Nanoseconds in a second.
+const NANOS: i128 = 1_000_000_000;
+
+/// The text of one record.
+pub(super) struct LogRecord<'a> {
+    pub(super) text: &'a str,
+    /// The line on which it starts, from 1.
+    pub(super) line: u32,
+    /// The time that a container runtime printed before it.
+    pub(super) time: Option<LogTime>,
+    /// Whether the file ends without a line break after it.
+    pub(super) is_unterminated: bool,
+}
+
+/// Returns the records of a file: its lines, the items of a JSON array, or pretty-printed objects.
+pub(super) fn records(text: &str) -> Result<Vec<LogRecord<'_>>, String> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let first = text.trim_start().lines().next().unwrap_or_default().trim_end();
+    let opens_array = first.strip_prefix('[').map(str::trim_start);
+    let items: Result<Vec<&RawValue>, _> = match opens_array {
+        Some(rest) if rest.is_empty() || rest.starts_with('{') => serde_json::from_str(text),
+        _ if first == "{" => serde_json::Deserializer::from_str(text).into_iter().collect(),
+        _ => return Ok(lines(text)),
+    };
+    let items = items.map_err(|error| format!("line {}: {}", error.line(), not_json(&error)))?;
+    let (mut line, mut counted) = (1, 0);
+    let records = items.into_iter().map(|item| {
+        let start = item.get().as_ptr().addr() - text.as_ptr().addr();
+        line += text[counted..start].matches('\n').count() as u32;
+        counted = start;
+        LogRecord { text: item.get(), line, time: None, is_unterminated: false }
+    });
+    Ok(records.collect())
+}
+
+/// Describes a syntax error, without its line.
+pub(super) fn not_json(error: &serde_json::Error) -> String {
+    let text = error.to_string();
+    let what = text.split(" at line ").next().unwrap_or_default();
+    format!("it is no JSON ({what}, at column {})", error.column())
+}
+
+fn lines(text: &str) -> Vec<LogRecord<'_>> {
+    let end = if text.contains('\n') { '\n' } else { '\r' };
+    let records = text.split_inclusive(end).zip(1..).map(|(whole, line)| {
+        // Concatenated files each bring their byte order mark.
+        let (text, time) = without_prefix(whole.trim_start_matches('\u{feff}').trim());
+        LogRecord { text, line, time, is_unterminated: !whole.ends_with(end) }
+    });
+    records.filter(|record| !record.text.is_empty()).collect()
+}
+
+/// Removes what `docker compose logs`, `docker logs -t` and `kubectl logs --prefix` print before a line.
+fn without_prefix(line: &str) -> (&str, Option<LogTime>) {
+    let (prefix, rest) = line.split_at(line.find('{').unwrap_or(line.len()));
+    let mut pieces = prefix.split("\u{1b}[");
+    let first = pieces.next().unwrap_or_default();
+    let after_colours = pieces.map(|piece| piece.split_once('m').map_or(piece, |(_, text)| text));
+    let prefix: String = [first].into_iter().chain(after_colours).collect();
+    let words: Vec<&str> = prefix.split_whitespace().collect();
+    let after_source = match words[..] {
+        [_, "|", ref others @ ..] => others,
+        [source, ref others @ ..] if source.starts_with("[pod/") || source.ends_with('|') => others,
+        ref others => others,
+    };
+    match after_source {
+        [] => (rest, None),
+        [time] => date(time).map_or((line, None), |time| (rest, Some(LogTime::Known(time)))),
+        _ => (line, None),
+    }
+}
+
+/// When a line was written.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum LogTime {
+    /// In billionths of a second, or of the log's own unit.
+    Known(i128),
+    /// In an unknown format. Its alphabetical order is only a hint.
+    Other(String),
+}
+
+impl LogTime {
+    pub(super) fn of(value: &Json) -> LogTime {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_string);
+        let whole = text.parse::<i64>().ok().map(|number| i128::from(number) * NANOS);
+        let decimal = || text.parse::<f64>().ok().map(|number| (number * NANOS as f64) as i128);
+        whole.or_else(decimal).or_else(|| date(&text)).map_or(LogTime::Other(text), LogTime::Known)
+    }
+
+    pub(super) fn known(&self) -> Option<i128> {
+        match self {
+            LogTime::Known(time) => Some(*time),
+            LogTime::Other(_) => None,
+        }
+    }
+}
+
+/// Parses RFC 3339, and the variants of it that Python's and Go's loggers print.
+fn date(text: &str) -> Option<i128> {
+    let mut text = text.replace(',', ".").replace('/', "-");
+    if let Some(sign) = text.rfind(['+', '-']).filter(|at| *at > 10 && at + 5 == text.len()) {
+        text = format!("{}:{}", text.get(..sign + 3)?, text.get(sign + 3..)?);
+    }
+    let Datetime { date: Some(date), time: Some(time), offset } = text.parse().ok()? else {
+        return None;
+    };
+    let offset = if let Some(Offset::Custom { minutes }) = offset { minutes } else { 0 };
+    // Years start in March here, so that a leap day is the last day of its year.
+    let (year, month) = (i128::from(date.year), i128::from(date.month));
+    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
+    let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5;
+    // The constant moves the origin to 1970, where numeric times have it.
+    let hours = (days + i128::from(date.day) - 719_469) * 24 + i128::from(time.hour);
+    let minutes = hours * 60 + i128::from(time.minute) - i128::from(offset);
+    let seconds = minutes * 60 + i128::from(time.second.unwrap_or(0));
+    Some(seconds * NANOS + i128::from(time.nanosecond.unwrap_or(0)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn spellings_of_one_time_are_equal() {
+        for time in [
+            json!(1_772_359_200.5),
+            json!("1772359200.5"),
+            json!("2026-03-01T10:00:00.5Z"),
+            json!("2026-03-01T12:00:00.500+02:00"),
+            json!("2026-02-28T23:00:00.500-1100"),
+            json!("2026-03-01 10:00:00,500"),
+            json!("2026/03/01 10:00:00.500000"),
+        ] {
+            let nanos = LogTime::of(&time).known().expect("a time");
+            assert!((nanos - 1_772_359_200_500_000_000).abs() < 1_000, "{time}");
+        }
+        assert_eq!(LogTime::of(&json!("Mar 1 10:00")).known(), None);
+    }
+}

@@ -1,0 +1,164 @@
+//! Distinguishes a log that does not use the model's vocabulary from a system that disobeys the model.
+//!
+//! A line that names a kind or a field that the model lacks can fit no run, whatever the system did. It is an
+//! error in the input, not a violation.
+
+use serde_json::{Value as Json, json};
+
+use super::explanation::Explanation;
+use super::followed::Mismatch;
+use super::follower::Follower;
+use super::line::{LogLine, Verb};
+use crate::conformance::fields::{self, Difference, plain, shown};
+use crate::names::choose_among;
+use crate::system::untyped::{AnyScenario, ValueRole};
+
+/// The variants of the model's messages, timers and inputs, where those are enums.
+pub(super) struct Vocabulary {
+    messages: Option<Vec<String>>,
+    timers: Option<Vec<String>>,
+    inputs: Option<Vec<String>>,
+}
+
+impl Vocabulary {
+    pub(super) fn of(scenario: &AnyScenario) -> Vocabulary {
+        // Serde lists the variants of an enum when it is given an unknown one.
+        let variants = |role, probe: &str| {
+            let error = scenario.protocol.files().read(role, probe).err()?.to_string();
+            let listed = error.strip_prefix("unknown variant `?`")?.split('`');
+            Some(listed.skip(1).step_by(2).map(str::to_string).collect::<Vec<_>>())
+        };
+        let timers = match scenario.node_ids().any(|node| scenario.is_liar(node)) {
+            true => variants(ValueRole::Timer, r#"{"own":"?"}"#)
+                .map(|own| [own, vec!["lie".to_string()]].concat()),
+            false => variants(ValueRole::Timer, r#""?""#),
+        };
+        let [messages, inputs] =
+            [ValueRole::Message, ValueRole::Input].map(|role| variants(role, r#""?""#));
+        Vocabulary { messages, timers, inputs }
+    }
+
+    /// Returns an error message if a line names a message, timer or input that the model does not have.
+    pub(super) fn check(&self, line: &LogLine) -> Result<(), String> {
+        let (verb, noun, known) = match line.verb {
+            Some(verb @ (Verb::Receive | Verb::Send)) => (verb, "message", &self.messages),
+            Some(verb @ Verb::Timeout) => (verb, "timer", &self.timers),
+            Some(verb @ Verb::Input) => (verb, "input", &self.inputs),
+            Some(Verb::Life | Verb::Event) | None => return Ok(()),
+        };
+        let name = line.value.as_str().unwrap_or(&line.kind);
+        // `Debug` does not follow serde's renaming, and `none` may stand for an empty `Option`.
+        let is_open = line.printed || ["", "none"].contains(&plain(name).as_str());
+        let Some(known) = known.as_ref().filter(|_| !is_open) else { return Ok(()) };
+        if known.iter().any(|it| plain(it) == plain(name)) {
+            return Ok(());
+        }
+        let known: Vec<&str> = known.iter().map(String::as_str).collect();
+        let choose =
+            if known.is_empty() { "it has none".into() } else { choose_among(&known, name) };
+        let name = crate::shape::folded(name, 80);
+        Err(format!(
+            "the model has no {noun} `{name}`; {choose}; or skip such lines (--ignore {}={name})",
+            verb.name()
+        ))
+    }
+}
+
+impl Follower<'_> {
+    /// Returns an error message if the line at which `run` stops is outside the model's vocabulary.
+    pub(super) fn format_problem(
+        &mut self,
+        run: &Explanation,
+        mismatch: &Mismatch,
+        line: &LogLine,
+    ) -> Option<String> {
+        let nearest = mismatch.could.first()?;
+        let state = &run.of(mismatch.node).node.state;
+        let printed = format!("{state:?} {nearest}");
+        let summary = fields::summary(&self.scenario.protocol, state);
+        // `Debug` prints the fields of a struct without quotes. A map that lacks a key is a real difference.
+        let is_field = |name: &String| {
+            summary.contains_key(name)
+                || name.starts_with(char::is_lowercase) && printed.contains(&format!(" {name}: "))
+        };
+        let of_field = nearest.differences.iter().find_map(|it| match &it.model {
+            None if it.fields.iter().any(is_field) => Some(unknown_field(it)),
+            None => None,
+            Some(model) => wrong_type(it, model),
+        });
+        of_field.or_else(|| match line.verb? {
+            Verb::Input if nearest.step.is_none() => self.unreadable_input(line),
+            Verb::Timeout => self.unreadable_timer(line),
+            Verb::Event => self.unknown_event(line),
+            _ => None,
+        })
+    }
+
+    fn unreadable_input(&mut self, line: &LogLine) -> Option<String> {
+        let why = self.whole_input(line).err()?;
+        Some(format!(
+            "it is no whole input ({why}), and no client of the scenario asks it; give all its fields"
+        ))
+    }
+
+    /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold.
+    fn unreadable_timer(&self, line: &LogLine) -> Option<String> {
+        let known = self.lines.vocabulary.timers.as_ref()?;
+        let value = fields::scalar(&line.value).filter(|_| line.kind.is_empty())?;
+        let holds = |name: &String| {
+            let timer = json!({ name: line.value }).to_string();
+            self.scenario.protocol.files().read(ValueRole::Timer, &timer).is_ok()
+        };
+        (!known.iter().any(holds)).then(|| {
+            format!("the model has no timer {value}; name one, or skip such lines (--ignore timeout={value})")
+        })
+    }
+
+    /// Rejects a sentence or a misspelling in place of an event. The events of a model cannot be listed, so any
+    /// other name may be one that the model does not emit at this point.
+    fn unknown_event(&self, line: &LogLine) -> Option<String> {
+        let emitted = self.views.kinds.iter().filter(|((verb, _), _)| *verb == Verb::Event);
+        let (own, emitted): (_, Vec<_>) = (plain(&line.kind), emitted.collect());
+        if emitted.iter().any(|((_, kind), _)| kind.is_empty() || *kind == own) {
+            return None;
+        }
+        let is_near = |kind: &str| own.len() > 4 && strsim::damerau_levenshtein(kind, &own) == 1;
+        if let Some((_, meant)) = emitted.iter().find(|((_, kind), _)| is_near(kind)) {
+            return Some(format!(
+                "the model has emitted no `{}`; perhaps you mean `{meant}`",
+                line.kind
+            ));
+        }
+        let name = line.value.as_str().or(fields::wrapped(&line.value).map(|(name, _)| name));
+        name.filter(|it| it.contains(' ')).map(|text| {
+            format!(
+                "its `event` is {}, not a name; skip such lines (--ignore 'event={text}')",
+                shown(&json!(text))
+            )
+        })
+    }
+}
+
+fn unknown_field(difference: &Difference) -> String {
+    let parts = difference.field.split('.').map(|part| part.split('[').next().unwrap_or(part));
+    let path = parts.collect::<Vec<_>>().join(".");
+    format!("{difference}; rename the field, or leave it out (--ignore {path})")
+}
+
+/// Returns an error message if a number or a Boolean of the model is logged as a value of another type.
+fn wrong_type(difference: &Difference, model: &str) -> Option<String> {
+    let [logged, model] =
+        [&difference.system, model].map(|it| serde_json::from_str::<Json>(it).ok());
+    let expected = match (logged?, model?) {
+        (Json::String(text), _) if plain(&text) == "none" => return None,
+        (Json::String(text), Json::Bool(_))
+            if ["true", "false"].contains(&plain(&text).as_str()) =>
+        {
+            return None;
+        }
+        (Json::String(_) | Json::Number(_), Json::Bool(_)) => "true or false",
+        (Json::String(_) | Json::Bool(_), Json::Number(_)) => "a number",
+        _ => return None,
+    };
+    Some(format!("{} is {}; expected {expected}", difference.field, difference.system))
+}
