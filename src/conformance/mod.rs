@@ -18,7 +18,7 @@ pub use serde_json;
 
 pub use cover::feeding::{Divergence, Handlers, System};
 pub use cover::suite::{Suite, Test, TestStep};
-pub use cover::{ArmCover, Covering, ScenarioCover, cover};
+pub use cover::{ArmCover, Covering, LateCover, ScenarioCover, cover};
 pub use exchange::{Outgoing, Response, Stimulus, log_of};
 pub use fields::Difference;
 pub use follow::follow;

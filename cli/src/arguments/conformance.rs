@@ -11,7 +11,7 @@ use super::{Ends, Saving};
 pub(crate) struct Follow {
     /// The model
     pub(crate) model: String,
-    /// The log, in lines of JSON: one file, or one for each node; - is standard input
+    /// The log, as JSON lines or a JSON array, in any number of files; - is standard input
     #[arg(required = true, value_name = "LOG")]
     pub(crate) logs: Vec<PathBuf>,
     /// The scenario; the first made for simulating if none is named
@@ -31,7 +31,7 @@ pub(crate) struct Follow {
     /// restart unlogged
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) sometimes: Vec<String>,
-    /// Fields of the lines that say nothing of the model; FIELD=VALUE leaves out the lines that have that
+    /// Fields not to compare: host, state.commit, vote.id; FIELD=VALUE skips the lines that have that value
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
     /// At most that many unlogged steps come before each line
@@ -56,7 +56,7 @@ pub(crate) struct Cover {
     /// The scenarios [default: all made for exploring that have the first one's nodes and protocol]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) scenario: Vec<String>,
-    /// Visit at most that many states of each scenario
+    /// Visit at most N states of each scenario, and take at most N random steps to find late deliveries
     #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub(crate) states: u64,
     #[command(flatten)]

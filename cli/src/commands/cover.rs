@@ -32,12 +32,28 @@ pub(super) fn cover(
             );
         }
     }
+    // With these parameters, some of the default scenarios may not exist.
+    let describe = |name: &str| model.describe(&asked.request(name, None));
+    let unbuilt =
+        names.iter().filter_map(|name| Some((name.to_string(), describe(name).err()?.to_string())));
+    let mut skipped: Vec<(String, String)> = unbuilt.collect();
+    if skipped.len() < names.len() {
+        names.retain(|name| skipped.iter().all(|(other, _)| other != name));
+    }
     let requests: Vec<Request> = names.iter().map(|name| asked.request(name, None)).collect();
     let mut watch = Watch::new(model.name(), &cover.ends, session.progress)?;
     let states = cover.states as usize;
-    let covering =
+    let mut covering =
         model.cover(&requests, states, &mut |done, all| watch.counts(done, all, "state"))?;
     drop(watch);
+    if let Some((name, why)) = covering.skipped.first().filter(|_| !cover.scenario.is_empty()) {
+        return Err(Problem(format!(
+            "the scenario `{name}` cannot run with these parameters: {why}"
+        )));
+    }
+    names.retain(|name| covering.skipped.iter().all(|(other, _)| other != name));
+    skipped.append(&mut covering.skipped);
+    covering.skipped = skipped;
     if let Some(why) = &covering.stopped {
         let mut page = Page::new(session.colour);
         page.headline(Mood::Unsure, &format!("? {}: no tests were written", model.name()));
@@ -60,6 +76,7 @@ pub(super) fn cover(
     );
     numbers(&mut page, &covering, &names);
     arms(&mut page, &covering);
+    late(&mut page, &covering);
     let searched: Vec<_> =
         covering.scenarios.iter().map(|it| (it.name.clone(), searched(it))).collect();
     page.table("where cases were looked for", &searched);
@@ -73,6 +90,7 @@ pub(super) fn cover(
         );
     }
     let mut value = json!(covering);
+    names.extend(covering.skipped.iter().map(|(name, _)| name.as_str()));
     for (field, said) in
         [("tests", json!(tests)), ("steps", json!(steps)), ("left_out", json!(names))]
     {
@@ -104,6 +122,24 @@ fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
     if !left_out.is_empty() {
         let why = "other nodes or another protocol than the first scenario (--scenario)";
         page.row("left out", &format!("{}: {why}", left_out.join(", ")));
+    }
+    for (name, why) in &covering.skipped {
+        page.row("left out", &format!("{name}: it cannot run with these parameters: {why}"));
+    }
+}
+
+/// Prints the number of cases in which each kind of message arrives late or again.
+fn late(page: &mut Page, covering: &Covering) {
+    let Some(widest) = covering.late.iter().map(|it| it.what.chars().count()).max() else { return };
+    let row = |what: &str, [stale, duplicated, restarted]: [String; 3]| {
+        format!("  {what:widest$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
+    };
+    page.gap();
+    page.headline(Mood::Plain, "cases in which a message arrives late or again");
+    page.line(&row("", ["stale", "duplicated", "after a restart"].map(str::to_string)));
+    for it in &covering.late {
+        let cell = |cases: usize| if cases == 0 { "·".to_string() } else { count(cases as u64) };
+        page.line(&row(&it.what, [it.stale, it.duplicated, it.after_restart].map(cell)));
     }
 }
 

@@ -11,6 +11,8 @@ use serde_json::Value as Json;
 use crate::conformance::fields::{self, bare, kind};
 use crate::explore::coverage::reading::{parts, variant};
 use crate::protocol::NodeId;
+use crate::protocol::choices::Chooser;
+use crate::protocol::node::Occurrence;
 use crate::protocol::step::Act;
 use crate::shape::Shape;
 use crate::system::situation::Situation;
@@ -29,7 +31,30 @@ pub(super) enum Case {
         /// How it goes, and the fact.
         way: String,
     },
+    /// A message that arrives late or again.
+    Late {
+        delivery: Rc<DeliveryEffect>,
+        lateness: Lateness,
+    },
     Goal(&'static str),
+}
+
+/// How a delivery is late.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Lateness {
+    Stale,
+    Duplicated,
+    AfterRestart,
+}
+
+/// What a message does to a node in one role.
+#[derive(PartialEq, Eq, Hash)]
+pub(super) struct DeliveryEffect {
+    /// The kind of message: `receive vote`.
+    pub(super) what: String,
+    /// Whether one of its numbers is below the node's field of the same name.
+    pub(super) is_outdated: bool,
+    way: String,
 }
 
 /// A state, taken apart.
@@ -44,6 +69,7 @@ pub(super) struct Cases {
     pub(super) all: IndexSet<Case, FxBuildHasher>,
     calls: IndexMap<(AnyNode, AnyStep), Rc<Vec<usize>>, FxBuildHasher>,
     states: IndexMap<AnyState, Rc<StateParts>, FxBuildHasher>,
+    deliveries: IndexMap<(AnyNode, AnyStep), Option<Rc<DeliveryEffect>>, FxBuildHasher>,
     /// How each node starts.
     first: IndexMap<NodeId, Rc<StateParts>, FxBuildHasher>,
 }
@@ -74,6 +100,51 @@ impl Cases {
             let variants = named.filter_map(|(field, text)| Some((field, variant(&text)?)));
             Rc::new(StateParts { fields, variants: Rc::new(variants.collect()) })
         }))
+    }
+
+    /// Returns whether two states have the same variants.
+    pub(super) fn have_one_role(&mut self, protocol: &AnyProtocol, states: [&AnyState; 2]) -> bool {
+        let [one, other] = states.map(|state| self.parts(protocol, state));
+        one.variants == other.variants
+    }
+
+    /// Returns the effect of a delivery at a node, or `None` if its handler panics.
+    ///
+    /// The effect of an outdated message includes what it would do if its numbers were the node's. A missing check
+    /// for staleness shows only where that makes a difference.
+    pub(super) fn delivery(
+        &mut self,
+        protocol: &AnyProtocol,
+        node: &AnyNode,
+        step: &AnyStep,
+        out: &mut AnyOutbox,
+    ) -> Option<Rc<DeliveryEffect>> {
+        let call = (node.clone(), step.clone());
+        if let Some(known) = self.deliveries.get(&call) {
+            return known.clone();
+        }
+        let Act::Deliver { from, message } = &step.act else { return None };
+        let (old, (what, carried)) = (self.parts(protocol, &node.state), reaching(protocol, step));
+        let mut effect_of = |message: Value| {
+            let mut after = node.clone();
+            out.choices.chooser = Chooser::Script(Vec::new());
+            after
+                .happen(protocol, step.node, Occurrence::Message { from: *from, message }, out)
+                .ok()?;
+            Some(outcome(protocol, [&old, &self.parts(protocol, &after.state)], out))
+        };
+        let mut updated = carried.clone();
+        update(&mut updated, &old);
+        let is_outdated = updated != carried;
+        let current =
+            is_outdated.then(|| protocol.files().read(ValueRole::Message, &updated.to_string()));
+        let if_current = current.and_then(Result::ok).and_then(&mut effect_of);
+        let effect = effect_of(message.clone()).map(|effect| {
+            let way = format!("{:?}", (&old.variants, effect, if_current));
+            Rc::new(DeliveryEffect { what, is_outdated, way })
+        });
+        self.deliveries.insert(call, effect.clone());
+        effect
     }
 
     /// The cases of a step between two nodes, and a number for that step at that node.
@@ -108,6 +179,18 @@ impl Cases {
         let cases = Rc::new(facts.iter().map(case).collect());
         let (number, _) = self.calls.insert_full(call, Rc::clone(&cases));
         (cases, number)
+    }
+}
+
+/// Raises each number of a message that is below the state's field of the same name.
+fn update(message: &mut Json, state: &StateParts) {
+    for (name, field) in message.as_object_mut().into_iter().flatten() {
+        let own =
+            state.fields.iter().find(|(own, _)| own == name).and_then(|(_, it)| bare(it).as_u64());
+        match field.as_u64() {
+            Some(number) => *field = Json::from(number.max(own.unwrap_or(0))),
+            None => update(field, state),
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use crate::conformance::pairing::Pairing;
 use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Protocol};
+use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
 /// The nodes of a real system, as a test sees them. A closure is one, too.
@@ -133,14 +134,19 @@ impl Test {
     /// # Errors
     /// The first step at which the system answers otherwise than the model, refuses or panics.
     pub fn replay(&self, system: &mut dyn System) -> Result<usize, Box<Divergence>> {
-        let mut compared = 0;
+        self.compare(system).map(|parts| parts.iter().sum())
+    }
+
+    /// As [`replay`](Test::replay), but returns the number of compared parts for each step.
+    fn compare(&self, system: &mut dyn System) -> Result<Vec<usize>, Box<Divergence>> {
+        let mut compared = Vec::new();
         for (at, step) in self.steps.iter().enumerate() {
             // A system that is shown the answer cannot be wrong.
             let blind = TestStep { expect: Response::default(), ..step.clone() };
             let panics = |Panicked(why)| Err(format!("the system panics: {why}"));
             let answer = asked(|| system.step(&blind)).unwrap_or_else(panics);
             let parts = answer.as_ref().map(|it| differences(it, &step.expect)).unwrap_or_default();
-            compared += parts.len();
+            compared.push(parts.len());
             let differences = parts.concat();
             if answer.is_err() || !differences.is_empty() {
                 let own = self.steps[..at].iter().zip(1..).filter(|(it, _)| it.node == step.node);
@@ -163,19 +169,23 @@ impl Suite {
     /// Replays each test on a new system. Returns where they part from the model, the earliest step first.
     ///
     /// # Panics
-    /// When nothing was compared: there is no test, or the system's answers say nothing.
+    /// When nothing was compared: there is no test, or the system's answers say nothing after its start.
     #[track_caller]
     pub fn replay<S: System>(&self, mut new: impl FnMut(&Test) -> S) -> Vec<Divergence> {
         let (mut found, mut compared) = (Vec::new(), 0);
         for test in &self.tests {
-            match test.replay(&mut new(test)) {
-                Ok(parts) => compared += parts,
+            match test.compare(&mut new(test)) {
+                Ok(parts) => {
+                    let later =
+                        test.steps.iter().zip(parts).filter(|(it, _)| it.feed != Stimulus::Start);
+                    compared += later.map(|(_, parts)| parts).sum::<usize>();
+                }
                 Err(divergence) => found.push(*divergence),
             }
         }
         assert!(
             compared + found.len() > 0,
-            "nothing was compared: no test had an answer with a part"
+            "nothing was compared: no test had an answer with a part after the nodes started"
         );
         found.sort_by_key(|divergence| divergence.step);
         found
@@ -184,7 +194,8 @@ impl Suite {
     /// Asserts that a new system answers each test as the model does.
     ///
     /// # Panics
-    /// When one does not; with the step and the fields. Or when nothing was compared.
+    /// When one does not; with the step and the fields. Also when nothing was compared, or when generating the
+    /// tests was stopped early.
     #[track_caller]
     pub fn assert_passes<S: System>(&self, new: impl FnMut(&Test) -> S) {
         let found = self.replay(new);
@@ -192,6 +203,10 @@ impl Suite {
             let (failed, all) = (found.len(), many(self.tests.len(), "test"));
             panic!("the system parts from the model in {failed} of {all}, soonest in\n{first}");
         }
+        let omitted = self.stopped.iter().cloned().map(Omission::Stopped).collect();
+        let covered = format!("only {} generated", many(self.tests.len(), "test"));
+        let verdict = Evidence { omitted, covered, ..Evidence::default() }.verdict();
+        assert!(verdict.holds(), "{verdict}");
     }
 }
 

@@ -1,10 +1,12 @@
 //! Tests for a real system, made from its model: few runs that together go through all that the model does.
 //!
 //! - `cases` says what there is to cover, and `survey` searches a scenario for it;
+//! - `redelivery` adds runs in which messages arrive late or again;
 //! - `suite` is the tests and their files, and `feeding` the loop that replays them.
 
 mod cases;
 pub(super) mod feeding;
+mod redelivery;
 pub(super) mod suite;
 mod survey;
 
@@ -13,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use self::cases::{Case, Cases};
+use self::cases::{Case, Cases, Lateness};
+use self::redelivery::late_runs;
 use self::suite::{Suite, Test};
 use self::survey::{Survey, cases_in, widened};
 use super::Oversight;
@@ -42,6 +45,11 @@ pub struct Covering {
     pub cases: usize,
     /// Each kind of thing that reaches a node in each role.
     pub arms: Vec<ArmCover>,
+    /// For each kind of message, the cases in which it arrives late or again. They count towards `cases`.
+    pub late: Vec<LateCover>,
+    /// The scenarios that were skipped because they cannot run with these parameters, each with the reason.
+    /// [`cover`] returns an error instead.
+    pub skipped: Vec<(String, String)>,
     /// The goals of the scenarios, and whether a test reaches each.
     pub goals: Vec<(String, bool)>,
     /// How far each scenario was searched.
@@ -65,6 +73,21 @@ pub struct ArmCover {
     pub role: String,
     /// How many cases it has.
     pub cases: usize,
+}
+
+/// The number of cases in which one kind of message arrives late or again.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct LateCover {
+    /// The kind of message: `receive vote`.
+    pub what: String,
+    /// It arrives for the first time, but a later message has overtaken it, its receiver has restarted or changed
+    /// its role since it was sent, or one of its numbers is below the receiver's field of the same name.
+    pub stale: usize,
+    /// It has arrived before.
+    pub duplicated: usize,
+    /// It last arrived before its receiver restarted.
+    pub after_restart: usize,
 }
 
 /// How far a scenario was searched for cases.
@@ -104,14 +127,32 @@ pub fn cover<P: Saved>(
 ) -> Result<Covering, String> {
     let scenarios: Vec<AnyScenario> =
         scenarios.iter().map(|it| it.saved_system().into_owned()).collect();
+    scenarios.iter().try_for_each(can_run)?;
     covering(&scenarios, states, watch)
 }
 
+fn can_run(scenario: &AnyScenario) -> Result<(), String> {
+    scenario.validate()?;
+    let wide = widened(scenario);
+    can_try_all(&wide).and_then(|()| prefix(&wide)).map(drop)
+}
+
+/// As [`cover`], but skips the scenarios that cannot run, unless none can.
 pub(crate) fn covering(
-    given: &[AnyScenario],
+    all: &[AnyScenario],
     states: usize,
     watch: Oversight<'_>,
 ) -> Result<Covering, String> {
+    let (mut given, mut skipped) = (Vec::new(), Vec::new());
+    for scenario in all {
+        match can_run(scenario) {
+            Ok(()) => given.push(scenario.clone()),
+            Err(why) => skipped.push((scenario.name.clone(), why)),
+        }
+    }
+    if given.is_empty() && !skipped.is_empty() {
+        return Err(skipped.swap_remove(0).1);
+    }
     let first = given.first().ok_or("there is no scenario to make tests from")?;
     if let Some(other) =
         given.iter().find(|it| (it.nodes, &it.protocol) != (first.nodes, &first.protocol))
@@ -126,7 +167,6 @@ pub(crate) fn covering(
     let (mut found, mut stopped) = (BTreeSet::new(), None);
     cases.begin(&first.protocol, &Situation::first(&scenarios[0]));
     for (number, scenario) in scenarios.iter().enumerate() {
-        given[number].validate().and_then(|()| can_try_all(scenario))?;
         let (mut survey, mut out) =
             (Survey::behind(scenario, &prefix(scenario)?), scenario.outbox());
         let (before, mut last_new_at) = (steps_among(&cases, &found), 0);
@@ -157,7 +197,10 @@ pub(crate) fn covering(
         stopped = stopped.take().or_else(|| watch(all, all));
         stopped.is_none()
     };
-    let chosen = chosen(&scenarios, &mut cases, (proposals, found), &mut goes_on);
+    let mut chosen = chosen(&scenarios, &mut cases, (proposals, found), &mut goes_on);
+    chosen.extend(late_runs(&given, &chosen, &mut cases, states, &mut goes_on));
+    // The short ones first: a fault is easier to read in them.
+    chosen.sort_by_key(|run| run.steps.len());
     let covered: BTreeSet<usize> =
         chosen.iter().flat_map(|run| run.cases.iter().copied()).collect();
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
@@ -168,9 +211,11 @@ pub(crate) fn covering(
         .zip(1..)
         .map(|(run, number)| Test::of(number, &given[run.scenario], &run.steps));
     Ok(Covering {
-        suite: Suite { tests: tests.collect::<Result<_, _>>()? },
-        cases: covered.iter().filter(|case| matches!(case, Case::Step { .. })).count(),
+        suite: Suite { tests: tests.collect::<Result<_, _>>()?, stopped: stopped.clone() },
+        cases: covered.iter().filter(|case| !matches!(case, Case::Goal(_))).count(),
         arms: arms(&covered),
+        late: late(&covered),
+        skipped,
         goals: goals
             .iter()
             .map(|goal| (goal.to_string(), covered.contains(&&Case::Goal(goal))))
@@ -215,9 +260,28 @@ fn chosen(
         }
         chosen.push(run);
     }
-    // The short ones first: a fault is easier to read in them.
-    chosen.sort_by_key(|run| run.steps.len());
     chosen
+}
+
+/// Counts the late deliveries of every kind of message that any test delivers.
+fn late(covered: &[&Case]) -> Vec<LateCover> {
+    let mut kinds: BTreeMap<&str, LateCover> = BTreeMap::new();
+    for case in covered {
+        let (what, lateness) = match case {
+            Case::Step { what, .. } if what.starts_with("receive") => (what, None),
+            Case::Late { delivery, lateness } => (&delivery.what, Some(lateness)),
+            Case::Step { .. } | Case::Goal(_) => continue,
+        };
+        let new = || LateCover { what: what.clone(), ..LateCover::default() };
+        let counts = kinds.entry(what).or_insert_with(new);
+        match lateness {
+            Some(Lateness::Stale) => counts.stale += 1,
+            Some(Lateness::Duplicated) => counts.duplicated += 1,
+            Some(Lateness::AfterRestart) => counts.after_restart += 1,
+            None => {}
+        }
+    }
+    kinds.into_values().collect()
 }
 
 /// The cases by what reaches a node, and by the first field that has several variants.
@@ -225,7 +289,7 @@ fn arms(covered: &[&Case]) -> Vec<ArmCover> {
     let steps = || {
         covered.iter().filter_map(|case| match case {
             Case::Step { what, variants, .. } => Some((what, variants)),
-            Case::Goal(_) => None,
+            Case::Late { .. } | Case::Goal(_) => None,
         })
     };
     let all = || steps().flat_map(|(_, variants)| variants.iter());

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::conformance::exchange::{Response, Stimulus, exchanges};
+use crate::conformance::fields::{is_too_deep, too_deep};
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
@@ -28,6 +29,8 @@ const RUNS: &str = "runs";
 pub struct Suite {
     /// The tests, the short ones first.
     pub tests: Vec<Test>,
+    /// Why generating the tests ended early, if it did. Such a suite cannot pass or be saved.
+    pub(super) stopped: Option<String>,
 }
 
 /// One run of the model, as what to feed to which node and what it must answer.
@@ -108,8 +111,11 @@ impl Test {
     fn load(path: &Path) -> Result<Test, FileError> {
         let unfit = |why: String| FileError::Unknown { place: path.display().to_string(), why };
         let again = "make the tests again (`splitbrain cover`)";
-        let test: Test = serde_json::from_str(&read(path)?)
-            .map_err(|error| unfit(format!("it is no test: {error}; {again}")))?;
+        let test: Test =
+            serde_json::from_str(&read(path)?).map_err(|error| match is_too_deep(&error) {
+                true => unfit(too_deep()),
+                false => unfit(format!("it is no test: {error}; {again}")),
+            })?;
         if (test.format.as_str(), test.version) != (FORMAT, VERSION) {
             let Test { format, version, .. } = test;
             return Err(unfit(format!(
@@ -119,8 +125,17 @@ impl Test {
         if test.steps.iter().all(|step| step.expect == Response::default()) {
             return Err(unfit(format!("no step of it expects anything; {again}")));
         }
-        match test.steps.iter().find(|step| step.node.index() >= test.nodes) {
-            Some(step) => Err(unfit(format!("its cluster has no {}; {again}", step.node))),
+        let nodes = test.steps.iter().flat_map(|step| {
+            let sender =
+                if let Stimulus::Receive { from, .. } = step.feed { Some(from) } else { None };
+            let receivers = step.expect.sends.iter().flatten().map(|it| it.to);
+            [step.node].into_iter().chain(sender).chain(receivers)
+        });
+        if test.nodes > usize::from(u8::MAX) + 1 {
+            return Err(unfit(format!("no cluster has {} nodes; {again}", test.nodes)));
+        }
+        match nodes.max().filter(|node| node.index() >= test.nodes) {
+            Some(node) => Err(unfit(format!("its cluster has no {node}; {again}"))),
             None => Ok(test),
         }
     }
@@ -139,15 +154,20 @@ impl Suite {
             let why = "it has no tests; make some (`splitbrain cover`)".to_string();
             return Err(FileError::Unknown { place: folder.display().to_string(), why });
         }
-        Ok(Suite { tests: files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()? })
+        let tests = files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()?;
+        Ok(Suite { tests, stopped: None })
     }
 
     /// Writes `tests/001.json` and so on into a folder, and each run as `runs/001.json`. Tests of an earlier
     /// suite there are removed, with their runs.
     ///
     /// # Errors
-    /// A file cannot be written, or the folder has other files of such names.
+    /// A file cannot be written, the folder has other files of such names, or generating the tests was stopped.
     pub fn save(&self, folder: impl AsRef<Path>) -> Result<(), FileError> {
+        if let Some(why) = &self.stopped {
+            let why = format!("the suite is incomplete, and is not saved: {why}");
+            return Err(FileError::Unknown { place: folder.as_ref().display().to_string(), why });
+        }
         let [tests, runs] = [TESTS, RUNS].map(|name| folder.as_ref().join(name));
         let [old, played] = [&tests, &runs].map(|folder| numbered(folder).unwrap_or_default());
         let run_of = |test: &PathBuf| runs.join(test.file_name().unwrap_or_default());

@@ -15,14 +15,14 @@ const COMPARED: usize = 256;
 
 /// What links may do in a scenario, be it explored or simulated.
 #[derive(Clone, Copy)]
-pub(super) struct LinkFaults {
+pub(in crate::conformance) struct LinkFaults {
     pub(super) in_order: bool,
     pub(super) loses: bool,
-    pub(super) doubles: bool,
+    pub(in crate::conformance) doubles: bool,
 }
 
 impl LinkFaults {
-    pub(super) fn of(scenario: &AnyScenario) -> LinkFaults {
+    pub(in crate::conformance) fn of(scenario: &AnyScenario) -> LinkFaults {
         let (faults, storm) = (scenario.faults, scenario.storm_kinds());
         let in_order = scenario.links == Links::Fifo;
         let in_storms = storm.loss || storm.partitions || storm.patterns || storm.crashes;

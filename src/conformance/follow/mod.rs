@@ -32,6 +32,9 @@ mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) use self::channel::LinkFaults;
+pub(super) use self::witness::is_safety;
+
 use self::beam::{Beam, SearchEnd};
 use self::cuts::SearchCut;
 use self::explanation::{Basis, Explanation, Move};
@@ -41,7 +44,7 @@ use self::inevitable::Inevitability;
 use self::line::{EnvelopeField, Verb};
 use self::log::{Log, NodeLines};
 use self::mismatch::step_in_words;
-use self::witness::{Extent, SAVED_STEPS, Truncation, Witness, is_safety};
+use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::Oversight;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Saved;

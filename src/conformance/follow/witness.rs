@@ -63,7 +63,7 @@ pub(super) enum Extent {
 }
 
 /// Returns whether an invariant is a safety property, which a finite run can violate.
-pub(super) fn is_safety(invariant: &Invariant<AnyProtocol>) -> bool {
+pub(in crate::conformance) fn is_safety(invariant: &Invariant<AnyProtocol>) -> bool {
     !matches!(invariant.scope, Scope::Settles(..) | Scope::Recovers(..))
 }
 
