@@ -1,4 +1,4 @@
-"""A Raft in Python that is held to the model `raft_textbook`, both ways.
+"""A Raft in Python that is checked against the model `raft_textbook`, in both directions.
 
     python3 docs/logs/raft.py run > raft.jsonl
     splitbrain follow raft_textbook raft.jsonl --always receive,timeout,input,send
@@ -131,7 +131,7 @@ def log(node: Server, **fields: object) -> None:
 
 
 def step(node: Server, cause: Json, sends: Sends, transmit: Callable[[str, Json], None]) -> None:
-    """Call this behind each handler. A heartbeat has no cause: the model has no such timer."""
+    """Call this after each handler. A heartbeat has no cause: the model has no such timer."""
     if cause:
         log(node, **cause, state=node.summary())
     # A real server writes term, vote and entries to its disk here.
@@ -144,7 +144,7 @@ def step(node: Server, cause: Json, sends: Sends, transmit: Callable[[str, Json]
 
 
 def run(seed: int) -> None:
-    """Lets the servers crash, on a network that loses, doubles and overtakes."""
+    """Lets the servers crash, on a network that loses, duplicates and reorders."""
     dice, nodes = random.Random(seed), {name: Server(name) for name in NODES}
     flights: list[tuple[str, str, Json]] = []
 

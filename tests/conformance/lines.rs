@@ -68,7 +68,7 @@ fn a_field_of_the_state_can_be_left_out() {
         (r#""State { term: 1, peers: 3 }""#, "state.peers"),
     ] {
         let log = with(r#"{"term":1,"voted_for":"n0"}"#, state).always("receive,timeout,input");
-        followed(log.clone()).expect("a log").assert_does_not_fit();
+        assert!(!followed(log.clone()).is_ok_and(|found| found.verdict.holds()), "{field}");
         let found = followed(log.ignore(field)).expect("a log");
         assert!(found.verdict.holds(), "{field}: {found}");
     }
@@ -90,6 +90,17 @@ fn what_cannot_be_read_is_refused_with_its_line() {
         (with("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
         (with("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
         (with("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
+        (
+            with("\"timeout\":\"election\"", "\"input\":\"order\""),
+            "line 2: the model has no input `order`",
+        ),
+        (
+            with(
+                "\"send\":\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true",
+                "\"send\":{\"term\":1}",
+            ),
+            "line 6: the model has no message `term`",
+        ),
         (with("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
         (with("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
         (with("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"), "it has `state.role` twice"),
@@ -135,11 +146,6 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
             "vote.granted is false in the system, true in the model",
         ),
         (
-            with("n0\",\"term\":1,\"granted", "n0\",\"trem\":1,\"granted"),
-            6,
-            "the model has no field vote.trem; it has",
-        ),
-        (
             with("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""),
             6,
             "to is n2 in the system, n0 in the model",
@@ -154,16 +160,9 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
             8,
             "state.role is \"candidate\" in the system, \"leader\" in the model",
         ),
-        (
-            with("\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true", "{\"term\":1}"),
-            6,
-            "has done no `send term`",
-        ),
-        (with("\"elected\"", "\"electd\""), 8, "perhaps you mean `elected`"),
         (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
         (with(second, ""), 6, "to n2, and the log lacks that before this line"),
         (with(second, &second.repeat(2)), 5, "sends and tells no"),
-        (with("\"timeout\":\"election\"", "\"input\":\"order\""), 2, "it is no whole input"),
     ] {
         let found = followed(log.always("receive,timeout,input")).expect("a log");
         assert_eq!(found.assert_does_not_fit().line, line, "{found}");
@@ -224,7 +223,8 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
     let asked: String = ELECTED.lines().take(5).map(|line| format!("{line}\n")).collect();
     let restart = r#"{"node":"n1","life":"restart","state":{"term":1,"voted_for":null}}"#;
     let found = followed(Log::new("log", asked + restart).always("all")).expect("a log");
-    assert!(found.assert_does_not_fit().hints[0].contains("in several writes"), "{found}");
+    assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
+    assert!(found.to_string().contains("in several writes"), "{found}");
     assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are told");
 }
 

@@ -3,13 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use splitbrain::Undisturbed;
+use serde_json::Value;
+use splitbrain::catalog::build;
 use splitbrain::conformance::{
     Covering, Handlers, Response, Stimulus, Suite, System, TestStep, cover,
 };
 use splitbrain::explore::coverage::Sort;
 use splitbrain::explore::{Limits, explore};
+use splitbrain::simulate::Storm;
 use splitbrain::testing::assert_reproduces;
+use splitbrain::{Links, Scenario, Undisturbed};
+use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::raft;
 
@@ -102,6 +106,104 @@ fn a_system_that_says_nothing_passes_nothing() {
 }
 
 #[test]
+#[should_panic(expected = "nothing was compared")]
+fn a_system_that_answers_only_its_start_passes_nothing() {
+    RAFT.suite.assert_passes(|_| {
+        let mut nodes = nodes(None);
+        move |step: &TestStep| match step.feed {
+            Stimulus::Start => nodes.step(step),
+            _ => Ok(Response::default()),
+        }
+    });
+}
+
+#[test]
+#[should_panic(expected = "inconclusive: time is up")]
+fn a_suite_whose_generation_was_stopped_does_not_pass() {
+    let mut checks_at_the_end = 0;
+    let covering = cover(&[raft("election", None)], 50, &mut |done, all| {
+        checks_at_the_end += usize::from(done == all);
+        (checks_at_the_end > 3).then(|| "time is up".to_string())
+    });
+    let suite = covering.expect("tests").suite;
+    assert!(suite.save(tempfile::tempdir().expect("a folder")).is_err());
+    suite.assert_passes(|_| nodes(None));
+}
+
+fn textbook(scenario: &str, nodes: u64) -> Scenario<RaftTextbook> {
+    let nodes = [("nodes".to_string(), nodes)].into();
+    build(&RaftTextbookModel, scenario, None, &nodes).expect("it is listed")
+}
+
+/// Returns whether some step delivers a message that is `wanted`, given the message, the node's state before
+/// it, and the node's earlier steps.
+fn delivers(suite: &Suite, wanted: fn(&TestStep, &Value, &Value, &[&TestStep]) -> bool) -> bool {
+    suite.tests.iter().any(|test| {
+        test.steps.iter().enumerate().any(|(at, step)| {
+            let earlier: Vec<_> =
+                test.steps[..at].iter().filter(|it| it.node == step.node).collect();
+            let state = earlier.last().and_then(|it| it.expect.state.as_ref());
+            match (&step.feed, state) {
+                (Stimulus::Receive { message, .. }, Some(state)) => {
+                    wanted(step, message, state, &earlier)
+                }
+                _ => false,
+            }
+        })
+    })
+}
+
+#[test]
+fn each_kind_of_message_arrives_stale_duplicated_and_again_after_a_restart() {
+    let covering = cover(&[textbook("replication", 3)], 3_000, &mut |_, _| None).expect("tests");
+    assert_eq!(covering.late.len(), 5);
+    for kind in &covering.late {
+        assert!(kind.stale > 0 && kind.duplicated > 0 && kind.after_restart > 0, "{kind:?}");
+    }
+    // The scenario itself allows one election.
+    assert!(delivers(&covering.suite, |_, message, state, _| {
+        let term = message["appended"]["term"].as_u64();
+        state["role"] == "leader" && term.is_some() && term < state["term"].as_u64()
+    }));
+    assert!(delivers(&covering.suite, |step, _, _, earlier| {
+        let mut since = earlier.iter().skip_while(|it| it.feed != step.feed);
+        since.any(|it| it.feed == Stimulus::Restart)
+    }));
+}
+
+#[test]
+fn a_candidate_that_needs_one_more_vote_gets_the_same_vote_again() {
+    let covering = cover(&[textbook("election", 5)], 1_000, &mut |_, _| None).expect("tests");
+    assert!(delivers(&covering.suite, |step, message, state, earlier| {
+        let vote = &message["vote"];
+        (state["role"] == "candidate" && vote["granted"] == true && vote["term"] == state["term"])
+            && earlier.iter().any(|it| it.feed == step.feed)
+    }));
+    let error = cover(&[textbook("election", 5), textbook("rivals", 5)], 10, &mut |_, _| None);
+    assert!(error.expect_err("a scenario that was asked for").contains("cannot happen"));
+}
+
+#[test]
+fn no_test_has_a_fault_that_the_scenario_rules_out() {
+    let scenario = textbook("takeover", 3).links(Links::Unordered).storm(Storm::default());
+    let covering = cover(&[scenario], 500, &mut |_, _| None).expect("tests");
+    assert!(covering.late.iter().any(|kind| kind.stale > 0));
+    let steps = covering.suite.tests.iter().flat_map(|test| &test.steps);
+    assert!({ steps }.all(|step| step.feed != Stimulus::Crash));
+    // A candidate sends each request once.
+    assert!(!delivers(&covering.suite, |step, message, _, earlier| {
+        message.get("request_vote").is_some() && earlier.iter().any(|it| it.feed == step.feed)
+    }));
+}
+
+#[test]
+fn a_test_of_format_1_loads_and_passes() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/conformance/format-1");
+    let suite = Suite::load(folder).expect("it is version 1");
+    suite.assert_passes(|test| Handlers::new(textbook("election", 3).protocol, test.nodes));
+}
+
+#[test]
 fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alone() {
     let folder = tempfile::tempdir().expect("a folder");
     RAFT.suite.save(&folder).expect("it can be written");
@@ -120,6 +222,15 @@ fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alon
         ("{}".to_string(), "it is no test: missing field"),
         (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
         (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
+        (texts(&loaded)[0].replace("\"to\":\"n", "\"to\":\"n1"), "its cluster has no n1"),
+        (
+            texts(&loaded)[0].replacen(
+                "\"protocol\":",
+                &format!("\"protocol\":{}", "[".repeat(100_000)),
+                1,
+            ),
+            "the limit of 128 levels",
+        ),
         (
             texts(&loaded)[0].lines().next().expect("a head").to_string() + "]}",
             "no step of it expects",

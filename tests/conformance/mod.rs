@@ -1,10 +1,13 @@
 //! Logs that are held to models, and tests that are made from them.
 
+mod byzantine;
 mod diary;
+mod formats;
 mod lines;
 mod made_tests;
 mod random;
 mod storms;
+mod verdicts;
 
 use std::collections::BTreeMap;
 

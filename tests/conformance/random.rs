@@ -1,24 +1,48 @@
-//! On random protocols, `follow` is held to `World` both ways: it never refutes the log of a run, and the run
-//! that it finds writes the log.
+//! Compares `follow` with `World` on random protocols. It never refutes the log of a run, it reports a violation
+//! only if that run has it, and the run that it finds writes the log and satisfies the invariants.
+
+use std::cell::Cell;
 
 use proptest::prelude::*;
 use proptest::sample::{Index, subsequence};
-use proptest::test_runner::TestCaseResult;
+use proptest::test_runner::{TestCaseResult, TestRunner};
 use serde_json::Value;
 use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
 use splitbrain::counterexample::Counterexample;
-use splitbrain::{Scenario, Verdict, walk};
+use splitbrain::{Replay, Scenario, Step, Verdict, replay, walk};
 
 use super::{by_node, lines_of, text_of, thinned};
 use crate::random_protocols::table::{Table, scenarios};
 
 const ALL: [&str; 7] = ["receive", "timeout", "input", "send", "event", "state", "clock"];
 
-/// A scenario that asks for nothing but its steps, and the log of a walk through it.
-fn walked(mut scenario: Scenario<Table>, seed: u64) -> (Scenario<Table>, String) {
-    scenario.invariants.clear();
-    let log = log_of(&scenario, &walk(&scenario, (seed, 0), 14)).expect("a run");
-    (scenario, log)
+/// A random run of a random protocol.
+#[derive(Debug)]
+struct Walked {
+    scenario: Scenario<Table>,
+    run: Vec<Step<Table>>,
+    log: String,
+}
+
+/// Walks of up to `steps` steps. Timers have no budget in long ones, so that they last.
+fn walks(steps: impl Strategy<Value = usize>) -> impl Strategy<Value = Walked> {
+    let walked = (scenarios(), any::<u64>(), steps).prop_map(|(mut scenario, seed, steps)| {
+        if steps > SHORT {
+            scenario.timers.clear();
+        }
+        let run = walk(&scenario, (seed, 0), steps);
+        Walked { log: log_of(&scenario, &run).expect("a run"), scenario, run }
+    });
+    walked.prop_filter("a step after the starts", |it| {
+        it.log.contains(r#""timeout""#) || it.log.contains(r#""input""#)
+    })
+}
+
+const SHORT: usize = 14;
+const LONG: usize = 200;
+
+fn any_walks() -> impl Strategy<Value = Walked> {
+    walks(prop_oneof![5 => Just(SHORT), 1 => Just(LONG)])
 }
 
 /// The lines without those of messages that nobody receives, where their node dies right behind them.
@@ -40,15 +64,25 @@ fn with_sudden_deaths(mut lines: Vec<Value>) -> Vec<Value> {
 
 fn config(cases: u32) -> ProptestConfig {
     let (cases, usual) = (crate::cases(cases), ProptestConfig::default());
-    ProptestConfig { cases, max_global_rejects: cases * 100, failure_persistence: None, ..usual }
+    ProptestConfig {
+        cases,
+        max_global_rejects: cases * 100,
+        max_local_rejects: cases * 100,
+        failure_persistence: None,
+        ..usual
+    }
 }
 
 fn followed(scenario: &Scenario<Table>, lines: &[Value]) -> Followed {
     scenario.follow(&Log::new("log", text_of(lines)).effort(5_000))
 }
 
-fn is_refuted(followed: &Followed) -> bool {
-    matches!(followed.verdict, Verdict::Violated { .. })
+/// The walk explains its log. So the log is not refuted, and an invariant that every run breaks is broken by it.
+fn is_true_of(walked: &Walked, followed: &Followed) -> TestCaseResult {
+    let Verdict::Violated { invariant, .. } = &followed.verdict else { return Ok(()) };
+    let replayed = replay(&walked.scenario, &walked.run, Some(invariant));
+    prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{followed}\n{}", walked.log);
+    Ok(())
 }
 
 /// The run is one of `World`, and each node writes these lines in it. A line that tells only the state stands
@@ -71,6 +105,7 @@ fn its_run_writes(
     }
     prop_assert!(followed.notes.iter().all(|note| note.contains("lacks lines")), "{followed}");
     let run = Counterexample::<Table>::parse(&followed.run, "run").expect("a file").steps;
+    prop_assert_eq!(replay(scenario, &run, None), Replay::RanToEnd, "{}", followed);
     let mut written = thinned(&log_of(scenario, &run).expect("a run"), kept);
     let is_step = |line: &&Value| ALL[..5].iter().any(|verb| line.get(verb).is_some());
     for line in lines.iter().filter(is_step) {
@@ -85,40 +120,115 @@ fn its_run_writes(
     Ok(())
 }
 
+/// Changes one message, timer, input or event of a log.
+fn change(lines: &mut [Value], place: Index) -> TestCaseResult {
+    let mut values: Vec<&mut Value> = lines
+        .iter_mut()
+        .flat_map(|line| line.as_object_mut().expect("an object"))
+        .filter(|(name, _)| ALL[..5].contains(&name.as_str()))
+        .map(|(_, value)| value)
+        .collect();
+    prop_assume!(!values.is_empty());
+    let value = place.get_mut(&mut values);
+    **value = Value::from((value.as_u64().expect("a number") + 1) % 3);
+    Ok(())
+}
+
+/// Follows a complete log, and checks the run of a pass.
+fn followed_whole(walked: &Walked, lines: &[Value]) -> Result<Followed, TestCaseError> {
+    let log = Log::new("log", text_of(lines)).always("all").effort(20_000);
+    let followed = walked.scenario.follow(&log);
+    if followed.verdict.holds() {
+        its_run_writes(&walked.scenario, &followed, lines, &ALL)?;
+    }
+    Ok(followed)
+}
+
+/// Asserts that nine in ten random cases are decided, and that they end with each of the exit codes `expected`.
+fn assert_decided<T: std::fmt::Debug>(
+    cases: impl Strategy<Value = T>,
+    expected: &[u8],
+    follow: impl Fn(T) -> Result<Followed, TestCaseError>,
+) {
+    let by_code: [Cell<u32>; 5] = Default::default();
+    let counted = TestRunner::new(config(300)).run(&cases, |case| {
+        let followed = follow(case)?;
+        // No search can decide a log that both a violating and a harmless run explain.
+        let is_open = followed.to_string().contains("another run explains the log and does not");
+        let count = &by_code[usize::from(followed.verdict.exit_code())];
+        count.set(count.get() + u32::from(!is_open));
+        Ok(())
+    });
+    counted.unwrap_or_else(|failure| panic!("{failure}"));
+    let by_code = by_code.map(Cell::into_inner);
+    println!("logs by exit code: {by_code:?}");
+    assert!(10 * (by_code[0] + by_code[1]) >= 9 * by_code.iter().sum::<u32>(), "{by_code:?}");
+    assert!(expected.iter().all(|code| by_code[usize::from(*code)] > 0), "{by_code:?}");
+}
+
+fn complete_logs_are_decided(walks: impl Strategy<Value = Walked>) {
+    assert_decided((walks, any::<bool>()), &[0, 1], |(mut walked, apart)| {
+        let lines = if apart { by_node(lines_of(&walked.log)) } else { lines_of(&walked.log) };
+        let followed = followed_whole(&walked, &lines)?;
+        prop_assert_eq!(followed.explained, lines.len(), "{}\n{}", followed, walked.log);
+        is_true_of(&walked, &followed)?;
+        if followed.verdict.exit_code() != 3 {
+            return Ok(followed);
+        }
+        // Even a complete log does not say when a message was lost, which two of the invariants can see.
+        walked.scenario.invariants.retain(|it| !["world", "quiet"].contains(&it.name));
+        let followed = followed_whole(&walked, &lines)?;
+        is_true_of(&walked, &followed)?;
+        Ok(followed)
+    });
+}
+
+#[test]
+fn the_whole_log_of_a_run_fits_in_any_order() {
+    complete_logs_are_decided(walks(Just(SHORT)));
+}
+
+#[test]
+fn the_whole_log_of_a_long_run_fits_in_any_order() {
+    let is_long = |walked: &Walked| walked.run.len() >= LONG;
+    complete_logs_are_decided(walks(Just(LONG)).prop_filter("a walk that lasts", is_long));
+}
+
+#[test]
+fn a_changed_complete_log_is_decided() {
+    let refuted = Cell::new(0);
+    assert_decided((any_walks(), any::<Index>()), &[1], |(walked, place)| {
+        let mut lines = lines_of(&walked.log);
+        change(&mut lines, place)?;
+        let followed = followed_whole(&walked, &lines)?;
+        refuted.set(refuted.get() + u32::from(followed.headline() == "the log does not fit"));
+        Ok(followed)
+    });
+    assert!(2 * refuted.get() > config(300).cases, "{refuted:?}");
+}
+
 proptest! {
     #![proptest_config(config(600))]
 
     #[test]
-    fn the_whole_log_of_a_run_fits_in_any_order(scenario in scenarios(), seed: u64) {
-        let (scenario, log) = walked(scenario, seed);
-        prop_assume!(!log.is_empty());
-        let lines = by_node(lines_of(&log));
-        let followed = scenario.follow(&Log::new("log", text_of(&lines)).always("all"));
-        prop_assert!(followed.explained == lines.len() && !is_refuted(&followed), "{followed}\n{log}");
-        its_run_writes(&scenario, &followed, &lines, &ALL)?;
-    }
-
-    #[test]
     fn a_part_of_it_is_never_refuted(
-        scenario in scenarios(), seed: u64, kept in subsequence(&ALL[..], 1..7), apart: bool,
+        walked in any_walks(), kept in subsequence(&ALL[..], 1..7), apart: bool,
     ) {
-        let (scenario, log) = walked(scenario, seed);
-        prop_assume!(!log.is_empty());
-        let lines = if apart { by_node(thinned(&log, &kept)) } else { thinned(&log, &kept) };
-        let followed = followed(&scenario, &lines);
-        prop_assert!(!is_refuted(&followed), "{followed}\n{log}");
+        let lines = thinned(&walked.log, &kept);
+        let lines = if apart { by_node(lines) } else { lines };
+        let followed = followed(&walked.scenario, &lines);
+        is_true_of(&walked, &followed)?;
         if followed.verdict.holds() {
-            its_run_writes(&scenario, &followed, &lines, &kept)?;
+            its_run_writes(&walked.scenario, &followed, &lines, &kept)?;
         }
     }
 
     #[test]
     fn lines_that_name_no_value_are_never_refuted(
-        scenario in scenarios(), seed: u64, apart: bool, dies: bool, peers: bool,
+        walked in any_walks(), apart: bool, dies: bool, peers: bool,
     ) {
-        let (scenario, log) = walked(scenario, seed);
-        prop_assume!(!log.is_empty());
-        let lines = if dies { with_sudden_deaths(lines_of(&log)) } else { lines_of(&log) };
+        let lines = lines_of(&walked.log);
+        let lines = if dies { with_sudden_deaths(lines) } else { lines };
         let mut lines = if apart { by_node(lines) } else { lines };
         for line in &mut lines {
             let fields = line.as_object_mut().expect("an object");
@@ -127,28 +237,23 @@ proptest! {
                 line.get_mut(verb).into_iter().for_each(|value| *value = Value::Bool(true));
             }
         }
-        let followed = followed(&scenario, &lines);
-        prop_assert!(!is_refuted(&followed), "{followed}\n{log}");
+        let followed = followed(&walked.scenario, &lines);
+        // A message that never left its node is in no mailbox, unlike in the walk.
+        let reads_messages = ["breaks world", "breaks quiet"].iter().any(|it| followed.headline().ends_with(it));
+        if !(dies && reads_messages) {
+            is_true_of(&walked, &followed)?;
+        }
     }
 
     #[test]
     fn a_changed_log_fits_only_a_run_that_writes_it(
-        scenario in scenarios(), seed: u64, kept in subsequence(&ALL[..], 3..=7), place: Index,
+        walked in any_walks(), kept in subsequence(&ALL[..], 3..=7), place: Index,
     ) {
-        let (scenario, log) = walked(scenario, seed);
-        let mut lines = thinned(&log, &kept);
-        let mut values: Vec<&mut Value> = lines
-            .iter_mut()
-            .flat_map(|line| line.as_object_mut().expect("an object"))
-            .filter(|(name, _)| ALL[..5].contains(&name.as_str()))
-            .map(|(_, value)| value)
-            .collect();
-        prop_assume!(!values.is_empty());
-        let value = place.get_mut(&mut values);
-        **value = Value::from((value.as_u64().expect("a number") + 1) % 3);
-        let followed = followed(&scenario, &lines);
+        let mut lines = thinned(&walked.log, &kept);
+        change(&mut lines, place)?;
+        let followed = followed(&walked.scenario, &lines);
         if followed.verdict.holds() {
-            its_run_writes(&scenario, &followed, &lines, &kept)?;
+            its_run_writes(&walked.scenario, &followed, &lines, &kept)?;
         }
     }
 }

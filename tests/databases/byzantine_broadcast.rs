@@ -83,3 +83,34 @@ fn settings_that_make_no_sense_are_refused() {
         ],
     );
 }
+
+#[test]
+fn a_log_of_the_honest_nodes_may_receive_from_and_send_to_the_byzantine_one() {
+    let lines = r#"{"node":2,"receive":{"Send":"A"},"from":0}
+        {"node":2,"send":{"Echo":"A"},"to":0}
+        {"node":2,"send":{"Echo":"A"},"to":1}
+        {"node":2,"send":{"Echo":"A"},"to":3}
+        {"node":1,"receive":{"Send":"A"},"from":0}
+        {"node":1,"send":{"Echo":"A"},"to":2}
+        {"node":1,"send":{"Echo":"A"},"to":3}
+        {"node":1,"receive":{"Echo":"A"},"from":0}
+        {"node":1,"receive":{"Echo":"A"},"from":2}
+        {"node":1,"send":{"Ready":"A"},"to":2}
+        {"node":1,"send":{"Ready":"A"},"to":3}
+        {"node":3,"receive":{"Ready":"A"},"from":1}
+        {"node":3,"receive":{"Send":"B"},"from":0}
+        {"node":3,"send":{"Echo":"B"},"to":1}
+        {"node":3,"send":{"Echo":"B"},"to":2}
+        {"node":3,"receive":{"Ready":"A"},"from":0}
+        {"node":3,"send":{"Ready":"A"},"to":1}
+        {"node":3,"send":{"Ready":"A"},"to":2}
+        {"node":3,"event":{"delivered":"a"}}"#;
+    let scenario = common::scenario(&Bracha, "lying-sender", None, &[]);
+    let log = |text: &str| splitbrain::conformance::Log::new("log", text);
+    scenario.follow(&log(lines)).assert_fits();
+    scenario.follow(&log(lines).always("all")).assert_fits();
+
+    // An honest node cannot send what it has not logged.
+    let forged = lines.replace(r#"{"Echo":"A"},"from":2"#, r#"{"Echo":"B"},"from":2"#);
+    assert_eq!(scenario.follow(&log(&forged).always("all")).assert_does_not_fit().line, 9);
+}

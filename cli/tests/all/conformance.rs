@@ -60,6 +60,40 @@ fn a_made_run_replays_and_its_log_is_followed_to_a_run_that_replays() {
     assert!(run("cover raft --scenario rival --out DIR", 2).contains("perhaps you mean `rivals`"));
 }
 
+#[test]
+fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() {
+    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let cover = |flags: &str| {
+        let line = format!("cover raft_textbook --states 50 --out DIR --no-progress {flags}");
+        answer_in(folder.path(), "splitbrain", &catalog, &line)
+    };
+    let (code, out, err) = cover("--nodes 5");
+    assert!(code == 0 && out.contains("left out      rivals: it cannot run"), "{out}{err}");
+    let (code, out, _) = cover("--nodes 5 --json");
+    let answer: Value = serde_json::from_str(&out).expect("JSON");
+    assert_eq!((code, &answer["left_out"]), (0, &serde_json::json!(["rivals", "figure-8"])));
+    let (code, _, err) = cover("--nodes 5 --scenario election,rivals");
+    assert!(code == 2 && err.contains("`rivals` cannot run"), "{err}");
+}
+
+#[test]
+fn a_format_problem_exits_with_2_and_its_advice_works() {
+    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let chatter = r#"{"node":"n1","level":"info","msg":"election timer set","timeout":"150ms"}"#;
+    let text = include_str!("../../../docs/logs/election.jsonl").to_string() + chatter;
+    std::fs::write(folder.path().join("log"), text).expect("it can be written");
+    let follow = |flags: &str| {
+        let line = format!("follow raft_textbook DIR/log --always all --no-save {flags}");
+        answer_in(folder.path(), "splitbrain", &catalog, &line)
+    };
+    let (code, _, err) = follow("");
+    assert!(
+        code == 2 && err.contains("line 11") && err.contains("--ignore timeout=150ms"),
+        "{err}"
+    );
+    assert_eq!(follow("--ignore timeout=150ms").0, 0);
+}
+
 const PYTHON_RAFT: &str = include_str!("../../../docs/logs/raft.py");
 
 /// Mistakes in that Raft: a text, what takes its place, and the field in which that shows.

@@ -4,8 +4,11 @@
 //! the interleaving of concurrent steps. A violation in one run may come from such a guess. This search
 //! enumerates all runs breadth first, by the number of lines that they explain, with the invariant's monitor as
 //! part of the state. Steps that the invariant cannot observe are tried in one order only.
+//!
+//! A logged step counts as having happened, unless the run that was found needs a crash to undo it. Otherwise a
+//! node could retract anything that it logs by crashing.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -65,22 +68,27 @@ struct RunLayer<'a> {
 struct Enumeration<'f, 'a> {
     follower: &'f mut Follower<'a>,
     invariant: &'f Invariant<AnyProtocol>,
+    /// The steps that a crash may undo, by node and first line.
+    undone: &'f BTreeSet<(NodeId, u32)>,
     /// Whether unobserved steps are tried in one order only.
     reduces: bool,
     layers: BTreeMap<usize, RunLayer<'a>>,
 }
 
 impl Follower<'_> {
-    /// Decides whether every run that explains the log violates `invariant`.
+    /// Decides whether every run that explains the log violates `invariant`, as the run `found` does.
     pub(super) fn inevitability(
         &mut self,
         invariant: &Invariant<AnyProtocol>,
+        found: &[&Move],
         effort: u64,
     ) -> Result<Inevitability, String> {
         if !self.determines_inputs_of(invariant) {
             return Ok(Inevitability::Unknown);
         }
         let work = effort.saturating_add(WORK_PER_LINE * self.lines.total() as u64);
+        let undone = found.iter().filter(|it| it.evidence == Basis::Undone);
+        let undone = &undone.map(|it| (it.step.node, it.at)).collect();
         loop {
             let reduces = !self.cuts.order_matters();
             self.cuts.start_over();
@@ -88,7 +96,7 @@ impl Follower<'_> {
             self.cuts.set_deadline(self.work().saturating_add(work));
             self.repeats = 0;
             let layers = BTreeMap::new();
-            let found = Enumeration { follower: self, invariant, reduces, layers }.run()?;
+            let found = Enumeration { follower: self, invariant, undone, reduces, layers }.run()?;
             if found != Inevitability::Unknown || self.cuts.has_discarded() || !reduces {
                 return Ok(found);
             }
@@ -170,10 +178,14 @@ impl Enumeration<'_, '_> {
         for me in Beam::in_order(self.follower, run) {
             // A crash without a line may have happened at any time before the restart.
             let restarts = self.follower.next_line(run, me).is_some_and(|it| it.is_restart());
-            let own = match restarts && has_started(run) && run.of(me).node.up {
+            let mut own = match restarts && has_started(run) && run.of(me).node.up {
                 true => self.crashed(run, me),
                 false => self.follower.advance(run, me, 0),
             };
+            own.retain(|next| {
+                let undone = last_move(run, next).filter(|it| it.evidence == Basis::Undone);
+                undone.is_none_or(|it| self.undone.contains(&(me, it.at)))
+            });
             if self.reduces
                 && !own.is_empty()
                 && (tracked.is_broken || !own.iter().any(|next| self.is_observed(run, next)))
@@ -304,7 +316,8 @@ impl Enumeration<'_, '_> {
         let applies =
             !matches!(self.invariant.scope, Scope::Quiet(_)) || world.is_at_rest(scenario);
         let changed = (!is_start).then_some(me);
-        if is_known && applies && asked_now(self.invariant, scenario, &world, changed).is_err() {
+        if applies && asked_now(self.invariant, scenario, &world, changed).is_err() {
+            self.follower.cuts.cut_if(!is_known, SearchCut::EarlierClock);
             return Tracked { is_broken: true, ..Tracked::default() };
         }
         Tracked { mail: world.mail, ..Tracked::default() }
@@ -332,6 +345,9 @@ fn has_started(run: &Explanation) -> bool {
 
 /// Returns the step that leads from `run` to `next`, unless there is none or a crash undoes it.
 fn step_between<'r>(run: &Explanation, next: &'r Explanation) -> Option<&'r Move> {
-    let last = next.moves.iter().next().filter(|_| next.moves.len() > run.moves.len());
-    last.filter(|it| it.evidence != Basis::Undone)
+    last_move(run, next).filter(|it| it.evidence != Basis::Undone)
+}
+
+fn last_move<'r>(run: &Explanation, next: &'r Explanation) -> Option<&'r Move> {
+    next.moves.iter().next().filter(|_| next.moves.len() > run.moves.len())
 }

@@ -242,8 +242,11 @@ impl Follower<'_> {
         {
             let name = &witness.broken[at].0.invariant;
             let invariant = scenario.invariants.iter().find(|it| it.name == name);
-            let found = self
-                .inevitability(invariant.expect("it was checked"), log.effort.unwrap_or(EFFORT))?;
+            let found = self.inevitability(
+                invariant.expect("it was checked"),
+                moves,
+                log.effort.unwrap_or(EFFORT),
+            )?;
             if at == 0 || found == Inevitability::Proved {
                 first = found;
                 witness.broken.swap(0, at);
@@ -374,6 +377,11 @@ impl Follower<'_> {
                 "{liar} is Byzantine, and sends only messages that the scenario lists"
             ))
         }));
+        let mut lives = ["crash", "restart", "wipe"].into_iter();
+        if !witness.broken.is_empty() && lives.any(|it| self.lines.kinds.has_lines(Verb::Life, it))
+        {
+            assumed.push("a crash undoes a logged step only where the run needs that".to_string());
+        }
         if witness.skips_ticks {
             assumed.push("clocks may jump to their next logged reading".to_string());
         }

@@ -1,0 +1,225 @@
+//! Logs as real systems write them: rotated, prefixed, in an array, and with commands of any type.
+
+use serde_json::{Value, json};
+use splitbrain::catalog::build;
+use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain_models::raft_textbook::RaftTextbookModel;
+
+use super::{lines_of, text_of};
+
+const ELECTION: &str = include_str!("../../docs/logs/election.jsonl");
+
+fn followed(log: Log) -> Result<Followed, String> {
+    let storm =
+        build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed");
+    follow(&storm, &log.always("receive,timeout,input,send"), &mut |_, _| None)
+}
+
+/// Returns the fields that were ignored.
+#[track_caller]
+fn assert_all_fit(log: Log, lines: usize) -> Vec<String> {
+    let found = followed(log).expect("a log");
+    found.assert_fits();
+    assert_eq!(found.explained, lines, "{found}");
+    found.ignored
+}
+
+#[track_caller]
+fn assert_error(log: Log, part: &str) {
+    let error = followed(log).map(|found| found.to_string()).expect_err(part);
+    assert!(error.contains(part), "{error}");
+}
+
+fn timed(time: impl Fn(usize) -> Value) -> Vec<Value> {
+    let mut lines = lines_of(ELECTION);
+    lines.iter_mut().enumerate().for_each(|(at, line)| line["ts"] = time(at));
+    lines
+}
+
+fn files(parts: &[&[Value]]) -> Log {
+    let numbered = parts.iter().enumerate();
+    numbered.fold(Log::default(), |log, (at, lines)| log.and(&format!("log.{at}"), text_of(lines)))
+}
+
+#[test]
+fn rotated_files_are_ordered_by_their_times() {
+    let times: [fn(usize) -> Value; 3] = [
+        |at| json!(format!("2026-03-01T10:00:0{at}.030Z")),
+        |at| json!(95 + at),
+        // The clocks go back an hour between the files.
+        |at| {
+            json!(format!(
+                "2026-10-25T02:{}{at}:00+0{}:00",
+                if at < 5 { 5 } else { 0 },
+                if at < 5 { 2 } else { 1 }
+            ))
+        },
+    ];
+    for lines in times.map(timed) {
+        let (old, middle, new) = (&lines[..5], &lines[5..7], &lines[7..]);
+        for order in [[old, middle, new], [new, middle, old], [middle, new, old]] {
+            assert_eq!(assert_all_fit(files(&order), 10), ["ts"]);
+        }
+    }
+}
+
+#[test]
+fn a_clock_that_steps_back_does_not_reorder_a_file() {
+    assert_all_fit(files(&[&timed(|at| json!(100 - at))]), 10);
+}
+
+#[test]
+fn files_in_a_doubtful_order_are_an_error_and_not_a_violation() {
+    let (plain, lines) = (lines_of(ELECTION), timed(|at| json!(at)));
+    assert_error(files(&[&plain[5..], &plain[..5]]), "list the oldest file first");
+    assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]), "older than the first line");
+    assert_error(files(&[&lines, &lines]), "list each file once");
+}
+
+#[test]
+fn prefixes_of_container_runtimes_are_removed() {
+    for prefix in [
+        "raft-n0-1  | ",
+        "\u{1b}[36mraft-n0-1  |\u{1b}[0m ",
+        "raft-n0-1  | 2026-03-01T10:00:00.000000001Z ",
+        "2026-03-01T10:00:00.000000001Z ",
+        "[pod/raft-0/server] ",
+    ] {
+        let text: String = ELECTION.lines().map(|line| format!("{prefix}{line}\n")).collect();
+        assert_all_fit(Log::new("log", text + prefix), 10);
+    }
+    assert_error(Log::new("log", format!("could not send {ELECTION}")), "line 1: it is no JSON");
+}
+
+#[test]
+fn a_json_array_and_pretty_printed_objects_are_read_with_their_line_numbers() {
+    let pretty = |line: &Value| format!("{line:#}\n");
+    let shapes: [&dyn Fn(Vec<Value>) -> String; 3] = [
+        &|lines| json!(lines).to_string(),
+        &|lines| format!("\u{feff}{:#}", json!(lines)),
+        &|lines| lines.iter().map(pretty).collect(),
+    ];
+    for shape in shapes {
+        assert_all_fit(Log::new("log", shape(lines_of(ELECTION))), 10);
+        let text = shape(lines_of(&ELECTION.replace("true", "false")));
+        let found = followed(Log::new("log", &text)).expect("a log");
+        let before = text.lines().take(found.assert_does_not_fit().line as usize - 1);
+        let records = before.filter(|line| line.trim() == "{").count();
+        assert_eq!(records, if text.contains('\n') { 7 } else { 0 }, "{found}");
+    }
+    assert_error(Log::new("log", "[\n{\"node\":0},\n{\"no"), "log, line 3: it is no JSON");
+}
+
+#[test]
+fn a_command_may_be_any_json_value() {
+    let log = |asked: &Value, sent: &Value| {
+        let append = json!({"append": {"entries": [{"term": 1, "command": sent}]}});
+        let lines = [
+            json!({"node": 0, "input": {"command": asked}}),
+            json!({"node": 0, "input": "replicate", "prev_index": 0, "entries": 1, "commit": 0}),
+            json!({"node": 0, "send": append, "to": 1}),
+            json!({"node": 1, "receive": append, "from": 0}),
+        ];
+        Log::new("log", ELECTION.to_string() + &text_of(&lines))
+    };
+    for [command, other] in [
+        [json!(84), json!(85)],
+        [json!(1.5), json!(2.5)],
+        [json!({"op": "put", "k": 84}), json!({"op": "put", "k": 85})],
+        [json!(["put", 84]), json!(["put", 85])],
+    ] {
+        assert_all_fit(log(&command, &command), 14);
+        assert_eq!(followed(log(&command, &other)).expect("a log").assert_does_not_fit().line, 13);
+    }
+}
+
+#[test]
+fn a_line_outside_the_vocabulary_of_the_model_is_an_error() {
+    let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
+    let start = r#"{"node":"n2","life":"start"}"#;
+    let chatter = |fields: &str| format!("{start}\n{{\"node\":\"n2\",{fields}}}");
+    for (old, new, why, fix) in [
+        (
+            start,
+            &*chatter(r#""msg":"timer set","timeout":"150ms""#),
+            "line 4: the model has no timer `150ms`",
+            "timeout=150ms",
+        ),
+        (start, &chatter(r#""timeout":150"#), "line 4: the model has no timer 150", "timeout=150"),
+        (
+            start,
+            &chatter(r#""event":"server is up""#),
+            "line 4: its `event` is",
+            "event=server is up",
+        ),
+        (
+            start,
+            &chatter(r#""send":"ping""#),
+            "line 4: the model has no message `ping`",
+            "send=ping",
+        ),
+        (start, &chatter(r#""Send":"vote""#), "line 4: it has a field `Send`", "Send"),
+        (
+            vote,
+            r#""send":{"vote":{"term":1,"id":7}}"#,
+            "line 8: the model has no field vote.id",
+            "vote.id",
+        ),
+        (
+            vote,
+            r#""send":"vote","granted":1"#,
+            "line 8: vote.granted is 1; expected true or false",
+            "granted",
+        ),
+        (
+            vote,
+            r#""send":"vote","granted":true,"term":"t1""#,
+            "line 8: vote.term is \"t1\"; expected a number",
+            "term",
+        ),
+        (
+            r#""role":"leader""#,
+            r#""role":"leader","peers":2"#,
+            "line 10: the model has no field state.peers",
+            "state.peers",
+        ),
+        (r#""elected""#, r#""electd""#, "perhaps you mean `elected`", "event=electd"),
+        (
+            r#""timeout":"election""#,
+            r#""input":"replicate","size":1"#,
+            "line 4: it is no whole input",
+            "",
+        ),
+    ] {
+        assert!(ELECTION.contains(old), "{old}");
+        let log = Log::new("log", ELECTION.replace(old, new));
+        assert_error(log.clone(), why);
+        if !fix.is_empty() {
+            followed(log.ignore(fix)).expect(fix).assert_fits();
+        }
+    }
+}
+
+#[test]
+fn every_kind_of_nesting_counts_against_one_limit() {
+    let nested = |levels: usize, [open, close]: [&str; 2]| {
+        format!("{}1{}", open.repeat(levels), close.repeat(levels))
+    };
+    let dotted = |parts: usize| format!("state{}", ".a".repeat(parts));
+    for levels in [128, 100_000] {
+        for fields in [
+            format!(r#""{}":1"#, dotted(levels)),
+            format!(r#""state":{}"#, nested(levels, ["[", "]"])),
+            format!(r#""state":"{}""#, nested(levels, ["[", "]"])),
+            format!(r#""send":"{}""#, nested(levels, ["Ab(Cd { e: ", " })"])),
+            format!(r#""{}":{}"#, dotted(100), nested(100, ["[", "]"])),
+        ] {
+            let line = format!(r#"{{"node":0,{fields}}}"#);
+            for text in [format!("[{line}]"), line] {
+                assert_error(Log::new("log", text), "line 1: it reaches the limit of 128 levels");
+            }
+        }
+    }
+    let line = format!(r#"{{"node":0,"{}":1}}"#, dotted(120));
+    assert_error(Log::new("log", line), "the model has no field state.a");
+}

@@ -1,0 +1,243 @@
+//! What `follow` concludes about invariants, and when it must not conclude anything.
+
+use serde_json::{Value, json};
+use splitbrain::catalog::build;
+use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain::simulate::Storm;
+use splitbrain::testing::assert_reproduces;
+use splitbrain::{
+    Calm, Clocks, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, To, Verdict, broken,
+    data,
+};
+use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
+
+use super::text_of;
+
+fn textbook() -> Scenario<RaftTextbook> {
+    build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
+}
+
+/// Two candidates stand in each of `terms` terms. A wiped disk then lets both win the last one.
+fn late_wipe(terms: u32) -> Vec<Value> {
+    let mut lines = Vec::from([0, 1, 2].map(|node| json!({"node": node, "life": "start"})));
+    for (term, node) in (1..=terms).flat_map(|term| [(term, 0), (term, 2)]) {
+        lines.push(json!({"node": node, "timeout": "election"}));
+        let asks = |to| json!({"node": node, "send": "request_vote", "to": to, "term": term});
+        lines.extend([1, 2 - node].map(asks));
+    }
+    let wins = |node: u8| {
+        [
+            json!({"node": 1, "receive": "request_vote", "from": node, "term": terms}),
+            json!({"node": 1, "send": "vote", "to": node, "term": terms, "granted": true}),
+            json!({"node": node, "receive": "vote", "from": 1, "term": terms, "granted": true}),
+            json!({"node": node, "event": "elected", "term": terms}),
+        ]
+    };
+    [&lines[..], &wins(0), &[json!({"node": 1, "life": "wipe"})], &wins(2)].concat()
+}
+
+#[track_caller]
+fn assert_inconclusive(found: &Followed, part: &str) {
+    let is_expected =
+        matches!(&found.verdict, Verdict::Inconclusive { why, .. } if why.contains(part));
+    assert!(is_expected, "expected inconclusive, with `{part}`:\n{found}");
+}
+
+#[test]
+fn a_violation_after_five_thousand_steps_is_found_and_saved() {
+    let found = textbook().follow(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
+    assert_eq!(found.headline(), "the log fits a run that breaks election-safety", "{found}");
+    assert!(found.run.contains("term 2600 has two leaders"));
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("run.json"), &found.run).expect("it can be written");
+    assert_reproduces(folder.path(), &[textbook()]);
+}
+
+#[test]
+fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
+    let lines = late_wipe(200);
+    let log = Log::new("log", text_of(&lines[..lines.len() - 5])).always("all");
+    textbook().follow(&log).assert_fits();
+    let mut stop = |done, all| (done == all).then(|| "time is up".to_string());
+    assert_inconclusive(&follow(&textbook(), &log, &mut stop).expect("a log"), "time is up");
+}
+
+/// A node that enters and leaves a critical section when asked. It tells the next node when it leaves.
+#[data(Copy, Saved)]
+struct Door;
+
+#[data(Copy, Saved)]
+enum Ask {
+    Enter,
+    Leave,
+    Knock,
+}
+
+#[data(Copy, Saved)]
+struct Left;
+
+#[data(Copy)]
+enum Event {
+    Entered { level: u8 },
+}
+
+impl Protocol for Door {
+    type State = bool;
+    type Message = Left;
+    type Timer = ();
+    type Input = Ask;
+    type Event = Event;
+
+    fn start(&self, _: &mut Outbox<Self>) -> bool {
+        false
+    }
+    fn on_input(&self, inside: &mut bool, ask: Ask, out: &mut Outbox<Self>) {
+        match ask {
+            Ask::Enter => {
+                *inside = true;
+                out.emit(Event::Entered { level: 1 });
+            }
+            Ask::Leave => {
+                *inside = false;
+                out.broadcast(Left);
+            }
+            Ask::Knock => {}
+        }
+    }
+    fn on_message(&self, _: &mut bool, _: NodeId, _: Left, _: &mut Outbox<Self>) {}
+}
+
+fn doors() -> Scenario<Door> {
+    let exclusion = Invariant::<Door>::nodes("exclusion", "One node is inside.", |_, nodes| {
+        if nodes.iter().all(|node| node.state) { broken("both are inside") } else { Ok(()) }
+    });
+    Scenario::new("doors", Door, 2).invariant(exclusion)
+}
+
+fn asks(node: u8, ask: &str) -> Value {
+    json!({"node": node, "input": ask})
+}
+
+fn complete(lines: &[Value]) -> Log {
+    Log::new("log", text_of(lines)).always("receive,timeout,input")
+}
+
+#[test]
+fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
+    let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
+    assert_inconclusive(&doors().follow(&complete(&overlap)), "another run explains the log");
+
+    // Each node hears of the other's leaving after it has entered, and one hears it before it leaves.
+    let hears = |node: u8| json!({"node": node, "receive": true, "from": 1 - node});
+    let ordered =
+        [asks(1, "Enter"), asks(0, "Leave"), asks(0, "Enter"), asks(1, "Leave"), asks(1, "Enter")];
+    let ends_inside = [&ordered[..], &[hears(0), hears(1)]].concat();
+    let found = doors().follow(&complete(&ends_inside));
+    assert_eq!(found.headline(), "the log fits a run that breaks exclusion", "{found}");
+}
+
+#[test]
+fn a_violation_that_an_unlogged_step_could_prevent_is_inconclusive() {
+    let scenario = doors().client([(To::Node(NodeId(0)), Ask::Leave)]);
+    let lines = [asks(0, "Enter"), asks(1, "Enter")];
+    let found = scenario.follow(&Log::new("log", text_of(&lines)).effort(100));
+    assert_inconclusive(&found, "the run that was found breaks exclusion");
+    assert_eq!(scenario.follow(&complete(&lines)).verdict.exit_code(), 1);
+}
+
+fn entered_once() -> Invariant<Door> {
+    Invariant::history("once", "One entry.", false, |seen, observed| match observed {
+        Observed::Event { .. } if std::mem::replace(seen, true) => broken("a second entry"),
+        _ => Ok(()),
+    })
+}
+
+#[test]
+fn a_certain_violation_is_reported_even_after_a_doubtful_one() {
+    let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
+    let found = doors().invariant(entered_once()).follow(&complete(&overlap));
+    assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+}
+
+#[test]
+fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
+    let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], apart: 1, ..Clocks::none() };
+    let enters = |node: u8, clock: u64| json!({"node": node, "input": "Enter", "clock": clock});
+    let starts = |clock: u64| json!({"node": 0, "life": "start", "clock": clock});
+    let restarts = json!({"node": 0, "life": "restart"});
+    for (scenario, mut lines) in [
+        (doors().clocks(clocks.clone()), [starts(1), enters(0, 1), enters(1, 1)]),
+        (doors().clocks(clocks), [starts(0), enters(0, 1 << 50), enters(1, 0)]),
+        (doors().may_crash([NodeId(1)]), [asks(0, "Enter"), restarts, asks(1, "Enter")]),
+    ] {
+        lines.iter_mut().zip(0..).for_each(|(line, time)| line["time"] = json!(time));
+        let found = scenario.invariant(entered_once()).follow(&complete(&lines));
+        assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+        assert!(found.notes.iter().any(|it| it.ends_with(" are saved")), "{found}");
+    }
+}
+
+#[test]
+fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
+    let is_out = |_: &Door, nodes: &splitbrain::Nodes<Door>| match nodes[0].state {
+        true => broken("n0 is inside"),
+        false => Ok(()),
+    };
+    let log = complete(&[asks(0, "Enter"), asks(1, "Knock")]);
+    let found = doors().invariant(Invariant::quiet("out", "n0 is out.", is_out)).follow(&log);
+    assert_eq!(found.headline(), "the log fits a run that breaks out", "{found}");
+
+    let recovers = Invariant::recovers("gets-out", "n0 gets out.", Calm::default(), is_out);
+    let found = doors().invariant(recovers).follow(&log);
+    found.assert_fits();
+    assert!(found.to_string().contains("not checked   gets-out"), "{found}");
+}
+
+#[test]
+fn a_client_may_make_its_first_unlogged_request_very_late() {
+    let storm = Storm::default().clients(1, |_, _, asked| match asked {
+        0..70 => Some((To::Node(NodeId(0)), Ask::Knock)),
+        70 => Some((To::Node(NodeId(0)), Ask::Leave)),
+        71 => Some((To::Node(NodeId(1)), Ask::Enter)),
+        _ => None,
+    });
+    let mut lines = vec![asks(0, "Knock"); 70];
+    lines.push(json!({"node": 1, "event": "entered"}));
+    let log = Log::new("log", text_of(&lines)).always("receive").effort(500);
+    let found = Scenario::new("doors", Door, 2).storm(storm).follow(&log);
+    assert_ne!(found.verdict.exit_code(), 1, "{found}");
+}
+
+#[test]
+fn a_field_of_the_model_is_compared_even_if_loggers_use_its_name() {
+    let log = |level: Value| {
+        complete(&[
+            asks(0, "Enter"),
+            json!({"node": 0, "event": "entered", "level": level, "pid": 7}),
+        ])
+    };
+    let found = doors().follow(&log(json!(1)));
+    found.assert_fits();
+    assert_eq!(found.ignored, ["pid"]);
+    for level in [json!(2), json!("INFO")] {
+        assert_inconclusive(&doors().follow(&log(level.clone())), "--ignore level");
+        let found = doors().follow(&log(level).ignore("level"));
+        found.assert_fits();
+        assert_eq!(found.ignored, ["level", "pid"]);
+    }
+}
+
+#[test]
+fn a_crash_between_two_writes_is_refuted_only_if_a_message_of_that_step_has_left() {
+    let lines = late_wipe(1);
+    let (voted, counted) = (&lines[..11], &lines[11..13]);
+    let after_restart = |term: u32, heard: &[Value]| {
+        let restart =
+            json!({"node": 1, "life": "restart", "state": {"term": term, "voted_for": null}});
+        textbook().follow(&complete(&[voted, &[restart], heard].concat()))
+    };
+    after_restart(0, &[]).assert_fits();
+    assert_inconclusive(&after_restart(1, &[]), "only part of the step at log, line 10");
+    after_restart(1, counted).assert_does_not_fit();
+    after_restart(2, &[]).assert_does_not_fit();
+}
