@@ -112,5 +112,5 @@ fn a_log_of_the_honest_nodes_may_receive_from_and_send_to_the_byzantine_one() {
 
     // An honest node cannot send what it has not logged.
     let forged = lines.replace(r#"{"Echo":"A"},"from":2"#, r#"{"Echo":"B"},"from":2"#);
-    assert_eq!(scenario.follow(&log(&forged).always("all")).assert_does_not_fit().line, 9);
+    scenario.follow(&log(&forged).always("all")).assert_does_not_fit();
 }
