@@ -4,8 +4,8 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::protocol::cluster::Nodes;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::{Invariant, Scope};
+use crate::protocol::{Embeds, NodeId, Protocol};
+use crate::scenario::invariant::{Invariant, Scope, nodes_in};
 
 impl<P: Protocol> Invariant<P> {
     /// Gives an invariant of nodes a quicker way to see that it holds: whether it is sure to, if it
@@ -73,6 +73,17 @@ impl<P: Protocol> Begins<P> {
             let mut notes = N::default();
             Box::new(move |protocol: &P, nodes: &Nodes<P>, changed: NodeId| {
                 still(&mut notes, protocol, nodes, changed)
+            })
+        }))
+    }
+
+    /// Returns the same check for a protocol that embeds this one.
+    pub(crate) fn seen_through<O: Embeds<P>>(self) -> Begins<O> {
+        Begins(Arc::new(move || {
+            let mut inner = self.begin();
+            Box::new(move |outer: &O, nodes: &Nodes<O>, changed: NodeId| {
+                let nodes = nodes_in(nodes);
+                changed.index() < nodes.len() && inner.holds(outer.inner(), &nodes, changed)
             })
         }))
     }

@@ -241,3 +241,17 @@ fn a_crash_between_two_writes_is_refuted_only_if_a_message_of_that_step_has_left
     after_restart(1, counted).assert_does_not_fit();
     after_restart(2, &[]).assert_does_not_fit();
 }
+
+#[test]
+fn the_incremental_form_of_an_invariant_is_used() {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    static SCANS: AtomicU32 = AtomicU32::new(0);
+    let scans = Invariant::<Door>::nodes("scans", "It reads everything.", |_, _| {
+        SCANS.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    });
+    let scenario = doors().invariant(scans.still(|_, _, _| true));
+    scenario.follow(&complete(&vec![asks(0, "Knock"); 1_000])).assert_fits();
+    assert!((1..20).contains(&SCANS.load(Ordering::Relaxed)), "{SCANS:?}");
+}

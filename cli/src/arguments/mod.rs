@@ -236,8 +236,8 @@ pub(crate) struct Explore {
     /// Store each state, though nodes be interchangeable and states differ only in their names
     #[arg(long)]
     pub(crate) by_name: bool,
-    /// These nodes must be interchangeable: n0,n1,n2. Where one answers a step otherwise than another would, that is a
-    /// violation
+    /// Check that these nodes are symmetric: n0,n1,n2. Violated if a run shows that they differ, inconclusive if there
+    /// is no proof
     #[arg(
         long,
         value_name = "NODES",

@@ -18,8 +18,9 @@ const SEGMENT: usize = 32;
 /// decides what is in which segment, so what is kept cannot be compared piece by piece.
 #[derive(Clone)]
 pub struct Segments<T> {
-    /// Those that will not change, each [`SEGMENT`] long.
-    full: Vec<Arc<[T]>>,
+    /// Those that will not change, each [`SEGMENT`] long. Copies share the list too, so that copying takes
+    /// constant time. `None` spares short lists an allocation.
+    full: Option<Arc<Vec<Arc<[T]>>>>,
     /// How many at the beginning of the first full one are not of this list; fewer than all.
     skipped: usize,
     /// What is behind them, fewer than a segment.
@@ -29,12 +30,30 @@ pub struct Segments<T> {
 impl<T> Segments<T> {
     /// An empty list.
     pub fn new() -> Segments<T> {
-        Segments { full: Vec::new(), skipped: 0, open: Vec::new() }
+        Segments { full: None, skipped: 0, open: Vec::new() }
+    }
+
+    fn full(&self) -> &[Arc<[T]>] {
+        self.full.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns how many of the first values are in segments that `other` shares, and so are equal.
+    pub fn shared_with(&self, other: &Segments<T>) -> usize {
+        let (own, others) = (self.full(), other.full());
+        let segments = match std::ptr::eq(own, others) {
+            true => own.len(),
+            false => own.iter().zip(others).take_while(|(one, two)| Arc::ptr_eq(one, two)).count(),
+        };
+        if self.skipped == other.skipped {
+            (segments * SEGMENT).saturating_sub(self.skipped)
+        } else {
+            0
+        }
     }
 
     /// How many values it has.
     pub fn len(&self) -> usize {
-        self.full.len() * SEGMENT - self.skipped + self.open.len()
+        self.full().len() * SEGMENT - self.skipped + self.open.len()
     }
 
     /// Whether it has none.
@@ -45,15 +64,15 @@ impl<T> Segments<T> {
     /// The value at that place, from 0.
     pub fn get(&self, place: usize) -> Option<&T> {
         let place = place + self.skipped;
-        match self.full.get(place / SEGMENT) {
+        match self.full().get(place / SEGMENT) {
             Some(segment) => segment.get(place % SEGMENT),
-            None => self.open.get(place - self.full.len() * SEGMENT),
+            None => self.open.get(place - self.full().len() * SEGMENT),
         }
     }
 
     /// The last value.
     pub fn last(&self) -> Option<&T> {
-        self.open.last().or_else(|| self.full.last()?.last())
+        self.open.last().or_else(|| self.full().last()?.last())
     }
 
     /// The values, in order.
@@ -67,13 +86,13 @@ impl<T> Segments<T> {
     /// When `from` is beyond `to`, or `to` beyond the end.
     pub fn range(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = &T> + Clone {
         let (from, to) = (from + self.skipped, to + self.skipped);
-        let (first, behind) = (from / SEGMENT, to.div_ceil(SEGMENT).min(self.full.len()));
-        let full = self.full.get(first..behind).unwrap_or_default();
+        let (first, behind) = (from / SEGMENT, to.div_ceil(SEGMENT).min(self.full().len()));
+        let full = self.full().get(first..behind).unwrap_or_default();
         let in_full = full.iter().enumerate().flat_map(move |(at, segment)| {
             let begins = (first + at) * SEGMENT;
             &segment[from.saturating_sub(begins)..(to - begins).min(SEGMENT)]
         });
-        let begins = self.full.len() * SEGMENT;
+        let begins = self.full().len() * SEGMENT;
         let (from, to) = (from.saturating_sub(begins), to.saturating_sub(begins));
         in_full.chain(&self.open[from..to])
     }
@@ -100,9 +119,9 @@ impl<T> Segments<T> {
     /// The values from that place on which lie together; none beyond the end.
     fn piece(&self, place: usize) -> &[T] {
         let place = place + self.skipped;
-        match self.full.get(place / SEGMENT) {
+        match self.full().get(place / SEGMENT) {
             Some(segment) => &segment[place % SEGMENT..],
-            None => self.open.get(place - self.full.len() * SEGMENT..).unwrap_or_default(),
+            None => self.open.get(place - self.full().len() * SEGMENT..).unwrap_or_default(),
         }
     }
 
@@ -110,7 +129,8 @@ impl<T> Segments<T> {
     pub fn push(&mut self, value: T) {
         self.open.push(value);
         if self.open.len() == SEGMENT {
-            self.full.push(Arc::from(std::mem::take(&mut self.open)));
+            Arc::make_mut(self.full.get_or_insert_default())
+                .push(Arc::from(std::mem::take(&mut self.open)));
         }
     }
 }
@@ -119,14 +139,14 @@ impl<T: Clone> Segments<T> {
     /// The list without its first `many` values; all that is full is shared.
     pub fn behind(&self, many: usize) -> Segments<T> {
         let place = many.min(self.len()) + self.skipped;
-        match self.full.get(place / SEGMENT..) {
+        match self.full().get(place / SEGMENT..) {
             Some(full) if !full.is_empty() => {
-                let (full, skipped) = (full.to_vec(), place % SEGMENT);
+                let (full, skipped) = (Some(Arc::new(full.to_vec())), place % SEGMENT);
                 Segments { full, skipped, open: self.open.clone() }
             }
             _ => {
-                let open = self.open[place - self.full.len() * SEGMENT..].to_vec();
-                Segments { full: Vec::new(), skipped: 0, open }
+                let open = self.open[place - self.full().len() * SEGMENT..].to_vec();
+                Segments { full: None, skipped: 0, open }
             }
         }
     }
@@ -137,13 +157,13 @@ impl<T: Clone> Segments<T> {
             return;
         }
         let place = many + self.skipped;
-        if let Some(cut) = self.full.get(place / SEGMENT) {
+        if let Some(cut) = self.full().get(place / SEGMENT) {
             let left_out = if place < SEGMENT { self.skipped } else { 0 };
             self.open = cut[left_out.min(place % SEGMENT)..place % SEGMENT].to_vec();
-            self.full.truncate(place / SEGMENT);
-            self.skipped = if self.full.is_empty() { 0 } else { self.skipped };
+            Arc::make_mut(self.full.get_or_insert_default()).truncate(place / SEGMENT);
+            self.skipped = if self.full().is_empty() { 0 } else { self.skipped };
         } else {
-            self.open.truncate(place - self.full.len() * SEGMENT);
+            self.open.truncate(place - self.full().len() * SEGMENT);
         }
     }
 }
@@ -164,12 +184,12 @@ impl<T> FromIterator<T> for Segments<T> {
 
 impl<T: PartialEq> PartialEq for Segments<T> {
     fn eq(&self, other: &Self) -> bool {
-        let alike = |(one, other): (&Arc<[T]>, &Arc<[T]>)| Arc::ptr_eq(one, other);
-        self.len() == other.len()
-            && if self.skipped == other.skipped && self.full.iter().zip(&other.full).all(alike) {
+        let (shared, end) = (self.shared_with(other), self.len());
+        end == other.len()
+            && if shared + self.open.len() == end && self.open.len() == other.open.len() {
                 self.open == other.open
             } else {
-                self.iter().eq(other.iter())
+                self.range(shared, end).eq(other.range(shared, end))
             }
     }
 }

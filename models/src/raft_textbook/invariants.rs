@@ -1,9 +1,10 @@
 //! What must hold (Figure 3), and what scenarios must be seen to reach.
 
 use splitbrain::invariants::{Agreement, LeaderCompleteness};
-use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken};
+use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
 use super::{Entry, Event, RaftTextbook, Server};
+use crate::parts::segments::Segments;
 use crate::raft::{Index, Term};
 
 pub(super) fn all() -> [Invariant<RaftTextbook>; 5] {
@@ -48,6 +49,43 @@ fn log_matching() -> Invariant<RaftTextbook> {
             Ok(())
         },
     )
+    .still_noting(|compared: &mut Compared, _, nodes, _| compared.logs_match(nodes))
+}
+
+/// What a run knows of the logs, so that each entry is compared once and not after every step.
+#[derive(Default)]
+struct Compared {
+    logs: Vec<Segments<Entry>>,
+    /// By pair of servers, the number of first entries that are known to be equal.
+    equal: Vec<usize>,
+}
+
+impl Compared {
+    fn logs_match(&mut self, nodes: &Nodes<RaftTextbook>) -> bool {
+        self.logs.resize(nodes.len(), Segments::new());
+        self.equal.resize(nodes.len() * nodes.len(), 0);
+        let mut kept = Vec::new();
+        for (known, node) in self.logs.iter_mut().zip(nodes) {
+            let is_same = *known == node.state.log;
+            kept.push((!is_same).then(|| known.shared_with(&node.state.log)));
+            if !is_same {
+                known.clone_from(&node.state.log);
+            }
+        }
+        let mut matches = true;
+        for (one, other) in (0..nodes.len()).flat_map(|one| (0..one).map(move |other| (one, other)))
+        {
+            let Some(kept) = kept[one].into_iter().chain(kept[other]).min() else { continue };
+            let equal = &mut self.equal[one * nodes.len() + other];
+            let (one, other) = (&self.logs[one], &self.logs[other]);
+            let (from, to) = (kept.min(*equal), one.len().min(other.len()));
+            let pairs = one.range(from, to).zip(other.range(from, to));
+            let same = pairs.clone().take_while(|(one, other)| one == other).count();
+            *equal = from + same;
+            matches &= pairs.skip(same).all(|(one, other)| one.term != other.term);
+        }
+        matches
+    }
 }
 
 fn same_term_behind_a_difference(one: &Server, other: &Server) -> Option<Index> {

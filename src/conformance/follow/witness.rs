@@ -358,7 +358,7 @@ impl<'a> Retaking<'a> {
         let length = self.is_recording().then_some(self.witness.steps.len());
         let (scenario, Situation { world, watches, .. }) = (self.relaxed, &self.here);
         let quiet = self.needs_messages && world.is_at_rest(scenario);
-        let look = Look { quiet, settling: false, calm: false, changed, same: false, heard: false };
+        let look = Look { quiet, settling: false, changed, same: false, heard: false };
         self.holding.retain_mut(|(invariant, checks, monitor)| {
             let broken = match monitor {
                 Some(monitor) => watches[*monitor].broken.clone(),

@@ -11,6 +11,7 @@ use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::Step;
 use crate::protocol::{Data, Embeds, Protocol, Saved};
+use crate::scenario::incremental::Begins;
 use crate::scenario::invariant::{Invariant, OfNodes, Scope, look_through};
 use crate::scenario::storm::{Answered, ClientRequest, Count, Operations, Storm};
 use crate::scenario::{
@@ -156,7 +157,8 @@ pub(super) fn typed_lane<P: Protocol>(lane: &Lane<AnyProtocol>) -> Lane<P> {
 
 fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
     let Scope::World(check) = &invariant.scope else {
-        return invariant.clone().seen_through();
+        let still = invariant.still.clone().map(Begins::seen_through);
+        return Invariant { still, ..invariant.clone().seen_through() };
     };
     let check = Arc::clone(check);
     let scope = Scope::World(Arc::new(move |protocol: &AnyProtocol, outer| {

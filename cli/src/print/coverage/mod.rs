@@ -115,6 +115,7 @@ mod tests {
             marks: BTreeMap::new(),
             quiet: 1,
             recovers: Vec::new(),
+            recovery: Vec::new(),
             untested: Vec::new(),
             waypoints: Vec::new(),
             searched: Searched::default(),
