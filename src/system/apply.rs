@@ -67,7 +67,14 @@ impl<P: Protocol> World<P> {
             }
             Act::Duplicate { from, message } => in_mail(*from, message).map(drop),
             Act::Timeout(timer) => {
-                when(node.up && node.has_set(timer), || format!("{timer:?} is not set at {me}"))?;
+                when(node.up && node.has_set(timer), || {
+                    // A timer whose meaning depends on the state says nothing by its name alone.
+                    let by_state = node.up && scenario.protocol.action(timer).is_none();
+                    match by_state.then(|| scenario.protocol.action_at(&node.state, timer)) {
+                        Some(Some(action)) => format!("{timer:?} is not set at {me}: {action}"),
+                        _ => format!("{timer:?} is not set at {me}"),
+                    }
+                })?;
                 match self.holds_back(scenario, me, timer) {
                     Some(sentence) => Err(format!("{timer:?} is held back at {me}: {sentence}")),
                     None => Ok(()),
