@@ -14,7 +14,8 @@ use std::sync::{Arc, Mutex};
 
 use splitbrain::engine::Choices;
 
-use crate::process::{Did, Happens, Looks, Process};
+use crate::live::{Did, Happens};
+use crate::process::{Looks, Process};
 use crate::service::Service;
 use crate::tasks::locked;
 

@@ -1,5 +1,6 @@
-//! Ordinary async Rust as a node of [`splitbrain`]: every schedule of its messages, timeouts and
-//! crashes, and the shortest one that breaks it.
+//! Runs async Rust as a node of [`splitbrain`]: explores or simulates the schedules of its messages,
+//! timeouts, tasks and crashes, and shows the shortest one that breaks it. [`Async`] has the bounds
+//! of a search. Tasks switch at awaits, and never run in parallel.
 //!
 //! A [`Service`] is what every node runs. It speaks through its [`Net`], and takes tasks and time
 //! from [`tokio`](mod@tokio), the module of this crate that has tokio's names. [`Async::scenario`]
@@ -61,11 +62,17 @@
 #![warn(missing_docs)]
 
 mod alike;
+mod budget;
+mod isolate;
+mod live;
 mod places;
 mod process;
 mod protocol;
 mod real;
+mod saves;
+mod schedule;
 mod service;
+mod shared;
 mod sleeps;
 mod tasks;
 pub mod tokio;
@@ -81,5 +88,5 @@ pub use service::{Net, Service};
 
 /// A random number: the node's own where a service is checked.
 pub fn random() -> u64 {
-    tasks::here().map_or_else(tokio::random, |node| node.draw())
+    shared::here().map_or_else(tokio::random, |node| node.draw())
 }

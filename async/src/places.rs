@@ -7,7 +7,7 @@ use std::mem::ManuallyDrop;
 use std::sync::Arc;
 use std::task::{Context, Poll, RawWaker, RawWakerVTable, Wake, Waker};
 
-use crate::tasks::Wakes;
+use crate::shared::Wakes;
 
 thread_local! {
     /// Where wakers were kept while a task was polled.

@@ -1,36 +1,93 @@
 //! A service as a protocol, and its scenario.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
-use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, Span, broken};
+use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
 
 use crate::alike::Alike;
-use crate::process::{Begin, Did, Happens, Process};
+use crate::live::{Begin, Happens};
+use crate::process::Process;
+use crate::saves::{self, Withheld};
+use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
 use crate::service::{Said, Service};
+use crate::sleeps::{RESUME, up_to};
+use crate::tasks::SPINS;
+use crate::watch;
 
 /// A service as a protocol.
+///
+/// `orders`, `delays` and `preemptions` bound a search, and its verdict prints them. A simulation
+/// samples all of these decisions, whatever the bounds are.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(crate = "splitbrain::serde", bound = "S: Serialize + DeserializeOwned")]
 pub struct Async<S: Service> {
     /// The service.
     pub service: S,
-    /// How many tasks of a node may run out of turn in one step of a search. With 0 they run in the
-    /// order in which they wake, and it tries no other; simulated runs draw which one runs next.
+    /// How often one step may depart from the default order of tasks and `select!` branches. The
+    /// default is 0.
+    ///
+    /// By default, tasks run in rounds. A round polls the runnable tasks by number, and a new task
+    /// takes the lowest free number. Tasks that have yielded run when no other task can.
     #[serde(default)]
     pub orders: u32,
+    /// How often a node may let another event come first, between its start and its crash: at
+    /// `yield_now`, at a sleep of length zero, during `spawn_blocking`, or between timers that are
+    /// due in the same millisecond. The default is 2.
+    #[serde(default)]
+    pub delays: u32,
+    /// How often a node may be preempted, between its start and its crash: a task loses its turn at
+    /// an await that is ready, or an event arrives while a task can still run. The default is 0.
+    #[serde(default)]
+    pub preemptions: u32,
+    /// Whether a step may stop before a `save` that other outputs follow, so that a crash can come
+    /// there. The default is `true`. Turn it off for fewer states if no node crashes.
+    #[serde(default)]
+    pub crash_points: bool,
+    #[serde(default)]
+    scheduler: Scheduler,
     #[serde(skip)]
     alike: Alike<S>,
 }
 
-/// The timer of an async service: a sleep ends, the one at that place of its node.
+/// The version of the scheduler. It gives the choices in a saved trace their meaning.
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
+#[serde(crate = "splitbrain::serde", rename_all = "snake_case")]
+enum Scheduler {
+    /// The version of files that name none. It has no delays, preemptions or crash points.
+    #[default]
+    V1,
+    V2,
+}
+
+/// A timer of an async service. Small numbers end the sleep at that place of the node. Numbers from
+/// 32,768 continue its work: paused tasks, a `save`, or `spawn_blocking`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(crate = "splitbrain::serde")]
 pub struct Ends(pub u16);
 
 impl<S: Service> Async<S> {
     /// The service as a protocol. Most scenarios begin with [`Async::scenario`].
+    ///
+    /// # Panics
+    /// When the environment variable `SPLITBRAIN_POLL_SECONDS` is set and is not a number.
     pub fn new(service: S) -> Async<S> {
-        Async { service, orders: 0, alike: Alike::default() }
+        // Later, a bad setting would look like a panic of the service.
+        watch::seconds();
+        let (scheduler, alike) = (Scheduler::V2, Alike::default());
+        Async {
+            service,
+            orders: 0,
+            delays: 2,
+            preemptions: 0,
+            crash_points: true,
+            scheduler,
+            alike,
+        }
     }
 
     /// A scenario of that many nodes that all run the service, on unordered links, with no inputs
@@ -56,47 +113,128 @@ impl<S: Service> Async<S> {
         self.alike = Alike::asking();
     }
 
+    fn bounds(&self) -> Bounds {
+        let Async { orders, delays, preemptions, .. } = *self;
+        match self.scheduler {
+            Scheduler::V1 => Bounds { orders, is_v1: true, ..Bounds::default() },
+            Scheduler::V2 => Bounds { orders, delays, preemptions, is_v1: false },
+        }
+    }
+
     fn begin(&self, drawn: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
-        let begin = Begin {
+        let begin = Arc::new(Begin {
             service: self.service.clone(),
             me: out.me(),
             nodes: out.cluster() as u8,
-            orders: self.orders,
+            bounds: self.bounds(),
             drawn,
             memory,
-        };
-        let mut process = Process::begin(begin, out.choices());
+        });
+        let mut process = Process::begin(begin.clone(), out.choices());
         process.alike = self.alike.answers_of(&process);
-        carry_out(&process, process.did_first(), out);
+        self.carry_out(&mut process, &begin.memory, out);
         process
     }
 
     fn happen(&self, process: &mut Process<S>, what: Happens<S>, out: &mut Outbox<Self>) {
-        let before = process.alike.is_some().then(|| process.past());
-        let event = process.step(what, out.choices());
-        let (what, taken, did) = &*event;
-        if let Some(before) = before {
-            process.alike = self.alike.answers_of(process);
-            self.alike.note(&before, &(what.clone(), taken.clone()), did, process);
+        if let Some(withheld) = process.withheld.take() {
+            say(&withheld.said, out);
+            out.cancel_timer(Ends(RESUME));
+            for timer in process.next_timers(moment(out)) {
+                out.set_timer(Ends(timer.id), timer.delay);
+            }
+            // The engines offer nothing else here, but a `RawNode` may be given anything.
+            if what == Happens::Ends(RESUME) {
+                return;
+            }
         }
-        carry_out(process, did, out);
+        let (disk, before) = (process.now.disk.clone(), process.alike.is_some());
+        let before = before.then(|| process.past());
+        let event = process.step(what, out.choices());
+        if let Some(before) = before {
+            let (what, _, did) = &*event;
+            process.alike = self.alike.answers_of(process);
+            self.alike.note(&before, &(what.clone(), out.choices().taken()), did, process);
+        }
+        self.carry_out(process, &disk, out);
+    }
+
+    /// Carries out the last step, which started with `disk`: all of it, or up to a `save`.
+    fn carry_out(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
+        for &(id, delay) in &process.timers {
+            match delay {
+                Some(delay) => out.set_timer(Ends(id), delay),
+                None => out.cancel_timer(Ends(id)),
+            }
+        }
+        let said = &process.did_last().said;
+        let stops = if self.crash_points { saves::stops(disk, said) } else { Vec::new() };
+        let stop = if stops.is_empty() { 0 } else { out.choose(stops.len() as u32 + 1) as usize };
+        let Some(&(index, disk)) = stop.checked_sub(1).map(|stop| &stops[stop]) else {
+            return say(said, out);
+        };
+        say(&said[..index], out);
+        let withheld = Withheld { disk: disk.clone(), said: said[index..].to_vec() };
+        process.withheld = Some(Arc::new(withheld));
+        // A random crash must have a chance to hit the save, so the first saves of a node are slow.
+        // None outlasts a timer.
+        let steps = u32::try_from(process.events.len()).unwrap_or(u32::MAX).max(1);
+        let mut lasts = up_to((Duration::from_millis(500) / steps).max(Duration::from_millis(5)));
+        for timer in process.next_timers(moment(out)) {
+            out.cancel_timer(Ends(timer.id));
+            lasts.most = lasts.most.min(timer.delay.most);
+        }
+        lasts.least = lasts.least.min(lasts.most);
+        out.set_timer(Ends(RESUME), lasts);
     }
 }
 
-fn carry_out<S: Service>(process: &Process<S>, did: &Did<S>, out: &mut Outbox<Async<S>>) {
-    for said in &did.said {
+fn moment<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
+    out.choices().moment().map(|at| Duration::from_micros(at.as_micros()))
+}
+
+fn say<S: Service>(said: &[Said<S>], out: &mut Outbox<Async<S>>) {
+    for said in said {
         match said {
             Said::Sends(to, message) => out.send(*to, message.clone()),
             Said::Tells(event) => out.emit(event.clone()),
             Said::Saves(_) => {}
         }
     }
-    for &(place, left) in &process.timers {
-        match left {
-            Some(left) => out.set_timer(Ends(place), Span::micros(left.as_micros() as u64)),
-            None => out.cancel_timer(Ends(place)),
-        }
+}
+
+/// Returns the bounds and assumptions of a search, in words.
+fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bool) -> String {
+    let at_most = |n, what| format!("at most {n} {what}{}", if n == 1 { "" } else { "s" });
+    let mut parts = vec!["one order of tasks and `select!` branches".to_string()];
+    if orders > 0 {
+        let departures = at_most(orders, "departure");
+        parts[0] += &format!(", with {departures} in the first {CHOICES_PER_STEP} picks of a step");
+        parts.push("each poll of a `select!` starts at the same branch".to_string());
+        parts.push("a task that yields lets a newly runnable one go first".to_string());
     }
+    let places = "at yields, empty sleeps, `spawn_blocking` and simultaneous timers";
+    parts.push(match delays {
+        0 => format!("no delays {places}"),
+        n => format!(
+            "{} per node {places}, among the first {DELAY_POINTS} after an event",
+            at_most(n, "delay")
+        ),
+    });
+    let places = "at an await that is ready or by an event while a task can run";
+    parts.push(match preemptions {
+        0 => format!("no preemption {places}"),
+        n => format!(
+            "{} per node {places}, in the first {CHOICES_PER_STEP} polls of a step",
+            at_most(n, "preemption")
+        ),
+    });
+    parts.push(format!("at most {SPINS} polls between two events"));
+    parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
+    parts.push("one sequence of random numbers".to_string());
+    parts.push("a node's clock says what its own sleeps took".to_string());
+    parts.push("assuming that tasks do not run in parallel".to_string());
+    parts.join("; ")
 }
 
 impl<S: Service> Protocol for Async<S> {
@@ -112,10 +250,9 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn restart(&self, crashed: &Process<S>, out: &mut Outbox<Self>) -> Process<S> {
-        let disk = match &crashed.now.unsaved {
-            Some(unsaved) if *unsaved != crashed.now.disk && out.choose(2) == 1 => unsaved,
-            _ => &crashed.now.disk,
-        };
+        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.now.unsaved[..] };
+        let lost = if unsaved.is_empty() { 0 } else { out.choose(unsaved.len() as u32 + 1) };
+        let disk = lost.checked_sub(1).map_or(crashed.disk(), |lost| &unsaved[lost as usize]);
         let memory = self.service.after_crash(disk, out);
         self.begin(crashed.now.drawn, memory, out)
     }
@@ -130,8 +267,8 @@ impl<S: Service> Protocol for Async<S> {
         self.happen(process, Happens::Message(from, message), out);
     }
 
-    fn on_timeout(&self, process: &mut Process<S>, Ends(place): Ends, out: &mut Outbox<Self>) {
-        self.happen(process, Happens::Ends(place), out);
+    fn on_timeout(&self, process: &mut Process<S>, Ends(id): Ends, out: &mut Outbox<Self>) {
+        self.happen(process, Happens::Ends(id), out);
     }
 
     fn on_input(&self, process: &mut Process<S>, input: S::Input, out: &mut Outbox<Self>) {
@@ -139,34 +276,26 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn accepts(&self, _: NodeId, process: &Process<S>, _: &S::Input) -> bool {
-        process.now.listens[1]
+        process.takes_inputs()
     }
 
-    /// A message stays on its way until a task awaits one.
+    /// A message stays in flight until a task awaits one, or the node pauses.
     fn defers(&self, _: NodeId, process: &Process<S>, _: NodeId, _: &S::Message) -> bool {
-        !process.now.listens[0]
+        !process.takes_messages()
     }
 
     fn leaves_out(&self) -> Option<String> {
-        let departs = match self.orders {
-            0 => String::new(),
-            1 => ", from which a step may depart once".to_string(),
-            many => format!(", from which a step may depart {many} times"),
-        };
         let merged = self.alike.questions().map_or(String::new(), |many| {
             format!("; assuming that nodes go on alike which answered {many} questions alike")
         });
-        Some(format!(
-            "one order of tasks and `select!` branches{departs}; one sequence of random numbers; a node's clock \
-             says what its own sleeps took{merged}"
-        ))
+        Some(in_words(self.bounds(), self.crash_points) + &merged)
     }
 
     fn learns(&self) -> Option<bool> {
         self.alike.learns()
     }
 
-    fn action_at(&self, process: &Process<S>, Ends(place): &Ends) -> Option<String> {
-        Some(process.ends(*place))
+    fn action_at(&self, process: &Process<S>, Ends(id): &Ends) -> Option<String> {
+        process.describe(*id)
     }
 }

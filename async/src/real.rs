@@ -1,7 +1,6 @@
 //! The same service for real: on tokio, with messages, disk and stops by [`splitbrain_drive`].
 
 use std::io;
-use std::panic::resume_unwind;
 use std::sync::mpsc::sync_channel;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -10,10 +9,10 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol};
 use splitbrain_drive::{Driver, Inputs, Running};
 use tokio::sync::oneshot;
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 use crate::service::{Mouth, Net, Said, Service};
-use crate::tasks::{Work, locked};
+use crate::tasks::locked;
 
 /// What a [`Driver`] runs for a service that runs for real: it passes on what the service says and
 /// hears, and keeps its disk.
@@ -72,39 +71,67 @@ impl<S: Service> Protocol for Real<S> {
 }
 
 tokio::task_local! {
-    /// The service whose task this is.
-    static OWN: Own;
+    /// The service that the current task belongs to.
+    static OWNER: Owner;
 }
 
-/// The tasks that a service has spawned; none when it has ended.
-#[derive(Clone)]
-struct Own(Arc<Mutex<Option<JoinSet<()>>>>);
+/// The tasks that a service has spawned, or `None` once it has ended.
+type Spawned = Mutex<Option<Vec<AbortHandle>>>;
 
-/// Begins a task, which ends with the service that spawns it, if one does.
-pub(crate) fn spawn(work: Work) {
-    let Ok(own) = OWN.try_with(Own::clone) else { return drop(tokio::spawn(work)) };
-    let work = OWN.scope(own.clone(), work);
-    if let Some(tasks) = &mut *locked(&own.0) {
-        while tasks.try_join_next().is_some() {}
-        tasks.spawn(work);
+/// The service that a task belongs to and ends with, if there is one.
+#[derive(Clone, Default)]
+pub(crate) struct Owner(Option<Arc<Spawned>>);
+
+impl Owner {
+    pub(crate) fn current() -> Owner {
+        OWNER.try_with(Owner::clone).unwrap_or_default()
+    }
+
+    /// Wraps a future, so that the tasks which it spawns have this owner.
+    pub(crate) fn scope<F: Future>(&self, future: F) -> impl Future<Output = F::Output> + use<F> {
+        OWNER.scope(self.clone(), future)
+    }
+
+    /// Wraps a blocking function in the same way.
+    pub(crate) fn sync_scope<T, F: FnOnce() -> T>(
+        &self,
+        call: F,
+    ) -> impl FnOnce() -> T + use<T, F> {
+        let owner = self.clone();
+        move || OWNER.sync_scope(owner, call)
+    }
+
+    /// Aborts `task` when the service ends.
+    pub(crate) fn adopt(&self, task: AbortHandle) {
+        let Some(spawned) = &self.0 else { return };
+        if let Some(tasks) = &mut *locked(spawned) {
+            if tasks.len() == tasks.capacity() {
+                tasks.retain(|task| !task.is_finished());
+                tasks.reserve(tasks.len());
+            }
+            return tasks.push(task);
+        }
+        task.abort();
     }
 }
 
-/// Ends the tasks of a service when it is dropped.
-struct Ends(Own);
+/// Aborts the tasks of a service when it is dropped.
+struct Ends(Arc<Spawned>);
 
 impl Drop for Ends {
     fn drop(&mut self) {
-        let tasks = locked(&self.0.0).take();
-        drop(tasks);
+        let tasks = locked(&self.0).take();
+        tasks.iter().flatten().for_each(AbortHandle::abort);
     }
 }
 
-/// A service that runs for real. It stops when this is dropped, as a crash would have it.
+/// A service that runs on a real network. Dropping this stops it like a crash: what its destructors
+/// send, emit or save is discarded.
 #[derive(Debug)]
 pub struct Serving<S: Service> {
-    service: JoinSet<()>,
+    /// Dropped first, so that the node has stopped before any destructor of a task runs.
     node: Running<Real<S>>,
+    service: JoinSet<()>,
     net: Net<S>,
 }
 
@@ -148,11 +175,9 @@ where
     let node = driver.start(move |heard| match heard {
         Heard::Begins { service, me, nodes, memory } => {
             let mouth = mouth.clone();
+            // A node that has stopped discards it. This may run in a destructor, and must not panic.
             let tell = move |said| {
-                if !mouth.get().is_some_and(|node| node.put(said)) {
-                    // Nobody hears or keeps what it says: its task ends here, without a word.
-                    resume_unwind(Box::new("its node has stopped"));
-                }
+                let _ = mouth.get().map(|node| node.put(said));
             };
             let net = Net::new(me, nodes, Mouth::Tells(Box::new(tell)));
             // `runs` is dropped when the node ends, for whatever reason.
@@ -169,10 +194,10 @@ where
     let _ = lines.set(node.inputs());
     let begun = begun.recv().map_err(|_| io::Error::other("the node ended as it began"));
     let (service, net, memory, stopped) = begun?;
-    let own = Own(Arc::new(Mutex::new(Some(JoinSet::new()))));
-    let (ends, run) = (Ends(own.clone()), service.run(net.clone(), memory));
+    let spawned = Arc::new(Mutex::new(Some(Vec::new())));
+    let (ends, run) = (Ends(spawned.clone()), service.run(net.clone(), memory));
     let mut service = JoinSet::new();
-    service.spawn(OWN.scope(own, async move {
+    service.spawn(Owner(Some(spawned)).scope(async move {
         let _ends = ends;
         tokio::select! { () = run => {}, _ = stopped => {} }
     }));

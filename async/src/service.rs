@@ -4,13 +4,15 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::sync::{Arc, Mutex};
-use std::task::{Poll, Waker};
+use std::task::{Poll, Waker, ready};
 
 use splitbrain::engine::Data;
 use splitbrain::{NodeId, Outbox};
+use tokio::task::coop::poll_proceed;
 
 use crate::Async;
-use crate::tasks::{Shared, here, locked};
+use crate::shared::{Shared, here};
+use crate::tasks::locked;
 
 /// A service: its configuration, its types, and the function that every node runs.
 ///
@@ -151,9 +153,10 @@ impl<S: Service> Net<S> {
         self.say(Said::Tells(event));
     }
 
-    /// Writes the disk, at once and whole: it is there before anything that is said later is heard. A
-    /// crash may come between what was said before and this. A write that takes its time is a
-    /// `sleep` before it.
+    /// Replaces the contents of the disk atomically.
+    ///
+    /// Messages, events and saves take effect in the order of their calls, and the node can crash
+    /// before any save. What came before that save is then visible, and nothing after it is.
     pub fn save(&self, memory: S::Memory) {
         self.say(Said::Saves(memory));
     }
@@ -188,8 +191,11 @@ impl<T> Inbox<T> {
     async fn next(&self) -> T {
         let mut listens = None;
         poll_fn(|context| {
+            // Like tokio's channels, so that a full inbox cannot starve other tasks.
+            let budget = ready!(poll_proceed(context));
             let (inbox, wakers) = &mut *locked(&self.waiting);
             if let Some(next) = inbox.pop_front() {
+                budget.made_progress();
                 return Poll::Ready(next);
             }
             wakers.retain(|waker| !waker.will_wake(context.waker()));
@@ -208,7 +214,11 @@ struct Listens(Arc<Shared>, usize);
 
 impl Listens {
     fn begin(node: Arc<Shared>, kind: usize) -> Listens {
-        node.inner().listens[kind] += 1;
+        {
+            let inner = &mut *node.inner();
+            inner.listens[kind] += 1;
+            inner.has_listened[kind] = true;
+        }
         Listens(node, kind)
     }
 }

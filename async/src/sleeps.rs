@@ -1,148 +1,290 @@
-//! The sleeps of one node, and which of them can end next.
+//! The clock and the sleeps of one node, and which sleeps can end next.
+//!
+//! A search does not know when a step happens. It knows only that steps are ordered, and that a
+//! sleep does not end early. A sleep can end next unless those two facts prove that another one has
+//! an earlier deadline. The rule does not depend on the time of a simulation, so a simulated trace
+//! replays under it.
 
 use std::task::Waker;
 use std::time::Duration;
 
+use splitbrain::Span;
+use splitbrain::settings::Delay;
+
+use crate::places::short;
 use crate::tasks::{Place, keep};
+
+/// The resolution of tokio's timer.
+pub(crate) const TICK: Duration = Duration::from_millis(1);
+/// The longest sleep on tokio. A sleep of this length never ends.
+pub(crate) const FOREVER: Duration = Duration::from_secs(86_400 * 365 * 30);
+
+/// The bit that is set in the ids of timers that stand for work, and not for a sleep.
+pub(crate) const WORK: u16 = 1 << 15;
+/// The id of the timer that resumes a paused node.
+pub(crate) const RESUME: u16 = u16::MAX;
+
+/// A step of a node, with its time.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Moment {
+    pub(crate) step: u64,
+    /// The node's clock: a lower bound of the time, which is exact once the step has read it.
+    pub(crate) clock: Duration,
+    /// The last step of unknown time from which only timers led to this one.
+    epoch: u64,
+}
+
+/// When a sleep ends.
+#[derive(Clone, Copy)]
+pub(crate) enum Deadline {
+    /// This long after the current step.
+    After(Duration),
+    /// At this time of the node's clock, which was computed from a reading at that moment.
+    At(Duration, Moment),
+    /// When a blocking function returns: at any time, and within this long in a simulation.
+    Work(Duration),
+}
 
 /// The sleeps of a node, by place.
 #[derive(Default)]
 pub(crate) struct Sleeps {
     sleeps: Vec<Option<Sleep>>,
-    step: u64,
-    many: u64,
+    now: Moment,
+    started: u64,
 }
 
-/// A sleep that is under way.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Timed,
+    Endless,
+    Working,
+    Over,
+}
+
 struct Sleep {
-    /// How long it takes from when it was set, and when it ends by the node's own time.
-    lasts: Duration,
+    state: State,
+    /// The deadline is `ends` on the node's clock, reckoned from the step `from`.
+    from: Moment,
     ends: Duration,
-    /// When it ends by the clock of a simulated run, which nobody may look at.
+    /// The step that started it, and the time that was left then.
+    set: u64,
+    length: Duration,
+    /// Later steps, each with the most time that can be left from then on.
+    left: Vec<(u64, Duration)>,
+    /// The deadline in the time of a simulation.
     rings: Option<Duration>,
-    /// From which step on its time counts, and its number.
-    step: u64,
     number: u64,
-    over: bool,
     waker: Option<Waker>,
-    what: &'static str,
-    at: Place,
+    of: (&'static str, Place),
 }
 
-/// A sleep that can end next.
-pub(crate) struct Next {
-    pub(crate) place: u16,
+impl Sleep {
+    /// Returns the time from the step `from` to the deadline.
+    fn offset(&self) -> Duration {
+        self.ends.saturating_sub(self.from.clock)
+    }
+
+    /// Returns the most time that can be left at `moment`, if anything is known.
+    fn left_at(&self, moment: Moment) -> Option<Duration> {
+        if moment.step <= self.from.step {
+            return (moment.step == self.from.step).then(|| self.offset());
+        }
+        if moment.step < self.set {
+            return Some(self.offset().min(self.ends.saturating_sub(moment.clock)));
+        }
+        let known = self.left.partition_point(|(step, _)| *step <= moment.step);
+        Some(self.left[..known].last().map_or(self.length, |(_, left)| *left))
+    }
+
+    /// Returns whether this sleep is sure to end first. Of equal deadlines the older one does.
+    fn precedes(&self, other: &Sleep) -> bool {
+        let is_first = |left| {
+            (left, self.from.step, self.number) < (other.offset(), other.from.step, other.number)
+        };
+        self.state == State::Timed && self.left_at(other.from).is_some_and(is_first)
+    }
+
+    fn name(&self) -> String {
+        let (what, at) = self.of;
+        format!("the {what} at {}", short(at.file(), at.line()))
+    }
+}
+
+/// A timer that the engine may fire next.
+pub(crate) struct Timer {
+    pub(crate) id: u16,
+    /// Distinguishes it from earlier timers with the same id.
     pub(crate) number: u64,
-    pub(crate) lasts: Duration,
-    pub(crate) left: Duration,
+    /// Its length when it was started.
+    pub(crate) length: Duration,
+    /// The time that a simulation waits for it from now.
+    pub(crate) delay: Delay,
+}
+
+pub(crate) fn span(duration: Duration) -> Span {
+    Span::micros(duration.as_micros() as u64)
+}
+
+/// Returns a delay of any positive length up to `most`.
+pub(crate) fn up_to(most: Duration) -> Delay {
+    Delay { least: Span::micros(1).min(span(most)), most: span(most) }
 }
 
 impl Sleeps {
-    pub(crate) fn next_step(&mut self) {
-        self.step += 1;
+    /// Starts a step. The time of an event is unknown; a node that resumes has hardly waited.
+    pub(crate) fn next_step(&mut self, is_event: bool) {
+        self.now.step += 1;
+        if is_event {
+            self.now.epoch = self.now.step;
+        }
     }
 
-    /// The number of the step under way.
-    pub(crate) fn step(&self) -> u64 {
-        self.step
+    pub(crate) fn now(&self) -> Moment {
+        self.now
     }
 
-    /// Begins a sleep now, at that moment of a simulated run; or begins that one anew. Returns its
-    /// place. Where it ends at a moment that was reckoned from an earlier step, its time counts
-    /// from there.
-    pub(crate) fn begin(
+    /// Corrects the time of the current step, which is later by `by`.
+    pub(crate) fn advance(&mut self, by: Duration) {
+        self.now.clock += by;
+    }
+
+    /// Does the same for the sleeps that this step has started so far.
+    pub(crate) fn advance_started(&mut self, by: Duration) {
+        for sleep in self.sleeps.iter_mut().flatten().filter(|sleep| sleep.set == self.now.step) {
+            sleep.from.clock += by;
+            sleep.ends += by;
+        }
+    }
+
+    /// Starts a sleep, or restarts the one at `place`, and returns its place. `moment` is the time
+    /// of a simulation.
+    pub(crate) fn start(
         &mut self,
-        anew: Option<usize>,
-        (lasts, step): (Duration, Option<u64>),
-        (now, moment): (Duration, Option<Duration>),
-        (what, at): (&'static str, Place),
+        place: Option<usize>,
+        deadline: Deadline,
+        moment: Option<Duration>,
+        of: (&'static str, Place),
     ) -> usize {
         let free = || self.sleeps.iter().position(Option::is_none);
-        let place = anew.or_else(free).unwrap_or(self.sleeps.len());
+        let place = place.or_else(free).unwrap_or(self.sleeps.len());
+        assert!(place < usize::from(RESUME - WORK), "a node has at most 32,767 sleeps at a time");
         if place == self.sleeps.len() {
             self.sleeps.push(None);
         }
-        self.many += 1;
-        let waker = self.sleeps[place].take().and_then(|earlier| earlier.waker);
+        let now = self.now;
+        let (length, from) = match deadline {
+            Deadline::After(length) | Deadline::Work(length) => (length, now),
+            // An instant from before a crash, or from another node, may name a later step.
+            Deadline::At(ends, from) => {
+                (ends.saturating_sub(now.clock), if from.step < now.step { from } else { now })
+            }
+        };
+        let length = length.min(FOREVER);
+        self.started += 1;
         self.sleeps[place] = Some(Sleep {
-            lasts,
-            ends: now.saturating_add(lasts),
-            rings: moment.map(|moment| moment.saturating_add(lasts)),
-            step: step.unwrap_or(self.step),
-            number: self.many,
-            over: false,
-            waker,
-            what,
-            at,
+            state: match deadline {
+                Deadline::Work(_) => State::Working,
+                _ if length == FOREVER => State::Endless,
+                _ => State::Timed,
+            },
+            from,
+            ends: now.clock + length,
+            set: now.step,
+            length,
+            left: Vec::new(),
+            rings: moment.map(|moment| moment + length),
+            number: self.started,
+            waker: self.sleeps[place].take().and_then(|earlier| earlier.waker),
+            of,
         });
         place
     }
 
-    /// Whether that sleep is over; if not, that task waits for it.
-    pub(crate) fn is_over(&mut self, place: usize, waker: &Waker) -> bool {
-        let sleep =
-            self.sleeps[place].as_mut().expect("a sleep keeps its place until it is dropped");
-        if !sleep.over {
+    /// Returns whether the sleep has ended. If not, `waker` is woken when it does.
+    pub(crate) fn poll(&mut self, place: usize, waker: &Waker) -> bool {
+        let sleep = self.sleeps[place].as_mut().expect("a sleep keeps its place until dropped");
+        if sleep.state != State::Over {
             keep(&mut sleep.waker, waker);
         }
-        sleep.over
+        sleep.state == State::Over
     }
 
-    /// Whether that sleep has ended.
     pub(crate) fn has_ended(&self, place: usize) -> bool {
-        self.sleeps[place].as_ref().is_some_and(|sleep| sleep.over)
+        self.sleeps[place].as_ref().is_some_and(|sleep| sleep.state == State::Over)
     }
 
-    /// Nobody waits for it any more. Returns what must be dropped when nothing is locked.
-    pub(crate) fn forget(&mut self, place: usize) -> Option<Waker> {
+    /// Removes a sleep. The caller drops its waker once nothing is locked.
+    pub(crate) fn remove(&mut self, place: usize) -> Option<Waker> {
         self.sleeps[place].take().and_then(|sleep| sleep.waker)
     }
 
-    /// Ends a sleep. Returns the node's own time by then, and who waits for it.
-    pub(crate) fn end(&mut self, place: usize) -> (Duration, Option<Waker>) {
-        let sleep = self.sleeps[place].as_mut().expect("only a timer that is set fires");
-        sleep.over = true;
-        (sleep.ends, sleep.waker.take())
+    /// Takes the wakers of all sleeps.
+    pub(crate) fn take_wakers(&mut self) -> Vec<Waker> {
+        self.sleeps.iter_mut().flatten().filter_map(|sleep| sleep.waker.take()).collect()
     }
 
-    /// Whether any is under way.
+    /// Ends the sleep of the timer `id`. Returns its waker, and whether another sleep may end in
+    /// the same tick.
+    pub(crate) fn end(&mut self, id: u16) -> (Option<Waker>, bool) {
+        let sleep = self.sleeps.get_mut(usize::from(id & !WORK)).and_then(Option::as_mut);
+        let sleep = sleep.expect("only a timer that is set fires");
+        let waker = sleep.waker.take();
+        if std::mem::replace(&mut sleep.state, State::Over) == State::Working {
+            return (waker, false);
+        }
+        let (from, ends, passed) = (sleep.from, sleep.ends, sleep.offset());
+        self.now = Moment { clock: self.now.clock.max(ends), epoch: from.epoch, ..self.now };
+        let mut is_tied = false;
+        for other in self.sleeps.iter_mut().flatten().filter(|it| it.state == State::Timed) {
+            is_tied |= other.from.epoch == from.epoch && other.ends.abs_diff(ends) < TICK;
+            let left = other.left_at(from).map(|left| left.saturating_sub(passed));
+            if let Some(left) = left.filter(|left| Some(*left) < other.left_at(self.now)) {
+                other.left.push((self.now.step, left));
+            }
+        }
+        (waker, is_tied)
+    }
+
+    /// Returns whether any sleep is still going to end.
     pub(crate) fn are_set(&self) -> bool {
-        self.sleeps.iter().flatten().any(|sleep| !sleep.over)
+        self.sleeps.iter().flatten().any(|it| matches!(it.state, State::Timed | State::Working))
     }
 
-    /// What is asleep at that place, and where.
-    pub(crate) fn told(&self, place: usize) -> Option<(&'static str, Place)> {
-        let sleep = self.sleeps.get(place)?.as_ref()?;
-        Some((sleep.what, sleep.at))
+    fn before(&self, sleep: &Sleep) -> Option<&Sleep> {
+        self.sleeps.iter().flatten().find(|other| other.precedes(sleep))
     }
 
-    /// The sleeps that can end next, in the order of their places. The node's own time is the least
-    /// that can have passed. So a sleep whose time counts from an earlier step than that of
-    /// another, or from the same, and that ends no later by that time, ends before it. Of equal
-    /// ones, the first that was set ends first.
-    pub(crate) fn next(
-        &self,
-        now: Duration,
-        moment: Option<Duration>,
-    ) -> impl Iterator<Item = Next> {
-        let set = move || {
-            let sleeps = self.sleeps.iter().enumerate();
-            sleeps.filter_map(|(place, sleep)| Some((place, sleep.as_ref().filter(|it| !it.over)?)))
-        };
-        let ends_first = move |one: &Sleep, other: &Sleep| {
-            one.step <= other.step
-                && one.ends <= other.ends
-                && (one.step, one.ends, one.number) < (other.step, other.ends, other.number)
-        };
-        let next = set().filter(move |(_, one)| !set().any(|(_, other)| ends_first(other, one)));
-        next.map(move |(place, sleep)| Next {
-            place: u16::try_from(place).expect("a node has at most 65,536 sleeps"),
-            number: sleep.number,
-            lasts: sleep.lasts,
-            left: match (sleep.rings, moment) {
-                (Some(rings), Some(moment)) => rings.saturating_sub(moment),
-                _ => sleep.ends.saturating_sub(now),
-            },
+    /// Describes the step in which the timer `id` fires, or says why tokio has no such step.
+    pub(crate) fn describe(&self, id: u16) -> Option<String> {
+        let sleep = self.sleeps.get(usize::from(id & !WORK))?.as_ref()?;
+        let name = sleep.name();
+        match (sleep.state, id & WORK != 0) {
+            (State::Working, true) => Some(format!("{name} returns")),
+            (State::Endless, false) => Some(format!("on tokio, {name} never ends")),
+            (State::Timed, false) => Some(match self.before(sleep) {
+                Some(other) => format!("on tokio, {name} cannot end before {}", other.name()),
+                None => format!("{name} ends"),
+            }),
+            _ => None,
+        }
+    }
+
+    /// Returns the timers that can fire next, by place. `moment` is the time of a simulation.
+    pub(crate) fn timers(&self, moment: Option<Duration>) -> impl Iterator<Item = Timer> {
+        (0..).zip(&self.sleeps).filter_map(move |(place, sleep)| {
+            let sleep = sleep.as_ref()?;
+            let (id, delay) = match sleep.state {
+                State::Working => (place | WORK, up_to(sleep.length)),
+                State::Timed if self.before(sleep).is_none() => {
+                    let left = match sleep.rings.zip(moment) {
+                        Some((rings, moment)) => rings.saturating_sub(moment),
+                        None => sleep.ends.saturating_sub(self.now.clock),
+                    };
+                    (place, span(left).into())
+                }
+                State::Timed | State::Endless | State::Over => return None,
+            };
+            Some(Timer { id, number: sleep.number, length: sleep.length, delay })
         })
     }
 }

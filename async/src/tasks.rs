@@ -1,44 +1,51 @@
-//! The tasks of one node: they run until all of them wait.
+//! The executor of one node. A step polls its tasks until all of them wait, or until it pauses so
+//! that another event can come first.
 
 use std::any::Any;
-use std::cell::RefCell;
 use std::future::Future;
 use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Wake, Waker};
+use std::task::{Context, Waker};
 use std::time::Duration;
 
-use ::tokio::task::{Unconstrained, unconstrained};
-use splitbrain::Span;
-use splitbrain::engine::{Choices, panicked_at};
+use tokio::task::coop::has_budget_remaining;
 
+use crate::isolate::panicked_at;
 use crate::places::{self, short};
-use crate::sleeps::Sleeps;
-use crate::watch;
+use crate::schedule::{Bounds, Repeat, Script};
+use crate::shared::{Here, Shared, Wakes};
+use crate::sleeps::{RESUME, TICK, Timer, span, up_to};
+use crate::{budget, watch};
 
-/// What a task does.
+/// The future of a task.
 pub(crate) type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// A line of the source.
 pub(crate) type Place = &'static Location<'static>;
 
-/// Where a task was spawned, and the type of what it does.
+/// Where a task was spawned, and the type of its future.
 #[derive(Clone, Copy)]
 pub(crate) struct Origin {
     pub(crate) at: Place,
     pub(crate) of: &'static str,
 }
 
-/// How often tasks may be polled in one step: a node that never comes to rest is a finding.
-const ENDLESS: usize = 100_000;
+/// After this many polls in one step, a simulation lets time pass.
+const SLICE: u32 = 1_000;
+/// After this many, a search assumes that the tasks spin until the next event.
+pub(crate) const SPINS: u32 = 10_000;
+/// A poll that spends tokio's whole budget counts as this many for those two limits.
+const FULL_POLL: u32 = 64;
+/// After this many polls in a node that no event can reach, the tasks are reported as endless.
+const ENDLESS: u32 = 100_000;
 
-/// Locks what a panic may have left half done: whoever panics inside ends the whole run.
+/// Locks a mutex even if it is poisoned. A panic ends the whole run anyway.
 pub(crate) fn locked<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
     it.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Keeps a task's waker, unless it is kept already.
+/// Stores a waker, without cloning it if it is stored already.
 pub(crate) fn keep(kept: &mut Option<Waker>, waker: &Waker) {
     match kept {
         Some(kept) => kept.clone_from(waker),
@@ -46,239 +53,271 @@ pub(crate) fn keep(kept: &mut Option<Waker>, waker: &Waker) {
     }
 }
 
-thread_local! {
-    /// The node whose tasks run on this thread.
-    static HERE: RefCell<Option<Arc<Shared>>> = const { RefCell::new(None) };
+/// What starts a step.
+pub(crate) enum Cause<'a> {
+    /// The start of the node, or a message or an input that the function delivers.
+    Event(&'a mut dyn FnMut()),
+    /// The timer with this id.
+    Timer(u16),
 }
 
-/// The node whose task this is; none where it runs for real.
-pub(crate) fn here() -> Option<Arc<Shared>> {
-    HERE.try_with(|here| here.borrow().clone()).ok().flatten()
-}
-
-/// What all tasks of a node share.
-pub(crate) struct Shared {
-    woken: Arc<Woken>,
-    inner: Mutex<Inner>,
-}
-
-/// The tasks that can go on.
-#[derive(Default)]
-struct Woken {
-    tasks: Mutex<Vec<usize>>,
-    /// Whether somebody else than the node itself woke one.
-    from_outside: AtomicBool,
-}
-
-pub(crate) struct Inner {
-    /// The node's time: what its own timers say, and what it was told when it asked.
-    pub(crate) now: Duration,
-    /// Whether it has asked in this step, in which no time passes.
-    asked: bool,
-    pub(crate) choices: Choices,
-    /// How many tasks may still run out of turn in this step of a search.
-    orders: u32,
-    /// How many random numbers the node has drawn, so that none comes twice.
-    pub(crate) drawn: u64,
-    pub(crate) sleeps: Sleeps,
-    spawned: Vec<(Work, Origin)>,
-    /// How many of its tasks wait for mail and for inputs.
-    pub(crate) listens: [usize; 2],
-}
-
-impl Shared {
-    pub(crate) fn inner(&self) -> MutexGuard<'_, Inner> {
-        locked(&self.inner)
-    }
-
-    pub(crate) fn spawn(&self, work: Work, origin: Origin) {
-        self.inner().spawned.push((work, origin));
-    }
-
-    /// The time, exactly: a simulated run knows it, and a trace keeps it.
-    pub(crate) fn time(&self) -> Duration {
-        let inner = &mut *self.inner();
-        if !inner.asked {
-            inner.asked = true;
-            let known = Span::micros(inner.now.as_micros() as u64);
-            let exact = Duration::from_micros(inner.choices.time(known).as_micros());
-            inner.now = inner.now.max(exact);
-        }
-        inner.now
-    }
-
-    /// The next random number of the node.
-    pub(crate) fn draw(&self) -> u64 {
-        let inner = &mut *self.inner();
-        inner.drawn += 1;
-        // No two draws are equal, though a search draws the same each time (splitmix64).
-        let drawn = u64::from(inner.choices.sample(u32::MAX)) << 32 ^ inner.drawn;
-        let z = drawn.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    /// Which of so many comes first, where tokio leaves that open.
-    pub(crate) fn pick(&self, n: u32) -> u32 {
-        let inner = &mut *self.inner();
-        if n < 2 {
-            return 0;
-        }
-        if inner.orders == 0 {
-            return inner.choices.sample(n);
-        }
-        let first = inner.choices.choose(n);
-        inner.orders -= u32::from(first > 0);
-        first
-    }
-}
-
-/// Wakes a task.
-pub(crate) struct Wakes {
-    pub(crate) task: usize,
-    woken: Arc<Woken>,
-}
-
-impl Wake for Wakes {
-    fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
-    }
-
-    fn wake_by_ref(self: &Arc<Self>) {
-        let own = HERE.try_with(|here| {
-            here.borrow().as_ref().is_some_and(|here| Arc::ptr_eq(&here.woken, &self.woken))
-        });
-        if !own.unwrap_or(false) {
-            self.woken.from_outside.store(true, Ordering::Relaxed);
-        }
-        locked(&self.woken.tasks).push(self.task);
-    }
+/// For how long a node with runnable tasks waits. Any event ends the pause early.
+#[derive(Clone, Copy)]
+enum Pause {
+    /// At most one tick of tokio's timer.
+    Brief,
+    /// The same, because it was preempted.
+    Preempted,
+    /// This long, because its tasks spin.
+    Spinning(Duration),
+    /// Until the next event.
+    UntilEvent,
 }
 
 /// A task that has not ended.
 struct Task {
-    /// Without tokio's budget of operations, which the test that runs all this may have spent.
-    work: Unconstrained<Work>,
+    work: Work,
     origin: Origin,
     wakes: Arc<Wakes>,
     waker: Waker,
+    is_queued: bool,
 }
 
 impl Task {
-    /// Whether it waits for something that can wake it. Who waits for nothing, as
-    /// `std::future::pending` does, means to.
-    fn waits(&mut self, number: usize) -> bool {
-        // The task and its waker hold one each, and so does what aborts it, which the service
-        // itself has not. Others are held by what it waits for.
+    /// Returns whether it waits for something that can wake it, unlike `std::future::pending`.
+    fn waits(&mut self, number: usize, shared: &Shared) -> bool {
+        // The task and its waker hold one count each, and so does its abort handle, which `run`
+        // lacks. Other counts belong to what it waits for.
         let own = if number == 0 { 2 } else { 3 };
         if Arc::strong_count(&self.wakes) <= own {
             return false;
         }
-        // Or by what it has given up: only what it still waits for asks for a new one.
+        // Or to what it no longer waits for, which will not ask for a new waker.
         self.wakes = Arc::new(Wakes { task: number, woken: self.wakes.woken.clone() });
         self.waker = Waker::from(self.wakes.clone());
-        let _ = Pin::new(&mut self.work).poll(&mut Context::from_waker(&self.waker));
+        let _ = self.work.as_mut().poll(&mut Context::from_waker(&self.waker));
+        let endless_sleeps = shared.inner().sleeps.take_wakers();
+        drop(endless_sleeps);
         Arc::strong_count(&self.wakes) > own
     }
 }
 
 /// The tasks of a node.
+///
+/// Any runnable task may run next. By default they run as `round`, `next`, `deferred`, each in the
+/// order of their numbers, because some of tokio's channels wake tasks in a random order.
 pub(crate) struct Tasks {
     pub(crate) shared: Arc<Shared>,
-    /// By number; the first is the service itself.
+    /// By number. The first is `run`, and a new task takes the lowest free number.
     tasks: Vec<Option<Task>>,
-    /// Those that were woken and are polled next; none between two steps.
     round: Vec<usize>,
-    /// Those that are taken on; none between two steps.
-    spawned: Vec<(Work, Origin)>,
-    /// How many tasks may run out of turn in a step of a search.
-    orders: u32,
+    /// The tasks that were woken during this round.
+    next: Vec<usize>,
+    /// The tasks that have yielded, or that a pause interrupted.
+    deferred: Vec<usize>,
+    pause: Option<Pause>,
+    /// How often the node has resumed since the last event.
+    resumed: u32,
+    is_v1: bool,
 }
 
 impl Tasks {
-    /// Tasks of which none has run yet. The first is what `begin` makes.
-    pub(crate) fn new(orders: u32, drawn: u64, at: Place, begin: impl FnOnce() -> Work) -> Tasks {
-        let inner = Inner {
-            now: Duration::ZERO,
-            asked: false,
-            choices: Choices::default(),
-            orders: 0,
-            drawn,
-            sleeps: Sleeps::default(),
-            spawned: Vec::new(),
-            listens: [0; 2],
-        };
-        let shared = Arc::new(Shared { woken: Arc::default(), inner: Mutex::new(inner) });
-        shared.spawn(begin(), Origin { at, of: "" });
-        Tasks { shared, tasks: Vec::new(), round: Vec::new(), spawned: Vec::new(), orders }
+    /// Creates the tasks of a node that has not run yet.
+    pub(crate) fn new(bounds: Bounds, drawn: u64, run: Work) -> Tasks {
+        let shared = Arc::new(Shared::new(bounds, drawn));
+        shared.spawn(run, Origin { at: Location::caller(), of: "" });
+        let (tasks, round, next, deferred) = Default::default();
+        Tasks { shared, tasks, round, next, deferred, pause: None, resumed: 0, is_v1: bounds.is_v1 }
     }
 
-    /// Lets something happen, and then polls tasks until all of them wait.
-    pub(crate) fn step(&mut self, happens: impl FnOnce(&Shared)) {
+    /// Takes a step whose first decisions are `script`, and returns all of its decisions.
+    pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Repeat> {
         let _here = Here::enter(&self.shared);
-        {
-            let inner = &mut *self.shared.inner();
-            (inner.asked, inner.orders) = (false, self.orders);
-            inner.sleeps.next_step();
-        }
+        let _watched = watch::begin();
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
             "a task was woken from outside of its node: by a thread, a real clock, or something that \
              nodes share, and none of these can happen again in the same way"
         );
-        happens(&self.shared);
-        let _watched = watch::begin();
-        for _ in 0..ENDLESS {
-            self.take_on();
+        let is_event = !matches!(cause, Cause::Timer(RESUME));
+        self.resumed = if is_event { 0 } else { self.resumed.saturating_add(1) };
+        let next_tick = {
+            let inner = &mut *self.shared.inner();
+            inner.schedule.begin(script, is_event);
+            inner.sleeps.next_step(is_event);
+            std::mem::take(&mut inner.next_tick)
+        };
+        if !next_tick.is_empty() {
+            next_tick.into_iter().for_each(Waker::wake);
+            self.queue(|_| true);
+        }
+        let mut pause = None;
+        match cause {
+            Cause::Event(deliver) => deliver(),
+            Cause::Timer(RESUME) => self.start_deferred(),
+            Cause::Timer(id) => {
+                let (waker, is_tied) = self.shared.inner().sleeps.end(id);
+                waker.into_iter().for_each(Waker::wake);
+                // tokio fires all timers of a tick before it polls a task.
+                if is_tied && self.shared.inner().schedule.delay(1) > 0 {
+                    self.queue(|_| true);
+                    pause = Some(Pause::Brief);
+                }
+            }
+        }
+        if pause.is_none() {
+            pause = self.run(is_event)?;
+        }
+        self.deferred.extend(self.round.drain(..).chain(self.next.drain(..)));
+        let inner = &mut *self.shared.inner();
+        self.pause = match pause {
+            None | Some(Pause::UntilEvent) if !inner.next_tick.is_empty() => Some(Pause::Brief),
+            pause => pause,
+        };
+        Ok(inner.schedule.end())
+    }
+
+    /// Polls tasks until all of them wait, or until the node pauses.
+    fn run(&mut self, is_event: bool) -> Result<Option<Pause>, Repeat> {
+        let (mut polls, mut load, mut slice, mut yielded) = (0, 0, SLICE, None);
+        loop {
+            self.adopt();
+            self.queue(|number| Some(number) == yielded);
             if self.round.is_empty() {
-                // In the order of their numbers: some of tokio's channels wake them in a random
-                // one.
-                std::mem::swap(&mut self.round, &mut locked(&self.shared.woken.tasks));
+                std::mem::swap(&mut self.round, &mut self.next);
+            }
+            let runnable = self.round.len() + self.next.len() + self.deferred.len();
+            if runnable == 0 {
+                return Ok(None);
+            }
+            let pick = {
+                let inner = &mut *self.shared.inner();
+                let is_reachable = || inner.has_listened != [false; 2] || inner.sleeps.are_set();
+                if load >= slice && !self.is_v1 && is_reachable() {
+                    if load >= SPINS {
+                        return Ok(Some(Pause::UntilEvent));
+                    }
+                    if inner.schedule.is_simulated() {
+                        return Ok(Some(Pause::Spinning(TICK * (1 << self.resumed.min(7)))));
+                    }
+                    slice = SPINS;
+                }
+                if self.round.is_empty() && inner.schedule.delay(1) > 0 {
+                    return Ok(Some(Pause::Brief));
+                }
+                // A node that resumes polls at least one task.
+                if (is_event || polls > 0) && inner.schedule.interrupts() {
+                    return Ok(Some(Pause::Preempted));
+                }
+                let last_yielded = yielded.is_some() && self.deferred.last() == yielded.as_ref();
+                inner.schedule.task(runnable as u32, last_yielded && !self.round.is_empty())
+                    as usize
+            };
+            assert!(
+                polls < ENDLESS,
+                "its tasks were polled {ENDLESS} times in one step, and do not come to rest; there \
+                 are {}",
+                self.names().join(", ")
+            );
+            let number = self.take(pick);
+            let (has_yielded, weight) = self.poll(number)?;
+            (polls, load, yielded) = (polls + 1, load + weight, has_yielded.then_some(number));
+            if number == 0 && self.tasks[0].is_none() {
+                self.end();
+                return Ok(None);
+            }
+        }
+    }
+
+    /// Queues the tasks that were woken: in `deferred` if `defers` says so, or else in `next`.
+    fn queue(&mut self, defers: impl Fn(usize) -> bool) {
+        let woken = &mut *locked(&self.shared.woken.tasks);
+        if self.is_v1 {
+            // Its picks count the current round alone, including tasks that have ended.
+            if self.round.is_empty() {
+                self.round.append(woken);
                 self.round.sort_unstable();
                 self.round.dedup();
             }
-            if self.round.is_empty() {
-                return;
-            }
-            let next = self.shared.pick(self.round.len() as u32);
-            let task = self.round.remove(next as usize);
-            self.poll(task);
-            if task == 0 && self.tasks[0].is_none() {
-                return self.end();
-            }
+            return;
         }
-        panic!(
-            "its tasks were polled {ENDLESS} times in one step, and do not come to rest; there are {}",
-            self.names().join(", ")
-        );
-    }
-
-    fn poll(&mut self, number: usize) {
-        let Some(Some(task)) = self.tasks.get_mut(number) else { return };
-        watch::polls(task.origin.at);
-        let (work, mut context) = (Pin::new(&mut task.work), Context::from_waker(&task.waker));
-        let polled = catch_unwind(AssertUnwindSafe(|| work.poll(&mut context)));
-        let polled = polled.unwrap_or_else(|panic| go_on(panic, &name(number, task.origin)));
-        if polled.is_ready() {
-            let ended = self.tasks[number].take();
-            drop(ended);
+        for number in woken.drain(..) {
+            if let Some(Some(task)) = self.tasks.get_mut(number)
+                && !std::mem::replace(&mut task.is_queued, true)
+            {
+                match defers(number) {
+                    true => self.deferred.push(number),
+                    false => self.next.insert(self.next.partition_point(|it| *it < number), number),
+                }
+            }
         }
     }
 
-    /// Its service has returned, and its other tasks end with it.
+    fn start_deferred(&mut self) {
+        self.round.append(&mut self.deferred);
+        self.round.sort_unstable();
+    }
+
+    /// Removes the runnable task at `index` of the default order, and returns its number.
+    fn take(&mut self, mut index: usize) -> usize {
+        if self.round.is_empty() {
+            self.start_deferred();
+        }
+        for queue in [&mut self.round, &mut self.next, &mut self.deferred] {
+            if index < queue.len() {
+                return queue.remove(index);
+            }
+            index -= queue.len();
+        }
+        unreachable!("the index is less than the number of runnable tasks")
+    }
+
+    /// Polls a task. Returns whether it yielded, and as how many polls that counts.
+    fn poll(&mut self, number: usize) -> Result<(bool, u32), Repeat> {
+        let Some(Some(task)) = self.tasks.get_mut(number) else { return Ok((false, 1)) };
+        task.is_queued = false;
+        watch::polls((number > 0).then_some(task.origin.at));
+        let turn = self.shared.inner().schedule.turn();
+        let mut context = Context::from_waker(&task.waker);
+        let mut poll = || {
+            let is_ready = task.work.as_mut().poll(&mut context).is_ready();
+            let is_spent = !has_budget_remaining();
+            (is_ready, is_spent, turn.open.map(|index| (index, turn.budget - budget::drain())))
+        };
+        let polled = catch_unwind(AssertUnwindSafe(|| match self.is_v1 {
+            true => poll(),
+            false => budget::with(turn.budget, &mut poll),
+        }));
+        let (is_ready, is_spent, open) =
+            polled.unwrap_or_else(|panic| name_panic(panic, &name(number, task.origin)));
+        if is_ready {
+            self.tasks[number] = None;
+        }
+        let inner = &mut *self.shared.inner();
+        if let Some((index, operations)) = open {
+            inner.schedule.review(index, operations)?;
+        }
+        let has_yielded = std::mem::take(&mut inner.has_yielded) || is_spent;
+        let is_full = is_spent && turn.budget == budget::FULL;
+        Ok((has_yielded && !is_ready, if is_full { FULL_POLL } else { 1 }))
+    }
+
+    /// Drops all tasks, because `run` has returned.
     fn end(&mut self) {
-        self.take_on();
-        let tasks = std::mem::take(&mut self.tasks);
-        drop(tasks);
-        self.round.clear();
+        self.adopt();
+        self.tasks.clear();
+        for queue in [&mut self.round, &mut self.next, &mut self.deferred] {
+            queue.clear();
+        }
         locked(&self.shared.woken.tasks).clear();
+        let next_tick = std::mem::take(&mut self.shared.inner().next_tick);
+        drop(next_tick);
     }
 
-    /// Takes on the tasks that were spawned.
-    fn take_on(&mut self) {
-        std::mem::swap(&mut self.spawned, &mut self.shared.inner().spawned);
-        for (work, origin) in self.spawned.drain(..) {
+    /// Gives the newly spawned tasks their numbers, and wakes them.
+    fn adopt(&mut self) {
+        let spawned = std::mem::take(&mut self.shared.inner().spawned);
+        for (work, origin) in spawned {
             let free = self.tasks.iter().skip(1).position(Option::is_none).map(|place| place + 1);
             let number = free.unwrap_or(self.tasks.len());
             if number == self.tasks.len() {
@@ -287,43 +326,69 @@ impl Tasks {
             let wakes = Arc::new(Wakes { task: number, woken: self.shared.woken.clone() });
             let waker = Waker::from(wakes.clone());
             waker.wake_by_ref();
-            self.tasks[number] = Some(Task { work: unconstrained(work), origin, wakes, waker });
+            self.tasks[number] = Some(Task { work, origin, wakes, waker, is_queued: false });
         }
     }
 
-    /// How many there are.
-    pub(crate) fn many(&self) -> usize {
-        self.tasks.iter().flatten().count()
+    pub(crate) fn have_ended(&self) -> bool {
+        self.tasks.iter().all(Option::is_none)
     }
 
-    /// Whether nothing that reaches the node can wake any of them, and some wait to be woken.
+    pub(crate) fn are_paused(&self) -> bool {
+        self.pause.is_some()
+    }
+
+    /// Returns whether a message, and an input, can reach the node now.
+    pub(crate) fn listen(&self) -> [bool; 2] {
+        let inner = self.shared.inner();
+        // A task that is about to run may find something in an inbox without having waited there.
+        let [messages, inputs] = [0, 1]
+            .map(|kind| inner.listens[kind] > 0 || self.are_paused() && inner.has_listened[kind]);
+        [messages || matches!(self.pause, Some(Pause::Preempted)), inputs]
+    }
+
+    /// Returns the timers that can fire next. `moment` is the time of a simulation.
+    pub(crate) fn timers(&self, moment: Option<Duration>) -> Vec<Timer> {
+        let inner = self.shared.inner();
+        let resume = match self.pause {
+            Some(Pause::Brief | Pause::Preempted) => Some((TICK, up_to(TICK))),
+            Some(Pause::Spinning(length)) => Some((length, span(length).into())),
+            Some(Pause::UntilEvent) | None => None,
+        };
+        let number = inner.sleeps.now().step;
+        let resume = resume.map(|(length, delay)| Timer { id: RESUME, number, length, delay });
+        inner.sleeps.timers(moment).chain(resume).collect()
+    }
+
+    /// Returns whether some task waits to be woken, and no event can wake any.
     pub(crate) fn are_stuck(&mut self) -> bool {
-        let hears = {
+        let is_reachable = {
             let inner = self.shared.inner();
             inner.listens != [0; 2] || inner.sleeps.are_set()
         };
-        if hears {
+        if is_reachable || self.are_paused() {
             return false;
         }
         let _here = Here::enter(&self.shared);
         let mut tasks = self.tasks.iter_mut().enumerate();
-        tasks.any(|(number, task)| task.as_mut().is_some_and(|task| task.waits(number)))
+        tasks.any(|(number, task)| task.as_mut().is_some_and(|it| it.waits(number, &self.shared)))
     }
 
-    /// The names of its tasks.
     fn names(&self) -> Vec<String> {
         let tasks = self.tasks.iter().enumerate();
         tasks.filter_map(|(number, task)| Some(name(number, task.as_ref()?.origin))).collect()
     }
 
-    /// Where each task waits, by its name. It polls them, so that they are good for nothing else
-    /// afterwards.
+    /// Returns the name of each task and where it waits. This polls the tasks, so it consumes them.
     pub(crate) fn waits(mut self) -> Vec<(String, String)> {
         let _here = Here::enter(&self.shared);
         let tasks = self.tasks.iter_mut().enumerate();
         let tasks = tasks.filter_map(|(number, task)| {
-            let Task { work, origin, wakes, .. } = task.as_mut()?;
-            let waits = places::waits(wakes, |context| Pin::new(&mut *work).poll(context));
+            let Task { work, origin, wakes, is_queued, .. } = task.as_mut()?;
+            let waits = match is_queued {
+                true => "its turn".to_string(),
+                false => places::waits(wakes, |context| work.as_mut().poll(context)),
+            };
             Some((name(number, *origin), waits))
         });
         tasks.collect()
@@ -331,7 +396,7 @@ impl Tasks {
 }
 
 impl Drop for Tasks {
-    /// What a task drops may spawn or send: that belongs to this node, too, and goes nowhere.
+    /// A destructor may spawn or send. That belongs to this node, too, and has no effect.
     fn drop(&mut self) {
         let _here = Here::enter(&self.shared);
         let (tasks, spawned) =
@@ -340,7 +405,7 @@ impl Drop for Tasks {
     }
 }
 
-/// What a task is called: by the function whose future it is, be it wrapped in another, or else by where it was spawned.
+/// Names a task by the function of its future, even a wrapped one, or else by where it was spawned.
 fn name(number: usize, origin: Origin) -> String {
     let future = origin.of.trim_end_matches('>');
     let function = future.strip_suffix("::{{closure}}").and_then(|path| path.rsplit("::").next());
@@ -348,35 +413,18 @@ fn name(number: usize, origin: Origin) -> String {
     match (number, function.filter(is_name)) {
         (0, _) => "run".to_string(),
         (_, Some(function)) => format!("{function} task {number}"),
-        (_, None) => {
-            format!("task {number} of {}", places::short(origin.at.file(), origin.at.line()))
-        }
+        (_, None) => format!("task {number} of {}", short(origin.at.file(), origin.at.line())),
     }
 }
 
-/// Lets a panic go on, and has it say whose it is.
-fn go_on(panic: Box<dyn Any + Send>, task: &str) -> ! {
-    let sentence = panic.downcast_ref::<&str>().copied();
-    let sentence = sentence.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+/// Resumes a panic, with the name of its task and its line in the message.
+fn name_panic(panic: Box<dyn Any + Send>, task: &str) -> ! {
+    let message = panic.downcast_ref::<&str>().copied();
+    let message = message.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
     let at =
         panicked_at().map_or(String::new(), |(file, line)| format!(" at {}", short(&file, line)));
-    match sentence {
-        Some(sentence) => resume_unwind(Box::new(format!("{task}{at}: {sentence}"))),
+    match message {
+        Some(message) => resume_unwind(Box::new(format!("{task}{at}: {message}"))),
         None => resume_unwind(panic),
-    }
-}
-
-/// Says to tasks on this thread which node is theirs, until it is dropped.
-struct Here(Option<Arc<Shared>>);
-
-impl Here {
-    fn enter(shared: &Arc<Shared>) -> Here {
-        Here(HERE.replace(Some(shared.clone())))
-    }
-}
-
-impl Drop for Here {
-    fn drop(&mut self) {
-        HERE.set(self.0.take());
     }
 }

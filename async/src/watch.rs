@@ -1,20 +1,25 @@
-//! A task that never awaits keeps its thread for ever. Nobody can take the thread back, so the
-//! program ends, and says why.
+//! The watchdog. A poll that never returns keeps the thread of the check, and Rust cannot stop a
+//! thread. So the watchdog names the task and exits the program, instead of letting it hang.
 
 use std::cell::OnceCell;
-use std::sync::{Arc, Mutex, Once, Weak};
+use std::env::VarError;
+use std::io::Write;
+use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
 use std::time::Duration;
 
 use crate::places::short;
 use crate::tasks::{Place, locked};
 
-/// So many seconds may a task take between two awaits.
-const PATIENCE: u32 = 20;
+/// The environment variable with the seconds that one poll may take. 0 turns the watchdog off.
+const SETTING: &str = "SPLITBRAIN_POLL_SECONDS";
+const DEFAULT_SECONDS: u32 = 20;
 
-/// What runs on a thread: how many steps it has begun, and the task that was polled last.
+/// What runs on a thread.
 #[derive(Default)]
 struct Runs {
-    steps: u64,
+    polls: u64,
+    is_polling: bool,
+    /// Where the task was spawned, or `None` for the service's `run`.
     task: Option<Place>,
 }
 
@@ -24,25 +29,38 @@ thread_local! {
     static OWN: OnceCell<Arc<Mutex<Runs>>> = const { OnceCell::new() };
 }
 
-/// Watches a step of a node, until what this returns is dropped.
+/// Returns the seconds that one poll may take.
+///
+/// # Panics
+/// When the setting is not a number.
+pub(crate) fn seconds() -> u32 {
+    static SECONDS: OnceLock<u32> = OnceLock::new();
+    *SECONDS.get_or_init(|| match std::env::var(SETTING) {
+        Err(VarError::NotPresent) => DEFAULT_SECONDS,
+        set => set.ok().and_then(|text| text.parse().ok()).unwrap_or_else(|| {
+            panic!("{SETTING} must be a whole number of seconds, or 0 for no limit")
+        }),
+    })
+}
+
+/// Watches a step of a node, until the returned guard is dropped.
 pub(crate) fn begin() -> impl Drop + use<> {
     struct Ends;
     impl Drop for Ends {
         fn drop(&mut self) {
-            note(|runs| runs.task = None);
+            note(|runs| runs.is_polling = false);
         }
     }
-    note(|runs| runs.steps += 1);
     Ends
 }
 
-/// Notes that a task is polled, by where it was spawned.
-pub(crate) fn polls(task: Place) {
-    note(|runs| runs.task = Some(task));
+/// Notes that a poll starts.
+pub(crate) fn polls(task: Option<Place>) {
+    note(|runs| *runs = Runs { polls: runs.polls + 1, is_polling: true, task });
 }
 
 fn note(what: impl FnOnce(&mut Runs)) {
-    // While the thread ends there is nothing left to watch.
+    // A thread that is ending has nothing left to watch.
     let _ = OWN.try_with(|own| {
         what(&mut locked(own.get_or_init(|| {
             static WATCHES: Once = Once::new();
@@ -55,24 +73,34 @@ fn note(what: impl FnOnce(&mut Runs)) {
 }
 
 fn watch() {
+    let limit = seconds();
     let mut seen: Vec<(Weak<Mutex<Runs>>, u64, u32)> = Vec::new();
     loop {
         std::thread::sleep(Duration::from_secs(1));
         seen.extend(locked(&THREADS).drain(..).map(|thread| (thread, 0, 0)));
-        seen.retain_mut(|(thread, steps, seconds)| {
+        seen.retain_mut(|(thread, polls, seconds)| {
             let Some(runs) = thread.upgrade() else { return false };
             let runs = locked(&runs);
-            let same = runs.steps == *steps && runs.task.is_some();
-            (*steps, *seconds) = (runs.steps, if same { *seconds + 1 } else { 0 });
-            if let Some(task) = runs.task.filter(|_| *seconds == PATIENCE) {
-                eprintln!(
-                    "a task that was spawned at {} has run for {PATIENCE} s without an `.await` that \
-                     waits: it may never end, and nothing can stop it but the end of this program",
-                    short(task.file(), task.line())
-                );
-                std::process::exit(101);
+            let is_same = runs.polls == *polls && runs.is_polling;
+            (*polls, *seconds) = (runs.polls, if is_same { *seconds + 1 } else { 0 });
+            if limit > 0 && *seconds == limit {
+                exit(runs.task, limit);
             }
             true
         });
     }
+}
+
+fn exit(task: Option<Place>, seconds: u32) -> ! {
+    let task = task.map_or("the service's `run`".to_string(), |at| {
+        format!("the task spawned at {}", short(at.file(), at.line()))
+    });
+    // `cargo test` captures `eprintln!` and would lose it at the exit, but not a direct write.
+    let _ = writeln!(
+        std::io::stderr(),
+        "\nsplitbrain-async: {task} has not yielded for {seconds} s. It loops without an await, or \
+         it blocks its thread; in a check, `spawn_blocking` runs on that thread, too. A thread \
+         cannot be stopped, so the program exits. Set {SETTING} to change the limit (0 for none)."
+    );
+    std::process::exit(101)
 }

@@ -1,9 +1,11 @@
-//! What a service uses of tokio, under the same names: `use splitbrain_async::tokio;`.
+//! The parts of tokio that a service uses, under the same names: `use splitbrain_async::tokio;`.
 //!
-//! In a node that is checked, tasks, time and chance are the node's own. Everywhere else these are
-//! tokio's, so that the same code runs for real. Channels, locks, `join!` and `pin!` are always
-//! tokio's.
+//! In a check, tasks, time and randomness belong to the node. Outside a check they run on tokio's
+//! own tasks, timers and clock. Channels, locks and macros are always tokio's.
 
+mod instant;
+mod interval;
+mod join_set;
 pub mod task;
 pub mod time;
 
@@ -13,63 +15,58 @@ pub use ::tokio::{join, pin, sync, task_local, try_join};
 pub use task::spawn;
 
 pub use crate::select;
+use crate::shared::here;
 
-/// A random number for what runs for real.
+/// Returns a random number outside a check.
 pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(())
 }
 
-/// Which of so many branches of a `select!` is looked at first.
+/// Returns the branch that the first poll of a `select!` starts with.
 #[doc(hidden)]
 pub fn first_of(branches: usize) -> usize {
-    match crate::tasks::here() {
-        Some(node) => node.pick(branches as u32) as usize,
-        None => random() as usize % branches,
+    let branches = branches as u32;
+    let first = match here() {
+        Some(node) => node.inner().schedule.branch(branches),
+        None => ::tokio::macros::support::thread_rng_n(branches),
+    };
+    first as usize
+}
+
+/// Returns a function that gives the branch that each poll of one `select!` starts with.
+#[doc(hidden)]
+pub fn starts_of(branches: usize) -> impl FnMut() -> u32 {
+    // The first scheduler picked before the branches were evaluated.
+    let is_v1 = here().is_some_and(|node| node.inner().schedule.is_v1());
+    let mut first = is_v1.then(|| first_of(branches) as u32);
+    move || match (first, here()) {
+        (Some(first), Some(node)) => node.inner().schedule.branch_again(first, branches as u32),
+        _ => *first.insert(first_of(branches) as u32),
     }
 }
 
-/// As tokio's, whose first branch is drawn in the node's own name.
-///
-/// It is tokio's macro with `biased`, once for each branch that may come first.
+/// tokio's `select!`. In a check, the node's scheduler picks the branch that is polled first.
 #[macro_export]
 macro_rules! select {
     (biased; $($branches:tt)*) => { $crate::its::select!(biased; $($branches)*) };
-    // `else` is no pattern, so it is looked for before any.
-    (@ [$($all:tt)*] $(else => $else:expr $(,)?)?) => {
-        $crate::select!(# ($crate::tokio::first_of([$($crate::select!(? $all)),*].len())) [] [$($all)*] [$(else => $else,)?])
+    (else => $else:expr $(,)?) => { $else };
+    // `else` is not a pattern, so it is matched first.
+    (@count $(else => $else:expr $(,)?)?) => { 0 };
+    (@count $p:pat = $f:expr $(, if $c:expr)? => $h:block, $($rest:tt)*) => {
+        1 + $crate::select!(@count $($rest)*)
     };
-    // Takes the branches one by one: `@ [those so far] the rest`.
-    (@ [$($so_far:tt)*] $p:pat = $f:expr, if $c:expr => $h:block, $($rest:tt)*) => {
-        $crate::select!(@ [$($so_far)* {$p = $f, if $c => $h,}] $($rest)*)
+    (@count $p:pat = $f:expr $(, if $c:expr)? => $h:block $($rest:tt)*) => {
+        1 + $crate::select!(@count $($rest)*)
     };
-    (@ [$($so_far:tt)*] $p:pat = $f:expr => $h:block, $($rest:tt)*) => {
-        $crate::select!(@ [$($so_far)* {$p = $f => $h,}] $($rest)*)
+    (@count $p:pat = $f:expr $(, if $c:expr)? => $h:expr $(, $($rest:tt)*)?) => {
+        1 + $crate::select!(@count $($($rest)*)?)
     };
-    (@ [$($so_far:tt)*] $p:pat = $f:expr, if $c:expr => $h:block $($rest:tt)*) => {
-        $crate::select!(@ [$($so_far)* {$p = $f, if $c => $h,}] $($rest)*)
+    (@count $($rest:tt)*) => {
+        ::core::compile_error!("expected `pattern = future => handler` in `select!`")
     };
-    (@ [$($so_far:tt)*] $p:pat = $f:expr => $h:block $($rest:tt)*) => {
-        $crate::select!(@ [$($so_far)* {$p = $f => $h,}] $($rest)*)
-    };
-    (@ [$($so_far:tt)*] $p:pat = $f:expr, if $c:expr => $h:expr $(, $($rest:tt)*)?) => {
-        $crate::select!(@ [$($so_far)* {$p = $f, if $c => { $h },}] $($($rest)*)?)
-    };
-    (@ [$($so_far:tt)*] $p:pat = $f:expr => $h:expr $(, $($rest:tt)*)?) => {
-        $crate::select!(@ [$($so_far)* {$p = $f => { $h },}] $($($rest)*)?)
-    };
-    (? $branch:tt) => { () };
-    // Each branch comes first once: `# (which) [those that had their turn] [the others] [else]`.
-    (# ($first:expr) [$($before:tt)*] [{$($last:tt)*}] [$($else:tt)*]) => {
-        $crate::select!(! [{$($last)*} $($before)*] [$($else)*])
-    };
-    (# ($first:expr) [$($before:tt)*] [{$($next:tt)*} $($after:tt)+] [$($else:tt)*]) => {
-        match $first {
-            0 => $crate::select!(! [{$($next)*} $($after)* $($before)*] [$($else)*]),
-            first => $crate::select!(# (first - 1) [$($before)* {$($next)*}] [$($after)*] [$($else)*]),
-        }
-    };
-    (! [$({$($branch:tt)*})*] [$($else:tt)*]) => {
-        $crate::its::select!(biased; $($($branch)*)* $($else)*)
-    };
-    ($($branches:tt)+) => { $crate::select!(@ [] $($branches)+) };
+    // tokio's own entry point calls this internal rule, with its own generator for `start`.
+    ($($branches:tt)+) => {{
+        let mut start = $crate::tokio::starts_of($crate::select!(@count $($branches)+));
+        $crate::its::select!(@{ start = start(); () } $($branches)+)
+    }};
 }

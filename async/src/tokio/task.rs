@@ -1,139 +1,274 @@
-//! Tasks, as `tokio::task` has them.
+//! Tasks, as in `tokio::task`.
 
-use std::any::type_name;
-use std::fmt;
+use std::any::{Any, type_name};
 use std::future::{Future, poll_fn};
 use std::panic::Location;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+use std::{fmt, io};
 
-use ::tokio::sync::{mpsc, oneshot};
+use ::tokio::sync::oneshot;
 
-use crate::tasks::{Origin, Work, here, keep, locked};
+pub use super::join_set::JoinSet;
+use super::time::Alarm;
+use crate::real::Owner;
+use crate::shared::{Shared, here};
+use crate::sleeps::Deadline;
+use crate::tasks::{Origin, Place, keep, locked};
 
-/// Ends a task before its next step.
-#[derive(Clone, Debug, Default)]
-pub struct AbortHandle(Arc<Abort>);
+/// Aborts a task without awaiting it.
+#[derive(Clone, Debug)]
+pub struct AbortHandle(Either<Arc<Abort>, ::tokio::task::AbortHandle>);
+
+/// The node's own version of something, or tokio's.
+#[derive(Clone, Debug)]
+pub(super) enum Either<Checked, Real> {
+    Checked(Checked),
+    Real(Real),
+}
 
 #[derive(Debug, Default)]
 struct Abort {
-    is_asked: AtomicBool,
-    is_over: AtomicBool,
-    /// Whom to wake when it is asked.
+    is_requested: AtomicBool,
+    is_finished: AtomicBool,
+    /// Wakes the task when it is aborted.
     waker: Mutex<Option<Waker>>,
 }
 
-impl AbortHandle {
-    /// Asks the task to end.
-    pub fn abort(&self) {
-        self.0.is_asked.store(true, Ordering::Relaxed);
-        let waker = locked(&self.0.waker).take();
-        waker.into_iter().for_each(Waker::wake);
-    }
-
-    /// Whether the task has ended.
-    pub fn is_finished(&self) -> bool {
-        self.0.is_over.load(Ordering::Relaxed)
-    }
-
-    /// Runs a task until it ends or is aborted; nothing in the second case.
-    async fn run<T>(self, task: impl Future<Output = T>) -> Option<T> {
-        /// Notes the end, be it by a panic.
-        struct Over(Arc<Abort>);
-        impl Drop for Over {
-            fn drop(&mut self) {
-                self.0.is_over.store(true, Ordering::Relaxed);
-            }
-        }
-        let _over = Over(self.0.clone());
-        let mut task = pin!(task);
-        poll_fn(|context| {
-            if self.0.is_asked.load(Ordering::Relaxed) {
-                return Poll::Ready(None);
-            }
-            keep(&mut locked(&self.0.waker), context.waker());
-            task.as_mut().poll(context).map(Some)
-        })
-        .await
+impl Default for AbortHandle {
+    fn default() -> Self {
+        AbortHandle(Either::Checked(Arc::default()))
     }
 }
 
-/// The answer of a task. When it is dropped, the task goes on.
+impl AbortHandle {
+    pub(super) fn real(handle: ::tokio::task::AbortHandle) -> AbortHandle {
+        AbortHandle(Either::Real(handle))
+    }
+
+    /// Aborts the task before its next poll. A blocking function that has started runs to its end.
+    pub fn abort(&self) {
+        match &self.0 {
+            Either::Checked(abort) => {
+                abort.is_requested.store(true, Relaxed);
+                let waker = locked(&abort.waker).take();
+                waker.into_iter().for_each(Waker::wake);
+            }
+            Either::Real(handle) => handle.abort(),
+        }
+    }
+
+    /// Returns whether the task has finished.
+    pub fn is_finished(&self) -> bool {
+        match &self.0 {
+            Either::Checked(abort) => abort.is_finished.load(Relaxed),
+            Either::Real(handle) => handle.is_finished(),
+        }
+    }
+}
+
+/// Awaits the output of a task. Dropping it detaches the task.
 #[derive(Debug)]
 pub struct JoinHandle<T> {
-    answer: oneshot::Receiver<Option<T>>,
+    output: Either<oneshot::Receiver<Result<T, JoinError>>, ::tokio::task::JoinHandle<T>>,
     abort: AbortHandle,
 }
 
-/// A task that was aborted, or panicked where it ran for real. In a node that is checked a panic is
-/// a finding.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+type Payload = Box<dyn Any + Send>;
+
+/// A task was cancelled, or it panicked outside a check. In a check, a panic is a violation.
+#[derive(Clone, Copy)]
 pub struct JoinError {
-    is_panic: bool,
+    /// Leaked, because the error is `Copy`.
+    panic: Option<&'static Mutex<Option<Payload>>>,
 }
 
 impl JoinError {
-    /// Whether the task was aborted.
-    pub fn is_cancelled(&self) -> bool {
-        !self.is_panic
+    const CANCELLED: JoinError = JoinError { panic: None };
+
+    pub(super) fn real(error: ::tokio::task::JoinError) -> JoinError {
+        let panic = error.try_into_panic().ok();
+        JoinError { panic: panic.map(|panic| &*Box::leak(Box::new(Mutex::new(Some(panic))))) }
     }
 
-    /// Whether the task panicked.
+    /// Returns whether the task was aborted, or dropped with its runtime.
+    pub fn is_cancelled(&self) -> bool {
+        !self.is_panic()
+    }
+
+    /// Returns whether the task panicked.
     pub fn is_panic(&self) -> bool {
-        self.is_panic
+        self.panic.is_some()
+    }
+
+    /// Returns the payload of the panic.
+    ///
+    /// # Panics
+    /// When [`try_into_panic`](JoinError::try_into_panic) fails.
+    #[track_caller]
+    pub fn into_panic(self) -> Box<dyn Any + Send> {
+        self.try_into_panic().expect("`JoinError` reason is not a panic")
+    }
+
+    /// Returns the payload of the panic.
+    ///
+    /// # Errors
+    /// The task was cancelled, or a copy of this error has taken the payload.
+    pub fn try_into_panic(self) -> Result<Box<dyn Any + Send>, JoinError> {
+        self.panic.and_then(|panic| locked(panic).take()).ok_or(self)
+    }
+}
+
+impl PartialEq for JoinError {
+    fn eq(&self, other: &Self) -> bool {
+        self.is_panic() == other.is_panic()
+    }
+}
+
+impl Eq for JoinError {}
+
+impl fmt::Debug for JoinError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("JoinError").field("is_panic", &self.is_panic()).finish()
     }
 }
 
 impl fmt::Display for JoinError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.is_panic { "the task panicked" } else { "the task was aborted" })
+        f.write_str(if self.is_panic() { "task panicked" } else { "task was cancelled" })
     }
 }
 
 impl std::error::Error for JoinError {}
 
-fn begin(work: Work, origin: Origin) {
-    match here() {
-        Some(node) => node.spawn(work, origin),
-        None => crate::real::spawn(work),
+impl From<JoinError> for io::Error {
+    fn from(error: JoinError) -> io::Error {
+        io::Error::other(error)
     }
 }
 
-/// Begins a task beside this one.
+/// Spawns a task in a check. `done` gets its result.
+pub(super) fn start<F: Future + Send + 'static>(
+    node: &Shared,
+    at: Place,
+    future: F,
+    done: impl FnOnce(Result<F::Output, JoinError>) + Send + 'static,
+) -> AbortHandle {
+    let abort = Arc::new(Abort::default());
+    let own = abort.clone();
+    let work = async move {
+        let output = {
+            let mut future = pin!(future);
+            let abortable = poll_fn(|context| {
+                if own.is_requested.load(Relaxed) {
+                    return Poll::Ready(Err(JoinError::CANCELLED));
+                }
+                keep(&mut locked(&own.waker), context.waker());
+                future.as_mut().poll(context).map(Ok)
+            });
+            abortable.await
+        };
+        own.is_finished.store(true, Relaxed);
+        done(output);
+    };
+    node.spawn(Box::pin(work), Origin { at, of: type_name::<F>() });
+    AbortHandle(Either::Checked(abort))
+}
+
+/// Spawns a blocking function in a check. `done` gets its result.
+pub(super) fn start_blocking<T: Send + 'static>(
+    node: &Shared,
+    at: Place,
+    function: impl FnOnce() -> T + Send + 'static,
+    done: impl FnOnce(Result<T, JoinError>) + Send + 'static,
+) -> AbortHandle {
+    let abort = Arc::new(Abort::default());
+    let own = abort.clone();
+    let work = async move {
+        let node = here().expect("only its node polls a task");
+        let delay = node.inner().schedule.delay(2);
+        // A slow function counts as started, and its effects come at its end or at its start.
+        let output = match delay {
+            0 if own.is_requested.load(Relaxed) => Err(JoinError::CANCELLED),
+            0 => Ok(function()),
+            1 => {
+                take_time(node, at).await;
+                Ok(function())
+            }
+            _ => {
+                let output = function();
+                take_time(node, at).await;
+                Ok(output)
+            }
+        };
+        own.is_finished.store(true, Relaxed);
+        done(output);
+    };
+    node.spawn(Box::pin(work), Origin { at, of: "" });
+    AbortHandle(Either::Checked(abort))
+}
+
+/// Waits for as long as a slow blocking function runs.
+fn take_time(node: Arc<Shared>, at: Place) -> Alarm {
+    let most = match node.inner().schedule.sample(16) {
+        0..8 => 10,
+        8..15 => 100,
+        _ => 1_000,
+    };
+    Alarm::new(node, Deadline::Work(Duration::from_millis(most)), ("blocking function", at))
+}
+
+/// Spawns a task.
+///
+/// # Panics
+/// Outside both a check and a tokio runtime.
 #[track_caller]
 pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
     future: F,
 ) -> JoinHandle<F::Output> {
-    let (done, answer) = oneshot::channel();
-    let abort = AbortHandle::default();
-    let run = abort.clone().run(future);
-    let origin = Origin { at: Location::caller(), of: type_name::<F>() };
-    begin(Box::pin(async move { drop(done.send(run.await)) }), origin);
-    JoinHandle { answer, abort }
+    let Some(node) = here() else {
+        let owner = Owner::current();
+        return JoinHandle::real(&owner, ::tokio::spawn(owner.scope(future)));
+    };
+    let (done, output) = oneshot::channel();
+    let abort = start(&node, Location::caller(), future, |result| drop(done.send(result)));
+    JoinHandle { output: Either::Checked(output), abort }
 }
 
-/// Runs a function that blocks. In a node that is checked it happens at once: a function that waits
-/// for something keeps the whole node waiting.
+/// Runs a blocking function while the other tasks go on.
+///
+/// In a check, messages and timers can reach the node before the function returns. But the function
+/// itself runs on the thread of the node, so it must not wait for a task: a `blocking_send` on a
+/// full channel never returns.
+///
+/// # Panics
+/// Outside both a check and a tokio runtime.
 #[track_caller]
 pub fn spawn_blocking<T: Send + 'static>(
     function: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    if here().is_some() {
-        return spawn(async { function() });
-    }
-    let real = ::tokio::task::spawn_blocking(function);
-    spawn(async { real.await.expect("a function that does not panic") })
+    let Some(node) = here() else {
+        let owner = Owner::current();
+        return JoinHandle::real(&owner, ::tokio::task::spawn_blocking(owner.sync_scope(function)));
+    };
+    let (done, output) = oneshot::channel();
+    let at = Location::caller();
+    let abort = start_blocking(&node, at, function, |result| drop(done.send(result)));
+    JoinHandle { output: Either::Checked(output), abort }
 }
 
-/// Lets the other tasks run that can.
+/// Lets other tasks run, and lets messages and timers reach the node.
 pub async fn yield_now() {
+    let Some(node) = here() else { return ::tokio::task::yield_now().await };
     let mut has_yielded = false;
     poll_fn(|context| {
         if std::mem::replace(&mut has_yielded, true) {
             return Poll::Ready(());
         }
+        node.inner().has_yielded = true;
         context.waker().wake_by_ref();
         Poll::Pending
     })
@@ -141,17 +276,22 @@ pub async fn yield_now() {
 }
 
 impl<T> JoinHandle<T> {
-    /// Asks the task to end.
+    fn real(owner: &Owner, handle: ::tokio::task::JoinHandle<T>) -> JoinHandle<T> {
+        owner.adopt(handle.abort_handle());
+        JoinHandle { abort: AbortHandle::real(handle.abort_handle()), output: Either::Real(handle) }
+    }
+
+    /// See [`AbortHandle::abort`].
     pub fn abort(&self) {
         self.abort.abort();
     }
 
-    /// What aborts it.
+    /// Returns a handle that aborts the task.
     pub fn abort_handle(&self) -> AbortHandle {
         self.abort.clone()
     }
 
-    /// Whether the task has ended.
+    /// Returns whether the task has finished.
     pub fn is_finished(&self) -> bool {
         self.abort.is_finished()
     }
@@ -160,117 +300,11 @@ impl<T> JoinHandle<T> {
 impl<T> Future for JoinHandle<T> {
     type Output = Result<T, JoinError>;
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.answer).poll(context).map(|answer| match answer {
-            Ok(Some(output)) => Ok(output),
-            Ok(None) => Err(JoinError { is_panic: false }),
-            Err(_) => Err(JoinError { is_panic: true }),
-        })
-    }
-}
-
-/// Tasks that are awaited together, and end when this is dropped.
-#[derive(Debug)]
-pub struct JoinSet<T> {
-    done: mpsc::UnboundedSender<Result<T, JoinError>>,
-    answers: mpsc::UnboundedReceiver<Result<T, JoinError>>,
-    tasks: Vec<AbortHandle>,
-    many: usize,
-}
-
-impl<T: Send + 'static> Default for JoinSet<T> {
-    fn default() -> Self {
-        JoinSet::new()
-    }
-}
-
-/// Tells a set that its task panicked, unless it has told something else.
-struct Tells<T>(Option<mpsc::UnboundedSender<Result<T, JoinError>>>);
-
-impl<T> Tells<T> {
-    fn tell(&mut self, answer: Result<T, JoinError>) {
-        if let Some(done) = self.0.take() {
-            // The set may be gone.
-            let _ = done.send(answer);
+        match &mut self.output {
+            Either::Checked(output) => {
+                Pin::new(output).poll(context).map(|sent| sent.unwrap_or(Err(JoinError::CANCELLED)))
+            }
+            Either::Real(handle) => Pin::new(handle).poll(context).map_err(JoinError::real),
         }
-    }
-}
-
-impl<T> Drop for Tells<T> {
-    fn drop(&mut self) {
-        self.tell(Err(JoinError { is_panic: true }));
-    }
-}
-
-impl<T: Send + 'static> JoinSet<T> {
-    /// A set without tasks.
-    pub fn new() -> JoinSet<T> {
-        let (done, answers) = mpsc::unbounded_channel();
-        JoinSet { done, answers, tasks: Vec::new(), many: 0 }
-    }
-
-    /// Begins a task in the set.
-    #[track_caller]
-    pub fn spawn<F: Future<Output = T> + Send + 'static>(&mut self, future: F) -> AbortHandle {
-        let abort = AbortHandle::default();
-        let run = abort.clone().run(future);
-        let mut tells = Tells(Some(self.done.clone()));
-        let work = async move {
-            let output = run.await;
-            tells.tell(output.ok_or(JoinError { is_panic: false }));
-        };
-        begin(Box::pin(work), Origin { at: Location::caller(), of: type_name::<F>() });
-        self.tasks.retain(|task| !task.is_finished());
-        self.tasks.push(abort.clone());
-        self.many += 1;
-        abort
-    }
-
-    /// Waits for the next task that ends; nothing if there is none left.
-    pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
-        if self.many == 0 {
-            return None;
-        }
-        let next = self.answers.recv().await;
-        self.many -= 1;
-        next
-    }
-
-    /// Waits for all tasks, and returns what they did, in the order in which they ended.
-    ///
-    /// # Panics
-    /// When one of them was aborted or panicked.
-    pub async fn join_all(mut self) -> Vec<T> {
-        let mut outputs = Vec::with_capacity(self.many);
-        while let Some(output) = self.join_next().await {
-            outputs.push(output.expect("a task that ends by itself"));
-        }
-        outputs
-    }
-
-    /// How many tasks it has that nobody has awaited.
-    pub fn len(&self) -> usize {
-        self.many
-    }
-
-    /// Whether it has none.
-    pub fn is_empty(&self) -> bool {
-        self.many == 0
-    }
-
-    /// Asks all its tasks to end.
-    pub fn abort_all(&mut self) {
-        self.tasks.iter().for_each(AbortHandle::abort);
-    }
-
-    /// Asks all its tasks to end, and waits until they have.
-    pub async fn shutdown(&mut self) {
-        self.abort_all();
-        while self.join_next().await.is_some() {}
-    }
-}
-
-impl<T> Drop for JoinSet<T> {
-    fn drop(&mut self) {
-        self.tasks.iter().for_each(AbortHandle::abort);
     }
 }

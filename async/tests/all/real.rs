@@ -1,5 +1,6 @@
 //! The shop that was checked runs for real.
 
+use std::future::pending;
 use std::net::TcpListener;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -102,4 +103,64 @@ async fn the_tasks_of_a_service_end_with_it() {
     }
     let ended = tokio::time::timeout(Duration::from_secs(30), counts.ended()).await;
     ended.expect("it ends").unwrap_err();
+}
+
+/// Holds two leases, and returns each when it is dropped.
+#[data(Copy, Saved)]
+struct Leases;
+
+struct Lease(Net<Leases>);
+
+static RETURNED: AtomicU64 = AtomicU64::new(0);
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.0.emit("returned");
+        RETURNED.fetch_add(1, Relaxed);
+    }
+}
+
+impl Service for Leases {
+    type Message = Nothing;
+    type Input = Nothing;
+    type Event = &'static str;
+    type Memory = ();
+
+    async fn run(self, net: Net<Leases>, (): ()) {
+        let _held = [Lease(net.clone()), Lease(net.clone())];
+        net.emit("held");
+        pending().await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_destructors_emit_after_a_stop_is_discarded() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let nodes = [listener.local_addr().unwrap()];
+    let driver = Driver::new(Real(Leases), NodeId(0), listener, &nodes).unwrap();
+    let (emit, mut events) = tokio::sync::mpsc::unbounded_channel();
+    let leases = serve(driver, move |event| emit.send(event).unwrap()).unwrap();
+    assert_eq!(events.recv().await, Some("held"));
+    drop(leases);
+    while RETURNED.load(Relaxed) < 2 {
+        sleep(Duration::from_millis(1)).await;
+    }
+    assert_eq!(events.recv().await, None);
+}
+
+#[test]
+fn a_join_error_distinguishes_a_shutdown_from_a_panic() {
+    let runtime = || tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let first = runtime();
+    let task = {
+        let _entered = first.enter();
+        spawn(pending::<()>())
+    };
+    drop(first);
+    assert!(runtime().block_on(task).unwrap_err().is_cancelled());
+
+    let fails = async { spawn(async { std::panic::resume_unwind(Box::new(7_u8)) }).await };
+    let error = runtime().block_on(fails).map(|(): ()| ()).unwrap_err();
+    assert!(error.is_panic());
+    assert_eq!(error.into_panic().downcast_ref(), Some(&7_u8));
 }

@@ -123,3 +123,15 @@ fn what_cannot_happen_again_is_found() {
         }
     }
 }
+
+#[test]
+fn the_real_runtime_is_found_inside_a_tokio_test_too() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    for slip in [Slips::Nothing, Slips::RealSleep, Slips::RealSpawn] {
+        let scenario = Async::scenario("slips", slip, 2);
+        let check = || [scenario.explore().verdict, scenario.simulate(3, 1).verdict];
+        let outside = check();
+        assert_eq!(outside[0].holds(), slip == Slips::Nothing);
+        assert_eq!(runtime.block_on(async { check() }), outside);
+    }
+}

@@ -78,7 +78,9 @@ pub fn stormy(cluster: Cluster) -> Scenario<Async<Cluster>> {
 /// These nodes look for a leader, one after the other, and so many nodes crash. No message is lost.
 pub fn searched(cluster: Cluster, timeouts: &[u8], crashes: u16) -> Scenario<Async<Cluster>> {
     let turns = timeouts.iter().copied().map(NodeId).collect();
-    scenario(Cluster { patient: true, ..cluster })
+    let mut scenario = scenario(Cluster { patient: true, ..cluster });
+    scenario.protocol.crash_points = crashes > 0;
+    scenario
         .timer("timeouts", |_| true, Firing::Turns(turns))
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
 }

@@ -1,0 +1,57 @@
+//! Keeps the tasks of a node away from the caller's tokio runtime.
+//!
+//! Inside `#[tokio::test]`, the real `tokio::spawn` and `sleep` would reach the test's runtime,
+//! which a check never polls. On a thread without a runtime they panic, and the check reports it.
+
+use std::cell::{Cell, RefCell};
+use std::panic::{resume_unwind, set_hook, take_hook};
+use std::sync::Once;
+
+use tokio::runtime::Handle;
+
+thread_local! {
+    /// Whether [`isolated`] started this thread.
+    static IS_OWN: Cell<bool> = const { Cell::new(false) };
+    /// The file and line of the last panic on such a thread.
+    static PANICKED_AT: RefCell<Option<(String, u32)>> = const { RefCell::new(None) };
+}
+
+/// Calls `work` on a thread without a tokio runtime: this one if possible.
+pub(crate) fn isolated<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    let (mut work, mut output) = (Some(work), None);
+    let mut call = || output = work.take().map(|work| work());
+    if Handle::try_current().is_ok() {
+        on_new_thread(&mut call)
+    } else {
+        call()
+    }
+    output.expect("it was called once")
+}
+
+fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
+    // The engine's panic hook is silent only on the thread that called the handler.
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let previous = take_hook();
+        set_hook(Box::new(move |panic| match IS_OWN.get() {
+            true => PANICKED_AT.set(panic.location().map(|at| (at.file().to_string(), at.line()))),
+            false => previous(panic),
+        }));
+    });
+    let marked = || {
+        IS_OWN.set(true);
+        work();
+    };
+    if let Err(panic) = std::thread::scope(|scope| scope.spawn(marked).join()) {
+        // A new panic, so that this thread's hook decides whether to print it.
+        match panic.downcast::<String>() {
+            Ok(message) => panic!("{message}"),
+            Err(other) => resume_unwind(other),
+        }
+    }
+}
+
+/// Returns the file and line of the last panic of a task on this thread.
+pub(crate) fn panicked_at() -> Option<(String, u32)> {
+    PANICKED_AT.take().or_else(splitbrain::engine::panicked_at)
+}

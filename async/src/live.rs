@@ -1,0 +1,122 @@
+//! A process whose tasks exist: its steps, and how they change the engine's timers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use splitbrain::NodeId;
+use splitbrain::engine::Choices;
+use splitbrain::settings::Delay;
+
+use crate::schedule::{Bounds, Repeat, Script};
+use crate::service::{Mouth, Net, Said, Service};
+use crate::shared::Shared;
+use crate::sleeps::Timer;
+use crate::tasks::{Cause, Tasks};
+
+/// What reaches a process.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) enum Happens<S: Service> {
+    Message(NodeId, S::Message),
+    Input(S::Input),
+    /// The timer with this id fires.
+    Ends(u16),
+}
+
+/// What a process starts with.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) struct Begin<S: Service> {
+    pub(crate) service: S,
+    pub(crate) me: NodeId,
+    pub(crate) nodes: u8,
+    pub(crate) bounds: Bounds,
+    /// How many random numbers the node has taken before.
+    pub(crate) drawn: u64,
+    /// The contents of its disk.
+    pub(crate) memory: S::Memory,
+}
+
+/// What a process did in a step: its outputs, and the timers that it set or cancelled.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) struct Did<S: Service> {
+    pub(crate) said: Vec<Said<S>>,
+    sleeps: Vec<(u16, Option<Duration>)>,
+}
+
+/// The ids of the timers that the engine must set, each with its delay, or cancel.
+pub(crate) type TimerChanges = Vec<(u16, Option<Delay>)>;
+
+/// A process that runs.
+pub(crate) struct Live<S: Service> {
+    pub(crate) tasks: Tasks,
+    net: Net<S>,
+    /// The timers that the engine has set.
+    known: Vec<Timer>,
+}
+
+impl<S: Service> Live<S> {
+    /// Creates a process that has not taken its first step yet.
+    pub(crate) fn new(begin: &Begin<S>) -> Live<S> {
+        let net = Net::new(begin.me, begin.nodes, Mouth::default());
+        let (service, memory, own) = (begin.service.clone(), begin.memory.clone(), net.clone());
+        // The call of `run` belongs to the task, too.
+        let run = Box::pin(async move { service.run(own, memory).await });
+        Live { tasks: Tasks::new(begin.bounds, begin.drawn, run), net, known: Vec::new() }
+    }
+
+    /// Takes a step: the first one if `what` is `None`. `choices` decides what `script` does not.
+    pub(crate) fn step(
+        &mut self,
+        what: Option<&Happens<S>>,
+        script: Script,
+        choices: &mut Choices,
+    ) -> Result<(Script, Did<S>, TimerChanges), Repeat> {
+        let Live { tasks, net, known } = self;
+        let _lent = Lent::to(tasks.shared.clone(), choices);
+        let mut deliver = || match what {
+            Some(Happens::Message(from, message)) => net.put_message(*from, message.clone()),
+            Some(Happens::Input(input)) => net.put_input(input.clone()),
+            Some(Happens::Ends(_)) | None => {}
+        };
+        let cause = match what {
+            Some(&Happens::Ends(id)) => {
+                known.retain(|timer| timer.id != id);
+                Cause::Timer(id)
+            }
+            _ => Cause::Event(&mut deliver),
+        };
+        let script = tasks.step(cause, script)?;
+        let moment = tasks.shared.inner().schedule.moment();
+        let (sleeps, changes) = update(known, tasks.timers(moment));
+        Ok((script, Did { said: net.said(), sleeps }, changes))
+    }
+}
+
+/// Replaces `known` with `next`. Returns the difference as [`Did`] keeps it, and for the engine.
+fn update(
+    known: &mut Vec<Timer>,
+    next: Vec<Timer>,
+) -> (Vec<(u16, Option<Duration>)>, TimerChanges) {
+    let is_new = |it: &&Timer| !known.iter().any(|old| (old.id, old.number) == (it.id, it.number));
+    let set = next.iter().filter(is_new);
+    let set = set.map(|timer| ((timer.id, Some(timer.length)), (timer.id, Some(timer.delay))));
+    let cancelled = known.iter().filter(|old| !next.iter().any(|timer| timer.id == old.id));
+    let changes = set.chain(cancelled.map(|timer| ((timer.id, None), (timer.id, None)))).unzip();
+    *known = next;
+    changes
+}
+
+/// Lends the choices of a handler to the node's tasks until it is dropped, even by a panic.
+struct Lent<'a>(Arc<Shared>, &'a mut Choices);
+
+impl<'a> Lent<'a> {
+    fn to(node: Arc<Shared>, choices: &'a mut Choices) -> Lent<'a> {
+        std::mem::swap(&mut node.inner().schedule.choices, choices);
+        Lent(node, choices)
+    }
+}
+
+impl Drop for Lent<'_> {
+    fn drop(&mut self) {
+        std::mem::swap(&mut self.0.inner().schedule.choices, self.1);
+    }
+}

@@ -1,0 +1,261 @@
+//! Every decision that tokio leaves open, and the bounds within which a search tries them.
+//!
+//! A decision is a [`Choices::choose`] while its bound lasts, and a [`Choices::sample`] after that.
+//! So a search tries the bounded alternatives, and a simulation tries all of them.
+
+use std::time::Duration;
+
+use splitbrain::Span;
+use splitbrain::engine::Choices;
+
+use crate::budget;
+
+/// A search varies this many picks of a task or a branch in a step, and preempts this many polls.
+pub(crate) const CHOICES_PER_STEP: u32 = 64;
+/// A search tries a delay at this many opportunities after each event.
+pub(crate) const DELAY_POINTS: u32 = 8;
+
+/// A disturbed step of a simulation is disturbed at one opportunity in one of these. The large ones
+/// let a long step get far before that happens.
+const RARITIES: [u64; 8] = [1, 2, 2, 4, 8, 16, 64, 512];
+
+/// The scheduling fields of [`Async`](crate::Async).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub(crate) struct Bounds {
+    pub(crate) orders: u32,
+    pub(crate) delays: u32,
+    pub(crate) preemptions: u32,
+    /// Whether to ask only what the first version of the scheduler asked, to replay its traces.
+    pub(crate) is_v1: bool,
+}
+
+/// The answers to the decisions of one step, in order. Missing answers are 0.
+pub(crate) type Script = Vec<u64>;
+
+/// A poll that has already run should have been preempted. The step must be repeated from the
+/// previous state, starting with this script.
+pub(crate) struct Repeat(pub(crate) Script);
+
+/// The budget of one poll.
+pub(crate) struct Turn {
+    pub(crate) budget: u8,
+    /// The index in the script of the operation to preempt, if the engine is asked after the poll.
+    pub(crate) open: Option<usize>,
+}
+
+/// The decisions of one node.
+#[derive(Default)]
+pub(crate) struct Schedule {
+    /// The engine's choices, lent for the current step.
+    pub(crate) choices: Choices,
+    script: Script,
+    answered: usize,
+    bounds: Bounds,
+    /// What remains of the bounds: `orders` in this step, the others until the node crashes.
+    left: Bounds,
+    picks: u32,
+    polls: u32,
+    delay_points: u32,
+    empty_sleeps_wait: Option<bool>,
+    /// The state of the generator for decisions that are too frequent to record one by one.
+    noise: u64,
+    /// The step is disturbed at one opportunity in this many. It is 0 in a search.
+    rarity: u64,
+}
+
+/// The output function of splitmix64.
+pub(crate) fn mix(value: u64) -> u64 {
+    let z = value.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    z ^ (z >> 31)
+}
+
+impl Schedule {
+    pub(crate) fn new(bounds: Bounds) -> Schedule {
+        Schedule { bounds, left: bounds, ..Schedule::default() }
+    }
+
+    pub(crate) fn is_v1(&self) -> bool {
+        self.bounds.is_v1
+    }
+
+    /// Starts a step whose first answers are `script`. The engine gives the rest.
+    pub(crate) fn begin(&mut self, script: Script, is_event: bool) {
+        (self.script, self.answered) = (script, 0);
+        (self.left.orders, self.picks, self.polls) = (self.bounds.orders, 0, 0);
+        (self.empty_sleeps_wait, self.noise, self.rarity) = (None, 0, 0);
+        if is_event {
+            self.delay_points = 0;
+        }
+        // Half of the simulated steps are disturbed, each at a rate of its own.
+        if !self.is_v1() && self.sample(2) == 1 {
+            let seed = u64::from(self.sample(1 << 12));
+            (self.noise, self.rarity) = (mix(seed + 1), RARITIES[seed as usize % RARITIES.len()]);
+        }
+    }
+
+    /// Ends the step, and returns the script that repeats it.
+    pub(crate) fn end(&mut self) -> Script {
+        let mut script = std::mem::take(&mut self.script);
+        script.truncate(script.iter().rposition(|answer| *answer > 0).map_or(0, |last| last + 1));
+        self.answered = 0;
+        script
+    }
+
+    /// Returns what decides which alternatives a search has in the next step.
+    pub(crate) fn remaining(&self, is_paused: bool) -> [u32; 3] {
+        [self.left.delays, self.left.preemptions, if is_paused { self.delay_points } else { 0 }]
+    }
+
+    fn answer(&mut self, ask: impl FnOnce(&mut Choices) -> u64) -> u64 {
+        if self.answered == self.script.len() {
+            self.script.push(ask(&mut self.choices));
+        }
+        self.answered += 1;
+        self.script[self.answered - 1]
+    }
+
+    /// Takes one of `n` alternatives. A search takes the first.
+    pub(crate) fn sample(&mut self, n: u32) -> u32 {
+        self.answer(|choices| choices.sample(n).into()).min(u64::from(n - 1)) as u32
+    }
+
+    /// Takes one of `n` alternatives. All but the first count against `bound`.
+    fn bounded(&mut self, n: u32, bound: fn(&mut Bounds) -> &mut u32) -> u32 {
+        if *bound(&mut self.left) == 0 {
+            return self.sample(n);
+        }
+        let taken = self.answer(|choices| choices.choose(n).into()).min(u64::from(n - 1)) as u32;
+        *bound(&mut self.left) -= u32::from(taken > 0);
+        taken
+    }
+
+    fn noise(&mut self, n: u64) -> u64 {
+        self.noise = self.noise.wrapping_add(1);
+        mix(self.noise) % n
+    }
+
+    fn disturbs(&mut self) -> bool {
+        self.rarity > 0 && self.noise(self.rarity) == 0
+    }
+
+    /// Returns whether this is a simulation. It is wrong once in 2^32 times.
+    pub(crate) fn is_simulated(&mut self) -> bool {
+        self.sample(u32::MAX) > 0
+    }
+
+    /// Returns the time of a simulation. Only the lengths of timers may depend on it.
+    pub(crate) fn moment(&self) -> Option<Duration> {
+        self.choices.moment().map(|at| Duration::from_micros(at.as_micros()))
+    }
+
+    /// Returns by how much the true time `exact` is after `known`, and records that in the trace. A
+    /// search has no true time, and gets zero.
+    pub(crate) fn time_after(&mut self, known: Duration, exact: Option<Duration>) -> Duration {
+        // The engine records the distance from its own time, so `known` is shifted by the rest.
+        let since = self.moment().zip(exact).map(|(now, exact)| now.saturating_sub(exact));
+        let known = Span::micros((known + since.unwrap_or_default()).as_micros() as u64);
+        let passed = |choices: &mut Choices| choices.time(known).as_micros() - known.as_micros();
+        Duration::from_micros(self.answer(passed))
+    }
+
+    fn pick(&mut self, n: u32) -> Option<u32> {
+        if n < 2 {
+            return Some(0);
+        }
+        self.picks = self.picks.saturating_add(1);
+        let asks = self.picks <= CHOICES_PER_STEP || self.is_v1();
+        asks.then(|| self.bounded(n, |left| &mut left.orders))
+    }
+
+    /// Picks the next of `n` runnable tasks. If the last of them has just yielded, only a simulation
+    /// picks it: in a search, a loop of yields would repeat that for every departure.
+    pub(crate) fn task(&mut self, n: u32, last_yielded: bool) -> u32 {
+        let n = n - u32::from(last_yielded);
+        if last_yielded && self.disturbs() && self.noise(2) == 0 {
+            return n;
+        }
+        self.pick(n)
+            .unwrap_or_else(|| if self.rarity > 0 { self.noise(n.into()) as u32 } else { 0 })
+    }
+
+    /// Picks the branch of a `select!` to poll first. In a long step the pick is pseudorandom even
+    /// in a search, so that a loop cannot starve a branch.
+    pub(crate) fn branch(&mut self, n: u32) -> u32 {
+        self.pick(n).unwrap_or_else(|| self.noise(n.into()) as u32)
+    }
+
+    /// Picks the branch to poll first when a `select!` is polled again. A search keeps `first`: a
+    /// new choice at each poll would multiply its states.
+    pub(crate) fn branch_again(&mut self, first: u32, n: u32) -> u32 {
+        if n < 2 || self.is_v1() {
+            return first;
+        }
+        self.picks = self.picks.saturating_add(1);
+        let is_recorded = self.picks <= CHOICES_PER_STEP;
+        (first + if is_recorded { self.sample(n) } else { self.noise(n.into()) as u32 }) % n
+    }
+
+    /// Decides whether other events come first where the node could go on at once. Returns 0 if it
+    /// goes on, or else one of `kinds` kinds of delay, from 1.
+    pub(crate) fn delay(&mut self, kinds: u32) -> u32 {
+        if self.is_v1() {
+            0
+        } else if self.delay_points < DELAY_POINTS {
+            self.delay_points += 1;
+            self.bounded(kinds + 1, |left| &mut left.delays)
+        } else if self.disturbs() {
+            1 + self.noise(kinds.into()) as u32
+        } else {
+            0
+        }
+    }
+
+    /// Decides whether the sleeps of length zero that start in this step end only in the next. On
+    /// tokio they fall into one tick of the timer, so they share the answer.
+    pub(crate) fn empty_sleeps_wait(&mut self) -> bool {
+        let wait = self.empty_sleeps_wait.unwrap_or_else(|| self.delay(1) > 0);
+        *self.empty_sleeps_wait.insert(wait)
+    }
+
+    fn may_preempt(&self) -> bool {
+        self.left.preemptions > 0 && self.polls < CHOICES_PER_STEP
+    }
+
+    /// Decides whether the step ends before the next poll, so that an event can come first.
+    pub(crate) fn interrupts(&mut self) -> bool {
+        let is_chosen = self.may_preempt() && self.bounded(2, |left| &mut left.preemptions) > 0;
+        is_chosen || self.disturbs() && self.noise(3) == 0
+    }
+
+    /// Decides the budget of the next poll.
+    pub(crate) fn turn(&mut self) -> Turn {
+        let may_preempt = self.may_preempt();
+        self.polls = self.polls.saturating_add(1);
+        let mut open = None;
+        if may_preempt {
+            open = (self.answered == self.script.len()).then_some(self.answered);
+            if let Some(budget) = self.answer(|_| 0).checked_sub(1) {
+                self.left.preemptions -= 1;
+                return Turn { budget: budget.min(budget::FULL.into()) as u8, open: None };
+            }
+        }
+        if self.disturbs() {
+            // Mostly small, because most polls complete few operations.
+            let below = [2, 2, 4, 8, budget::FULL][self.noise(5) as usize];
+            return Turn { budget: self.noise(below.into()) as u8, open: None };
+        }
+        Turn { budget: budget::FULL, open }
+    }
+
+    /// Asks at which of its `operations` a poll should have been preempted. Their number is not
+    /// known before the poll. `index` is [`Turn::open`].
+    pub(crate) fn review(&mut self, index: usize, operations: u8) -> Result<(), Repeat> {
+        let at = if operations == 0 { 0 } else { self.choices.choose(u32::from(operations) + 1) };
+        if at == 0 {
+            return Ok(());
+        }
+        Err(Repeat(self.script[..index].iter().copied().chain([at.into()]).collect()))
+    }
+}

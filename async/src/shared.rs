@@ -1,0 +1,127 @@
+//! What the tasks of one node share, and how they find it.
+
+use std::cell::RefCell;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::{Wake, Waker};
+
+use crate::schedule::{Bounds, Schedule, mix};
+use crate::sleeps::{Moment, Sleeps};
+use crate::tasks::{Origin, Work, locked};
+
+thread_local! {
+    /// The node whose tasks run on this thread.
+    static HERE: RefCell<Option<Arc<Shared>>> = const { RefCell::new(None) };
+}
+
+/// Returns the node of the current task, or `None` outside a check.
+pub(crate) fn here() -> Option<Arc<Shared>> {
+    HERE.try_with(|here| here.borrow().clone()).ok().flatten()
+}
+
+/// Makes a node the one that [`here`] returns, until this is dropped.
+pub(crate) struct Here(Option<Arc<Shared>>);
+
+impl Here {
+    pub(crate) fn enter(shared: &Arc<Shared>) -> Here {
+        Here(HERE.replace(Some(shared.clone())))
+    }
+}
+
+impl Drop for Here {
+    fn drop(&mut self) {
+        HERE.set(self.0.take());
+    }
+}
+
+/// The state of a node that its tasks use.
+pub(crate) struct Shared {
+    pub(crate) woken: Arc<Woken>,
+    inner: Mutex<Inner>,
+}
+
+/// The tasks that were woken and are not queued yet.
+#[derive(Default)]
+pub(crate) struct Woken {
+    pub(crate) tasks: Mutex<Vec<usize>>,
+    /// Whether something outside the node woke one.
+    pub(crate) from_outside: AtomicBool,
+}
+
+#[derive(Default)]
+pub(crate) struct Inner {
+    pub(crate) schedule: Schedule,
+    pub(crate) sleeps: Sleeps,
+    /// The last step that read the clock. No time passes within a step.
+    read_in: u64,
+    /// How many random numbers the node has taken, so that none comes twice.
+    pub(crate) drawn: u64,
+    pub(crate) spawned: Vec<(Work, Origin)>,
+    /// How many tasks wait for a message, and for an input.
+    pub(crate) listens: [usize; 2],
+    /// Whether a task has ever asked for a message, and for an input.
+    pub(crate) has_listened: [bool; 2],
+    /// Whether the current poll has called `yield_now`.
+    pub(crate) has_yielded: bool,
+    /// The wakers of the sleeps of length zero that end in the next step.
+    pub(crate) next_tick: Vec<Waker>,
+}
+
+impl Shared {
+    pub(crate) fn new(bounds: Bounds, drawn: u64) -> Shared {
+        let inner = Inner { schedule: Schedule::new(bounds), drawn, ..Inner::default() };
+        Shared { woken: Arc::default(), inner: Mutex::new(inner) }
+    }
+
+    pub(crate) fn inner(&self) -> MutexGuard<'_, Inner> {
+        locked(&self.inner)
+    }
+
+    pub(crate) fn spawn(&self, work: Work, origin: Origin) {
+        self.inner().spawned.push((work, origin));
+    }
+
+    /// Reads the clock. A simulation knows the exact time, and its trace records it.
+    pub(crate) fn time(&self) -> Moment {
+        let Inner { schedule, sleeps, read_in, .. } = &mut *self.inner();
+        let known = sleeps.now();
+        if std::mem::replace(read_in, known.step) != known.step {
+            let by = schedule.time_after(known.clock, schedule.moment());
+            sleeps.advance(by);
+            // Old traces record times relative to deadlines without this correction.
+            if !schedule.is_v1() {
+                sleeps.advance_started(by);
+            }
+        }
+        sleeps.now()
+    }
+
+    /// Returns the next random number of the node. A search gets one sequence without repeats.
+    pub(crate) fn draw(&self) -> u64 {
+        let inner = &mut *self.inner();
+        inner.drawn += 1;
+        mix(u64::from(inner.schedule.sample(u32::MAX)) << 32 ^ inner.drawn)
+    }
+}
+
+/// The waker of a task.
+pub(crate) struct Wakes {
+    pub(crate) task: usize,
+    pub(crate) woken: Arc<Woken>,
+}
+
+impl Wake for Wakes {
+    fn wake(self: Arc<Self>) {
+        self.wake_by_ref();
+    }
+
+    fn wake_by_ref(self: &Arc<Self>) {
+        let own = HERE.try_with(|here| {
+            here.borrow().as_ref().is_some_and(|here| Arc::ptr_eq(&here.woken, &self.woken))
+        });
+        if !own.unwrap_or(false) {
+            self.woken.from_outside.store(true, Ordering::Relaxed);
+        }
+        locked(&self.woken.tasks).push(self.task);
+    }
+}

@@ -1,0 +1,180 @@
+//! `tokio::time::Instant`.
+
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::ops::{Add, AddAssign, Sub, SubAssign};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use crate::shared::here;
+use crate::sleeps::{Deadline, FOREVER, Moment};
+
+#[expect(clippy::disallowed_types, reason = "the time outside a check")]
+type Clock = std::time::Instant;
+
+/// The real instant that corresponds to [`BEGUN`].
+static ORIGIN: LazyLock<Clock> = LazyLock::new(Clock::now);
+
+/// A time on the clock of a node, or on tokio's clock outside a check.
+#[derive(Clone, Copy)]
+pub struct Instant {
+    at: Duration,
+    /// The reading of the node's clock that it was computed from.
+    from: Moment,
+}
+
+/// The time at which a node starts. There is time before it, as on a machine that has run for long.
+const BEGUN: Duration = Duration::from_secs(1 << 32);
+
+impl fmt::Debug for Instant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.at.checked_sub(BEGUN) {
+            Some(since) => write!(f, "Instant({since:?})"),
+            None => write!(f, "Instant(-{:?})", BEGUN - self.at),
+        }
+    }
+}
+
+impl PartialEq for Instant {
+    fn eq(&self, other: &Self) -> bool {
+        self.at == other.at
+    }
+}
+
+impl Eq for Instant {}
+
+impl PartialOrd for Instant {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Instant {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.at.cmp(&other.at)
+    }
+}
+
+impl Hash for Instant {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.at.hash(hasher);
+    }
+}
+
+impl Instant {
+    /// Returns the current time.
+    ///
+    /// In a simulation it is exact. In a search, only the node's own sleeps advance it.
+    pub fn now() -> Instant {
+        match here() {
+            Some(node) => Instant::after(node.time(), Duration::ZERO),
+            None => Instant::from_std(::tokio::time::Instant::now().into_std()),
+        }
+    }
+
+    /// Returns the instant `span` after `from`.
+    pub(super) fn after(from: Moment, span: Duration) -> Instant {
+        Instant { at: BEGUN + from.clock + span, from }
+    }
+
+    /// Returns it as the deadline of a sleep in a check, unless it is before the node's start.
+    pub(super) fn deadline(self) -> Option<Deadline> {
+        self.at.checked_sub(BEGUN).map(|ends| Deadline::At(ends, self.from))
+    }
+
+    /// Converts an instant of the standard library.
+    ///
+    /// In a check, use it only on what [`into_std`](Instant::into_std) returned: the real clock is
+    /// not the node's.
+    pub fn from_std(std: Clock) -> Instant {
+        let at = match std.checked_duration_since(*ORIGIN) {
+            Some(since) => BEGUN + since,
+            None => BEGUN.saturating_sub(*ORIGIN - std),
+        };
+        Instant { at, from: here().map(|node| node.time()).unwrap_or_default() }
+    }
+
+    /// Converts it to an instant of the standard library, or to a distant one if it does not fit.
+    pub fn into_std(self) -> Clock {
+        match self.at.checked_sub(BEGUN) {
+            Some(since) => ORIGIN.checked_add(since).unwrap_or_else(|| *ORIGIN + FOREVER),
+            None => ORIGIN.checked_sub(BEGUN - self.at).unwrap_or(*ORIGIN),
+        }
+    }
+
+    /// Returns the time since this instant.
+    pub fn elapsed(&self) -> Duration {
+        Instant::now() - *self
+    }
+
+    /// Returns the time since `earlier`, or zero if that is later.
+    pub fn duration_since(&self, earlier: Instant) -> Duration {
+        *self - earlier
+    }
+
+    /// The same as [`duration_since`](Instant::duration_since).
+    pub fn saturating_duration_since(&self, earlier: Instant) -> Duration {
+        *self - earlier
+    }
+
+    /// Returns the time since `earlier`, unless that is later.
+    pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
+        self.at.checked_sub(earlier.at)
+    }
+
+    /// Returns the instant `span` later, unless that overflows.
+    pub fn checked_add(&self, span: Duration) -> Option<Instant> {
+        self.at.checked_add(span).map(|at| Instant { at, ..*self })
+    }
+
+    /// Returns the instant `span` earlier, unless that overflows.
+    pub fn checked_sub(&self, span: Duration) -> Option<Instant> {
+        self.at.checked_sub(span).map(|at| Instant { at, ..*self })
+    }
+}
+
+impl Add<Duration> for Instant {
+    type Output = Instant;
+    fn add(self, span: Duration) -> Instant {
+        Instant { at: self.at + span, ..self }
+    }
+}
+
+impl AddAssign<Duration> for Instant {
+    fn add_assign(&mut self, span: Duration) {
+        *self = *self + span;
+    }
+}
+
+impl Sub<Duration> for Instant {
+    type Output = Instant;
+    fn sub(self, span: Duration) -> Instant {
+        Instant { at: self.at.saturating_sub(span), ..self }
+    }
+}
+
+impl SubAssign<Duration> for Instant {
+    fn sub_assign(&mut self, span: Duration) {
+        *self = *self - span;
+    }
+}
+
+impl Sub for Instant {
+    type Output = Duration;
+    fn sub(self, earlier: Instant) -> Duration {
+        self.at.saturating_sub(earlier.at)
+    }
+}
+
+impl From<Clock> for Instant {
+    fn from(std: Clock) -> Instant {
+        Instant::from_std(std)
+    }
+}
+
+impl From<Instant> for Clock {
+    fn from(instant: Instant) -> Clock {
+        instant.into_std()
+    }
+}

@@ -1,0 +1,156 @@
+//! The bounds of a search, the limits of the executor, and how both meet the rest of a scenario.
+
+use std::future::pending;
+use std::process::Command;
+
+use splitbrain::settings::NO_PANIC;
+use splitbrain::{Firing, Invariant, NodeId, Nothing, Scenario, broken, data};
+use splitbrain_async::tokio::sync::oneshot;
+use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
+use splitbrain_async::tokio::time::{Duration, sleep, timeout};
+use splitbrain_async::{Async, Net, Service};
+
+#[data(Copy, Saved)]
+enum Worker {
+    /// Handles two messages, each with every kind of await that can pause, and saves its count.
+    Pauses,
+    /// Yields this many times after a message, and then saves.
+    Yields(u32),
+    YieldsForever,
+    DeadlocksUnderAnEndlessTimeout,
+    NeverAwaits,
+}
+
+impl Service for Worker {
+    type Message = ();
+    type Input = Nothing;
+    type Event = ();
+    type Memory = u8;
+
+    async fn run(self, net: Net<Worker>, _: u8) {
+        match self {
+            Worker::Pauses => {
+                (0..2).for_each(|_| net.send(NodeId(0), ()));
+                for count in 1..=2 {
+                    net.recv().await;
+                    yield_now().await;
+                    sleep(Duration::ZERO).await;
+                    spawn_blocking(|| ()).await.unwrap();
+                    net.emit(());
+                    net.save(count);
+                    net.emit(());
+                }
+            }
+            Worker::Yields(times) => {
+                net.send(NodeId(0), ());
+                net.recv().await;
+                for _ in 0..times {
+                    yield_now().await;
+                }
+                net.save(2);
+            }
+            Worker::YieldsForever => loop {
+                yield_now().await;
+            },
+            Worker::DeadlocksUnderAnEndlessTimeout => {
+                let (_sender, receiver) = oneshot::channel::<()>();
+                let _ = timeout(Duration::MAX, receiver).await;
+            }
+            Worker::NeverAwaits => {
+                spawn(async { std::thread::sleep(Duration::MAX) });
+                pending().await
+            }
+        }
+    }
+}
+
+fn scenario(worker: Worker) -> Scenario<Async<Worker>> {
+    Async::scenario("worker", worker, 1)
+}
+
+/// Adds the invariant that the worker has finished when the system is quiescent.
+fn finishes(worker: Worker) -> Scenario<Async<Worker>> {
+    scenario(worker).invariant(Invariant::quiet("finishes", "It has finished.", |_, nodes| {
+        if *nodes[0].state.disk() == 2 { Ok(()) } else { broken("it has not") }
+    }))
+}
+
+#[test]
+fn a_paused_node_is_not_quiescent() {
+    let mut scenario = finishes(Worker::Pauses);
+    scenario.simulate(200, 1).assert_holds();
+    scenario.protocol.preemptions = 1;
+    scenario.explore().assert_holds();
+}
+
+#[test]
+fn limits_on_timeouts_do_not_apply_to_pauses() {
+    let states = |scenario: Scenario<_>| scenario.explore().covered.states;
+    let all = states(scenario(Worker::Pauses));
+    assert_eq!(states(scenario(Worker::Pauses).timer("timeouts", |_| true, Firing::Times(0))), all);
+    assert_eq!(states(scenario(Worker::Pauses).timers_wait_for("it", |_| true, |_, _| true)), all);
+}
+
+#[test]
+fn each_bound_enlarges_the_search_and_is_printed() {
+    let mut fewer = 0;
+    for (delays, preemptions, words) in [
+        (0, 0, "no delays at yields"),
+        (1, 0, "at most 1 delay per node"),
+        (2, 0, "no preemption at an await that is ready"),
+        (2, 1, "at most 1 preemption per node"),
+    ] {
+        let mut scenario = scenario(Worker::Pauses);
+        (scenario.protocol.delays, scenario.protocol.preemptions) = (delays, preemptions);
+        let explored = scenario.explore();
+        explored.assert_holds();
+        assert!(std::mem::replace(&mut fewer, explored.covered.states) < explored.covered.states);
+        let printed = scenario.in_words().join("; ");
+        assert!(printed.contains(words), "{printed}");
+        assert!(printed.contains("assuming that tasks do not run in parallel"), "{printed}");
+    }
+}
+
+#[test]
+fn a_long_loop_of_yields_ends() {
+    let mut explored = finishes(Worker::Yields(5_000));
+    explored.protocol.delays = 0;
+    explored.explore().assert_holds();
+    finishes(Worker::Yields(30_000)).simulate(2, 1).assert_holds();
+}
+
+#[test]
+fn a_loop_that_no_event_can_end_is_reported() {
+    let mut scenario = scenario(Worker::YieldsForever);
+    scenario.protocol.delays = 0;
+    let explored = scenario.explore();
+    assert!(explored.assert_violates(NO_PANIC).reason.contains("polled 100000 times"));
+}
+
+#[test]
+fn an_endless_timeout_does_not_hide_a_deadlock() {
+    scenario(Worker::DeadlocksUnderAnEndlessTimeout).explore().assert_violates("tasks-go-on");
+}
+
+#[test]
+#[ignore = "it exits the program; the watchdog's test runs it"]
+fn never_awaits() {
+    // `cargo test -- --ignored` must survive it.
+    if std::env::var_os("SPLITBRAIN_POLL_SECONDS").is_some() {
+        scenario(Worker::NeverAwaits).explore().assert_holds();
+    }
+}
+
+#[test]
+fn the_watchdog_names_the_task_although_the_output_is_captured() {
+    for (seconds, words) in [
+        ("1", "the task spawned at bounds.rs:"),
+        ("soon", "SPLITBRAIN_POLL_SECONDS must be a whole number"),
+    ] {
+        let mut test = Command::new(std::env::current_exe().unwrap());
+        test.args(["--ignored", "--exact", "bounds::never_awaits"]);
+        let output = test.env("SPLITBRAIN_POLL_SECONDS", seconds).output().unwrap();
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.code() == Some(101) && printed.contains(words), "{printed}");
+    }
+}

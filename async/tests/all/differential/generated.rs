@@ -1,0 +1,175 @@
+//! Random programs, on tokio with a paused clock and in a check.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use splitbrain::engine::{Replay, Undisturbed, replay};
+use splitbrain::explore::{Limits, explore};
+use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
+use splitbrain::{Invariant, Observed, Scenario, Units, Verdict, broken};
+use splitbrain_async::Async;
+use tokio::sync::Notify;
+
+use super::{Program, real};
+
+/// An operation of a task. Numbers are milliseconds. None can wait forever.
+#[derive(Debug)]
+pub enum Op {
+    Sleep(u8),
+    /// A sleep between two reads of the clock.
+    TimedSleep(u8),
+    /// A sleep until this long after the program's start.
+    SleepUntil(u8),
+    /// A sleep under a longer timeout.
+    ShortSleep(u8),
+    Yield,
+    /// Reads the sum under a lock, and writes it under the lock again.
+    Add,
+    /// Holds the lock during a sleep.
+    Hold(u8),
+    /// Sends to a channel of one slot, with a timeout.
+    Send(u8),
+    /// Selects between that channel and a sleep.
+    Select(u8),
+    Biased(u8),
+    Timeout(u8, Box<Op>),
+    Spawn(Vec<Op>),
+}
+
+/// A linear congruential generator, so that a seed means the same program everywhere.
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, n: u8) -> u8 {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        ((self.0 >> 33) % u64::from(n)) as u8
+    }
+
+    fn op(&mut self) -> Op {
+        // Few lengths, so that deadlines often coincide.
+        let millis = 10 * self.below(4);
+        match self.below(12) {
+            0 => Op::Sleep(millis),
+            1 => Op::TimedSleep(millis),
+            2 => Op::SleepUntil(millis),
+            3 => Op::ShortSleep(millis),
+            4 => Op::Yield,
+            5 => Op::Add,
+            6 => Op::Hold(millis),
+            7 | 8 => Op::Send(millis),
+            9 => Op::Select(millis),
+            10 => Op::Biased(millis),
+            _ => Op::Timeout(millis, Box::new(self.op())),
+        }
+    }
+
+    /// Returns a task that spawns `children` tasks among its operations.
+    fn task(&mut self, children: u8) -> Vec<Op> {
+        let mut ops: Vec<Op> = (0..2 + self.below(2)).map(|_| self.op()).collect();
+        for _ in 0..children {
+            let grandchildren = u8::from(children > 1 && self.below(4) == 0);
+            ops.insert(self.below(2).into(), Op::Spawn(self.task(grandchildren)));
+        }
+        ops
+    }
+}
+
+pub fn program(seed: u64) -> Vec<Op> {
+    Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)).task(2)
+}
+
+/// The task and the result of each operation, in the order in which they finished.
+pub type Outcome = Vec<(u8, u8)>;
+
+/// Collects an outcome.
+#[derive(Clone, Default)]
+pub struct Log {
+    entries: Arc<Mutex<Outcome>>,
+    /// The outcome that a search looks for. Tasks stop when they depart from it.
+    sought: Option<Arc<Outcome>>,
+    pub has_departed: Arc<Notify>,
+}
+
+impl Log {
+    pub fn seeking(sought: Option<Outcome>) -> Log {
+        Log { sought: sought.map(Arc::new), ..Log::default() }
+    }
+
+    /// Adds an entry, and returns whether the task should go on.
+    pub fn put(&self, task: u8, result: u8) -> bool {
+        let entries = &mut *self.entries.lock().unwrap();
+        entries.push((task, result));
+        let fits = self.sought.as_ref().is_none_or(|sought| sought.starts_with(entries));
+        if !fits {
+            self.has_departed.notify_one();
+        }
+        fits
+    }
+}
+
+fn on_tokio(seed: u64) -> Outcome {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_time().start_paused(true).build().unwrap();
+    let log = Log::default();
+    runtime.block_on(runtime.spawn(real::interpreter::run(program(seed), log.clone()))).unwrap();
+    log.entries.lock().unwrap().clone()
+}
+
+/// Returns a scenario that violates `unfinished` when the program finishes.
+fn scenario(seed: u64, sought: Option<Outcome>) -> Scenario<Async<Program>> {
+    let unfinished = |(): &mut (), seen: &Observed<'_, Async<Program>>| match seen {
+        Observed::Event { .. } => broken("it has finished"),
+        _ => Ok(()),
+    };
+    Async::scenario("generated", Program::Generated(seed, sought), 1).invariant(Invariant::history(
+        "unfinished",
+        "The program does not finish.",
+        (),
+        unfinished,
+    ))
+}
+
+/// Returns the seeds to try. `THOROUGH=1` asks for more.
+fn seeds() -> std::ops::Range<u64> {
+    0..if std::env::var_os("THOROUGH").is_some() { 3_000 } else { 300 }
+}
+
+#[test]
+fn a_search_reaches_every_outcome_of_a_generated_program_on_tokio() {
+    for seed in seeds() {
+        // tokio's `select!` is random.
+        for outcome in (0..8).map(|_| on_tokio(seed)).collect::<BTreeSet<_>>() {
+            let mut scenario = scenario(seed, Some(outcome.clone()));
+            // The small bounds come first because they are much faster.
+            let reaches = (0..12).any(|bound| {
+                (scenario.protocol.orders, scenario.protocol.delays) = (bound, bound);
+                match explore(&scenario, &Limits::default(), &mut Undisturbed).unwrap().verdict {
+                    Verdict::Violated { invariant, .. } if invariant == "unfinished" => true,
+                    Verdict::Holds { .. } | Verdict::Vacuous { .. } => false,
+                    other => panic!("seed {seed}: {other}\n{:?}", program(seed)),
+                }
+            });
+            assert!(reaches, "seed {seed}: {outcome:?} is not reached\n{:?}", program(seed));
+        }
+    }
+}
+
+#[test]
+fn a_simulated_run_of_a_generated_program_keeps_tokios_guarantees_and_replays() {
+    for seed in seeds() {
+        let mut scenario = scenario(seed, None);
+        scenario.protocol.preemptions = seed as u32 % 2;
+        for run in 0..10 {
+            let plans = Plans::Given(Box::new(Plan::calm(1.s())));
+            let campaign = Campaign { plans, ..Campaign::new(1, run) };
+            let simulated = simulate(&scenario, &campaign, &mut Undisturbed).unwrap();
+            let failure = simulated.failure.expect("the program finishes");
+            let replayed = replay(&scenario, &failure.trace, None);
+            assert!(
+                matches!(&replayed, Replay::Breaks { violation, .. } if violation.invariant == "unfinished"),
+                "seed {seed}, run {run}: {replayed:?}\n{:?}",
+                program(seed)
+            );
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Small programs on which executors may differ. Each returns what it observed.
+
+use std::future::{pending, poll_fn, ready};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::task::{JoinSet, spawn_blocking, yield_now};
+use tokio::time::{Duration, Instant, interval, sleep, timeout};
+
+use super::tokio;
+use crate::differential::{Boxed, Inbox};
+
+fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+#[derive(Clone, Default)]
+struct Log(Arc<Mutex<Vec<&'static str>>>);
+
+impl Log {
+    fn put(&self, entry: &'static str) {
+        self.0.lock().unwrap().push(entry);
+    }
+
+    fn all(&self) -> String {
+        self.0.lock().unwrap().join(" ")
+    }
+}
+
+fn in_time<T, E>(result: Result<T, E>) -> String {
+    if result.is_ok() { "in time" } else { "elapsed" }.to_string()
+}
+
+async fn short_sleep_after_idling(inbox: Inbox) -> String {
+    inbox.recv().await;
+    let work = async {
+        let _began = Instant::now();
+        sleep(ms(10)).await;
+    };
+    in_time(timeout(ms(100), work).await)
+}
+
+/// A tick at 300 ms starts a sleep of 10 ms, and a message starts one of 100 ms.
+async fn timer_order(inbox: Inbox) -> String {
+    let (log, own) = twice(Log::default());
+    let ticks = tokio::spawn(async move {
+        sleep(ms(300)).await;
+        own.put("tick");
+        sleep(ms(10)).await;
+        own.put("short");
+    });
+    inbox.recv().await;
+    log.put("message");
+    sleep(ms(100)).await;
+    log.put("long");
+    ticks.await.unwrap();
+    log.all()
+}
+
+fn twice<T: Clone>(value: T) -> (T, T) {
+    (value.clone(), value)
+}
+
+/// Handles two requests: checks that the ticket is unsold, awaits, and sells it.
+async fn shop<F: Future + Send + 'static>(inbox: Inbox, wait: fn() -> F) -> String {
+    let (sold, mut sellers) = (Arc::new(AtomicU32::new(0)), JoinSet::new());
+    for _ in 0..2 {
+        inbox.recv().await;
+        let sold = sold.clone();
+        sellers.spawn(async move {
+            if sold.load(SeqCst) == 0 {
+                wait().await;
+                sold.fetch_add(1, SeqCst);
+            }
+        });
+    }
+    sellers.join_all().await;
+    format!("sold {}", sold.load(SeqCst))
+}
+
+async fn blocking_race(inbox: Inbox) -> String {
+    shop(inbox, || spawn_blocking(super::block)).await
+}
+
+async fn yield_race(inbox: Inbox) -> String {
+    shop(inbox, yield_now).await
+}
+
+async fn empty_sleep_race(inbox: Inbox) -> String {
+    shop(inbox, || sleep(Duration::ZERO)).await
+}
+
+async fn blocking_timeout(_: Inbox) -> String {
+    in_time(timeout(ms(5), spawn_blocking(super::block)).await)
+}
+
+/// Aborts a blocking function after it has started.
+async fn abort_blocking(_: Inbox) -> String {
+    let (started, has_started) = oneshot::channel();
+    let task = spawn_blocking(move || {
+        started.send(()).unwrap();
+        super::block();
+    });
+    has_started.await.unwrap();
+    task.abort();
+    format!("{:?}", task.await.map_err(|error| error.is_cancelled()))
+}
+
+/// Two tasks read under a lock, release it, and write under the lock.
+async fn add(times: u32) -> String {
+    let sum = Arc::new(tokio::sync::Mutex::new(0));
+    let adders = [sum.clone(), sum.clone()].map(|sum| async move {
+        for _ in 0..times {
+            let before = *sum.lock().await;
+            *sum.lock().await = before + 1;
+        }
+    });
+    JoinSet::from_iter(adders).join_all().await;
+    if *sum.lock().await == 2 * times { "none lost" } else { "lost" }.to_string()
+}
+
+async fn lock_race(_: Inbox) -> String {
+    add(1).await
+}
+
+async fn long_lock_race(_: Inbox) -> String {
+    add(200).await
+}
+
+async fn batch(inbox: Inbox) -> String {
+    let (queue, mut queued) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        for _ in 0..2 {
+            inbox.recv().await;
+            let _ = queue.send(());
+        }
+    });
+    format!("batch of {}", queued.recv_many(&mut Vec::new(), 8).await)
+}
+
+/// Looks for a message that arrived while nothing awaited one.
+async fn queued_message(inbox: Inbox) -> String {
+    sleep(ms(500)).await;
+    tokio::select! { biased; () = inbox.recv() => "one", () = ready(()) => "none" }.to_string()
+}
+
+/// Awaits in a loop until a timer has fired.
+async fn spin<F: Future>(wait: impl Fn() -> F) -> String {
+    let (done, set) = twice(Arc::new(AtomicBool::new(false)));
+    tokio::spawn(async move {
+        sleep(ms(2)).await;
+        set.store(true, SeqCst);
+    });
+    while !done.load(SeqCst) {
+        wait().await;
+    }
+    "done".to_string()
+}
+
+async fn yield_spin(_: Inbox) -> String {
+    spin(yield_now).await
+}
+
+async fn empty_sleep_spin(_: Inbox) -> String {
+    spin(|| sleep(Duration::ZERO)).await
+}
+
+/// The future under the timeout is always ready to go on.
+async fn busy_timeout(_: Inbox) -> String {
+    let lock = tokio::sync::Mutex::new(());
+    let busy = async {
+        loop {
+            drop(lock.lock().await);
+        }
+    };
+    in_time(timeout(ms(2), busy).await)
+}
+
+/// A and B can run, and A wakes C.
+async fn overtaking(inbox: Inbox) -> String {
+    let log = Log::default();
+    let [(to_a, a), (to_b, b), (to_c, c)] = [(); 3].map(|()| oneshot::channel());
+    let mut tasks = JoinSet::new();
+    for (name, woken, wakes) in [("A", a, Some(to_c)), ("B", b, None), ("C", c, None)] {
+        let log = log.clone();
+        tasks.spawn(async move {
+            woken.await.unwrap();
+            log.put(name);
+            wakes.into_iter().for_each(|next| next.send(()).unwrap());
+        });
+    }
+    inbox.recv().await;
+    to_b.send(()).unwrap();
+    to_a.send(()).unwrap();
+    tasks.join_all().await;
+    log.all()
+}
+
+async fn select_is_fair(_: Inbox) -> String {
+    let (_, mut closed) = mpsc::channel::<()>(1);
+    let stop = Notify::new();
+    stop.notify_one();
+    loop {
+        tokio::select! { _ = closed.recv() => {}, () = stop.notified() => break }
+    }
+    "stopped".to_string()
+}
+
+async fn select_evaluates_in_order(_: Inbox) -> String {
+    let log = Log::default();
+    let note = |entry| {
+        log.put(entry);
+        true
+    };
+    tokio::select! {
+        _ = ready(note("a")), if note("if-a") => log.put("A"),
+        _ = ready(note("b")), if note("if-b") => log.put("B"),
+    }
+    log.all()
+}
+
+async fn same_deadline(_: Inbox) -> String {
+    in_time(timeout(ms(20), async { sleep(ms(20)).await }).await)
+}
+
+/// The sleep is created before the timeout, so its deadline is not later.
+async fn same_deadline_sleep_first(_: Inbox) -> String {
+    in_time(timeout(ms(20), sleep(ms(20))).await)
+}
+
+async fn endless_timeouts(inbox: Inbox) -> String {
+    let inner = timeout(Duration::from_secs(u64::MAX), inbox.recv());
+    in_time(timeout(Duration::MAX, inner).await.and_then(|inner| inner))
+}
+
+async fn endless_interval(inbox: Inbox) -> String {
+    let mut ticks = interval(Duration::MAX);
+    ticks.tick().await;
+    tokio::select! { _ = ticks.tick() => "tick", () = inbox.recv() => "message" }.to_string()
+}
+
+/// Asks a sleep for its deadline some steps after it started, at a time that was never read.
+async fn deadline(inbox: Inbox) -> String {
+    inbox.recv().await;
+    let mut long = Box::pin(sleep(ms(100)));
+    sleep(ms(30)).await;
+    let left = long.deadline() - Instant::now();
+    assert!(ms(60) < left && left <= ms(70), "{left:?}");
+    let later = Instant::from_std(long.deadline().into_std() + ms(50));
+    long.as_mut().reset(later);
+    assert_eq!(long.deadline(), later);
+    long.await;
+    format!("{}", Instant::now() >= later)
+}
+
+async fn other_methods(_: Inbox) -> String {
+    let mut ticks = interval(ms(1_000));
+    let began = Instant::now();
+    ticks.reset_after(ms(40));
+    let due = poll_fn(|context| ticks.poll_tick(context)).await - began;
+
+    let mut set = JoinSet::new();
+    set.spawn(pending::<u8>());
+    let is_running = set.try_join_next().is_none();
+    set.abort_all();
+    let error = set.join_next().await.unwrap().unwrap_err();
+    let (done, is_done) = oneshot::channel();
+    set.spawn(async { done.send(()).map_or(0, |()| 1) });
+    set.detach_all();
+    is_done.await.unwrap();
+    let task = set.spawn_blocking(|| 7);
+    let output = set.join_next().await.unwrap().unwrap();
+    assert!(task.is_finished());
+
+    let inner = timeout(ms(1), ready(8)).into_inner().await;
+    let is_cancelled = error.is_cancelled() && error.try_into_panic().is_err();
+    format!("{due:?} {is_running} {is_cancelled} {output} {inner} {}", set.len())
+}
+
+pub fn named(name: &str, inbox: Inbox) -> Boxed<String> {
+    macro_rules! one_of {
+        ($($program:ident)*) => {
+            match name {
+                $(stringify!($program) => Box::pin($program(inbox)),)*
+                _ => panic!("no program {name}"),
+            }
+        };
+    }
+    one_of!(
+        short_sleep_after_idling timer_order blocking_race yield_race empty_sleep_race
+        blocking_timeout abort_blocking lock_race long_lock_race batch queued_message yield_spin
+        empty_sleep_spin busy_timeout overtaking select_is_fair select_evaluates_in_order
+        same_deadline same_deadline_sleep_first endless_timeouts endless_interval deadline
+        other_methods
+    )
+}

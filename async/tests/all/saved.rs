@@ -1,0 +1,132 @@
+//! Counterexamples that the first version of the executor saved, in `tests/counterexamples`.
+
+use std::future::pending;
+use std::path::PathBuf;
+
+use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::Replay;
+use splitbrain::simulate::Storm;
+use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::{Goal, Invariant, Nothing, Observed, Scenario, To, broken, data};
+use splitbrain_async::tokio::task::{JoinSet, spawn_blocking, yield_now};
+use splitbrain_async::tokio::time::{Duration, Instant, sleep, sleep_until, timeout};
+use splitbrain_async::tokio::{select, sync::Mutex};
+use splitbrain_async::{Async, Net, Service};
+
+use crate::crashes::{self, Says};
+use crate::tickets::shop::{self, Tickets};
+
+#[data(Copy, Saved)]
+enum Program {
+    /// Fails in one order of tasks and `select!` branches, with every kind of await in between.
+    Schedules,
+    /// Fails if a timeout of 100 ms elapses before a sleep of 10 ms.
+    ShortSleep,
+    /// Fails if a timeout of `Duration::MAX` elapses.
+    EndlessTimeout,
+    /// Stops answering if a `select!` takes its second branch.
+    Stalls,
+}
+
+impl Service for Program {
+    type Message = Nothing;
+    type Input = ();
+    /// Whether it succeeded.
+    type Event = bool;
+    type Memory = ();
+
+    async fn run(self, net: Net<Program>, (): ()) {
+        let ms = Duration::from_millis;
+        loop {
+            net.input().await;
+            net.emit(match self {
+                Program::Schedules => {
+                    let mut tasks = JoinSet::new();
+                    for number in 0..3 {
+                        tasks.spawn(async move {
+                            yield_now().await;
+                            sleep(Duration::ZERO).await;
+                            *Mutex::new(spawn_blocking(move || number).await.unwrap()).lock().await
+                        });
+                    }
+                    let order = tasks.join_all().await;
+                    sleep(ms(5)).await;
+                    select! {
+                        () = sleep_until(Instant::now()) => true,
+                        () = async {} => order != [1, 0, 2],
+                    }
+                }
+                Program::ShortSleep => {
+                    let work = async {
+                        let _began = Instant::now();
+                        sleep(ms(10)).await;
+                    };
+                    timeout(ms(100), work).await.is_ok()
+                }
+                Program::EndlessTimeout => timeout(Duration::MAX, net.input()).await.is_ok(),
+                Program::Stalls => {
+                    sleep(ms(5)).await;
+                    select! { () = async {} => true, () = async {} => pending().await }
+                }
+            });
+        }
+    }
+}
+
+fn scenario(program: Program) -> Scenario<Async<Program>> {
+    let succeeds = |(): &mut (), seen: &Observed<'_, Async<Program>>| match seen {
+        Observed::Event { event: false, .. } => broken("it failed"),
+        _ => Ok(()),
+    };
+    let scenario = Async::scenario("program", program, 1)
+        .client([(To::Any, ())])
+        .invariant(Invariant::history("succeeds", "The program succeeds.", (), succeeds));
+    let answers = Goal::event("answers", "An input is answered.", |_| true);
+    match program {
+        Program::Stalls => scenario.storm(Storm::default().progress(answers)),
+        _ => scenario,
+    }
+}
+
+fn folder(name: &str) -> PathBuf {
+    [env!("CARGO_MANIFEST_DIR"), "tests", "counterexamples", name].iter().collect()
+}
+
+#[test]
+fn old_counterexamples_still_replay() {
+    let shop = |careful| shop::scenario(Tickets { orders: 1, careful });
+    assert_reproduces(folder("tickets"), &[shop(false)]);
+    assert_fixed(folder("tickets"), &[shop(true)]);
+    assert_reproduces(folder("crashes"), &[crashes::scenario(Says::Before)]);
+    assert_fixed(folder("crashes"), &[crashes::scenario(Says::After)]);
+    assert_reproduces(folder("programs"), &[scenario(Program::Stalls)]);
+}
+
+#[test]
+fn an_old_counterexample_that_tokio_cannot_produce_says_so() {
+    for (name, program, reason) in [
+        ("short-sleep.json", Program::ShortSleep, "cannot end before the sleep at saved.rs:"),
+        ("endless-timeout.json", Program::EndlessTimeout, "never ends"),
+    ] {
+        let file = Counterexample::load(&folder("impossible").join(name)).unwrap();
+        let replayed = file.replay(&file.restore(scenario(program)));
+        let Replay::WentAnotherWay(detour) = replayed else { panic!("{name}: {replayed:?}") };
+        let why = detour.why;
+        assert!(
+            why.contains("on tokio, the timeout at saved.rs:") && why.contains(reason),
+            "{why}"
+        );
+    }
+}
+
+#[test]
+fn a_new_counterexample_replays_and_an_unknown_scheduler_is_refused() {
+    let schedules = scenario(Program::Schedules);
+    let text = schedules.simulate(200, 1).assert_violates("succeeds").to_json();
+    let file = Counterexample::parse(&text, "new").unwrap();
+    assert!(matches!(file.replay(&file.restore(schedules)), Replay::Breaks { .. }));
+
+    let later = text.replace("\"v2\"", "\"v3\"");
+    let error = Counterexample::<Async<Program>>::parse(&later, "later").unwrap_err().to_string();
+    assert!(error.contains("unknown variant `v3`"), "{error}");
+}
