@@ -80,7 +80,9 @@ pub fn searched(cluster: Cluster, timeouts: &[u8], crashes: u16) -> Scenario<Asy
     let turns = timeouts.iter().copied().map(NodeId).collect();
     let mut scenario = scenario(Cluster { patient: true, ..cluster });
     scenario.protocol.crash_points = crashes > 0;
-    scenario
-        .timer("timeouts", |_| true, Firing::Turns(turns))
-        .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
+    scenario.timer("timeouts", |_| true, Firing::Turns(turns)).faults(Faults {
+        crashes,
+        restarts: crashes,
+        ..Faults::NONE
+    })
 }
