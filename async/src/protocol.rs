@@ -13,7 +13,7 @@ use crate::process::Process;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
 use crate::service::{Said, Service};
-use crate::sleeps::{RESUME, up_to};
+use crate::sleeps::{RESUME, WORK, up_to};
 use crate::tasks::SPINS;
 use crate::watch;
 
@@ -282,6 +282,10 @@ impl<S: Service> Protocol for Async<S> {
     /// A message stays in flight until a task awaits one, or the node pauses.
     fn defers(&self, _: NodeId, process: &Process<S>, _: NodeId, _: &S::Message) -> bool {
         !process.takes_messages()
+    }
+
+    fn is_work(&self, Ends(id): &Ends) -> bool {
+        id & WORK != 0
     }
 
     fn leaves_out(&self) -> Option<String> {

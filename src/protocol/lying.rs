@@ -227,6 +227,10 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         self.honest.action_at(&node.state, &Self::timer_in(timer)?)
     }
 
+    fn is_work(&self, timer: &Self::Timer) -> bool {
+        Self::timer_in(timer).is_some_and(|timer| self.honest.is_work(&timer))
+    }
+
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
     }

@@ -277,6 +277,16 @@ pub trait Protocol: Data {
         self.action(timer)
     }
 
+    /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
+    ///
+    /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,
+    /// [`Scenario::timers_wait_for`](crate::Scenario::timers_wait_for) does not hold it back, and
+    /// [`Invariant::quiet`](crate::Invariant::quiet) is not checked while one is set.
+    fn is_work(&self, timer: &Self::Timer) -> bool {
+        let _ = timer;
+        false
+    }
+
     /// What a search of it leaves out, in words. It is printed with every verdict of a search.
     fn leaves_out(&self) -> Option<String> {
         None

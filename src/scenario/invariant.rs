@@ -150,7 +150,14 @@ impl<P: Protocol> Invariant<P> {
         sentence: &'static str,
         check: fn(&P, &Nodes<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Quiet(Arc::new(check)))
+        let unless_working = move |protocol: &P, nodes: &Nodes<P>| {
+            let mut timers = nodes.iter().flat_map(|node| &node.timers);
+            match timers.any(|(timer, _)| protocol.is_work(timer)) {
+                true => Ok(()),
+                false => check(protocol, nodes),
+            }
+        };
+        Invariant::of(name, sentence, Scope::Quiet(Arc::new(unless_working)))
     }
 
     /// Half-liveness: from every reached tuple of nodes, one continuation without further faults,

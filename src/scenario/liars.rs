@@ -107,12 +107,10 @@ impl<P: Protocol> Scenario<P> {
     /// The timers of which the function is true, as a rule counts them. One for all timers must not
     /// silence the liars.
     pub(super) fn but_no_lies(&self, of: fn(&P::Timer) -> bool) -> Timers<P> {
-        if self.protocol.liars().is_none() {
-            return Timers::Like(of);
-        }
         let protocol = self.protocol.clone();
         Timers::Seen(Arc::new(move |timer| {
-            protocol.liars().and_then(|liars| liars.lie_in(timer)).is_none() && of(timer)
+            let is_lie = protocol.liars().and_then(|liars| liars.lie_in(timer)).is_some();
+            !is_lie && !protocol.is_work(timer) && of(timer)
         }))
     }
 

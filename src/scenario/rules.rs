@@ -192,7 +192,10 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
         match self.protocol.rules() {
             Some(rules) => rules.is_held_back(assumption, timer),
-            None => (self.patience[assumption].of)(timer) && self.lie_in(timer).is_none(),
+            None => {
+                let is_timeout = self.lie_in(timer).is_none() && !self.protocol.is_work(timer);
+                is_timeout && (self.patience[assumption].of)(timer)
+            }
         }
     }
 
