@@ -237,7 +237,8 @@ impl Protocol for Alone {
 
 /// All that an exploration says of a scenario, but for how it searched.
 fn told(explored: &Exploration<Alone>) -> String {
-    format!("{:#?}", Exploration { searched: Searched::default(), ..explored.clone() })
+    let (searched, evidence) = Default::default();
+    format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
 
 /// Nodes that count on their own; one must not count to two once another has counted.
@@ -376,7 +377,7 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
             let printed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let printed = report(model, &request, &printed);
             // Whether a run recovers is told by exact states alone.
-            if exact.verdict.to_string().contains("; after faults stop: ") {
+            if !exact.recovers.is_empty() {
                 assert_eq!((printed.verdict.exit_code(), &printed.goals), (3, &exact.goals));
             } else {
                 assert_eq!(essence(&printed), essence(&exact), "{name}");

@@ -16,7 +16,9 @@ use crate::explain::{Moment, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
+use crate::protocol::mail::Links;
 use crate::protocol::shared::Shared;
+use crate::protocol::step::Act;
 use crate::protocol::step::Step;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Scope, Violation};
@@ -285,7 +287,11 @@ impl Play {
     }
 
     /// A file of these steps, if the protocol has files.
-    fn file(&self, steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
+    fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
+        // A run that does not recover shows its losses. On set links they change nothing, and files have none.
+        if self.scenario.links == Links::Set {
+            steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
+        }
         let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
         let file = Counterexample::new(&self.scenario, steps, violation, by, minimality);
         self.scenario.protocol.has_files().then(|| file.text())

@@ -21,6 +21,7 @@ mod shorter;
 pub(crate) mod standing;
 mod steps;
 mod system;
+mod targets;
 mod windows;
 
 pub use run::ShrunkRun;

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::explore::{Limits, explore};
+use crate::scenario::Lane;
 use crate::scenario::budget::{Faults, Firing};
 use crate::scenario::invariant::Violation;
-use crate::scenario::{Lane, To};
 use crate::shrink::fit::same_kind;
+use crate::shrink::targets::Targets;
 use crate::shrink::{Minimality, TraceShrinker};
 use crate::system::starts::{starts_in, starts_in_at_most};
 use crate::system::untyped::{
@@ -60,6 +61,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let mut faults = Faults::NONE;
     let mut timers: BTreeMap<&Value, u16> = BTreeMap::new();
     let mut lanes: Vec<Lane<AnyProtocol>> = Vec::new();
+    let targets = Targets::of(scenario, trace);
     let mut ticks = vec![0_u64; scenario.nodes];
     // A trace may be longer than a budget can count: then that budget is as large as it gets.
     let count = |spent: &mut u16| *spent = spent.saturating_add(1);
@@ -80,7 +82,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
                 while lanes.len() <= lane {
                     lanes.push(Lane { inputs: Vec::new() });
                 }
-                let to = bound_to(scenario, lane, input);
+                let to = targets.get(*client, input, step.node);
                 lanes[lane].inputs.push((to, input.clone()));
             }
         }
@@ -101,10 +103,4 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     bounded.lanes = lanes;
     bounded.clocks.until = ticks.into_iter().max().unwrap_or(0);
     bounded
-}
-
-/// Where the scenario's lanes let that input go; anywhere if they do not have it.
-fn bound_to(scenario: &AnyScenario, lane: usize, input: &Value) -> To {
-    let inputs = scenario.lanes.get(lane).map(|lane| &lane.inputs[..]).unwrap_or(&[]);
-    inputs.iter().find(|(_, listed)| listed == input).map_or(To::Any, |(to, _)| *to)
 }

@@ -3,7 +3,6 @@
 use serde::Serialize;
 
 use crate::random::{Purpose, below, stream};
-use crate::scenario::To;
 use crate::scenario::budget::{Faults, Ledger};
 use crate::scenario::invariant::Violation;
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
@@ -89,18 +88,6 @@ fn stays_within_boundary(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
 /// depth: after a refactoring, the same bug may take more steps.
 pub(crate) fn around(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
     let mut bounded = within_budget_of(scenario, trace);
-    // A simulated client may have sent an input to another node than the client script does.
-    let mut given = vec![0; bounded.lanes.len()];
-    for step in trace {
-        if let AnyAct::Input { client, .. } = step.act {
-            let client = usize::from(client.0);
-            let (to, _) = &mut bounded.lanes[client].inputs[given[client]];
-            given[client] += 1;
-            if !to.admits(step.node) {
-                *to = To::Any;
-            }
-        }
-    }
     // The scenario's own rules still apply, unless they would exclude the trace.
     for rule in &scenario.timers {
         bounded.timers.push(rule.clone());

@@ -5,6 +5,7 @@ use proptest::strategy::ValueTree;
 use crate::observer::LooksOnly;
 use crate::protocol::NodeId;
 use crate::shrink::fit::same_kind;
+use crate::shrink::targets::Targets;
 use crate::shrink::{Failing, Origin, Shrinker, TraceShrinker};
 use crate::simulate::{Campaign, Failure, PlanTree, record, simulate};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -49,8 +50,9 @@ impl Failing for Vec<AnyStep> {
             return false;
         }
         let stay = |set: &u32| set.count_ones() as usize == smaller.nodes;
+        let targets = Targets::of(&work.scenario, &work.failing);
         (0..1_u32 << all).filter(stay).any(|set| {
-            let steps = among(&work.failing, set);
+            let steps = among(&work.failing, set, &targets);
             !work.spent() && work.attempt(smaller, &steps)
         })
     }
@@ -65,11 +67,16 @@ impl Failing for Vec<AnyStep> {
 }
 
 /// The steps at the nodes in the set and between them, with the nodes numbered anew.
-fn among(steps: &[AnyStep], set: u32) -> Vec<AnyStep> {
+fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
     let stays = |node: NodeId| set & (1 << node.0) != 0;
     let anew = |node: NodeId| NodeId((set & ((1 << node.0) - 1)).count_ones() as u8);
     let mut kept = Vec::new();
     for step in steps.iter().filter(|step| stays(step.node)) {
+        if let AnyAct::Input { client, input } = &step.act
+            && !targets.get(*client, input, step.node).admits(anew(step.node))
+        {
+            continue;
+        }
         let mut step = step.clone();
         step.node = anew(step.node);
         match &mut step.act {

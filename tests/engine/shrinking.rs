@@ -263,3 +263,52 @@ fn a_vote_cast_twice_among_five_is_told_with_three() {
     let agrees = told.file.contains(r#""nodes": 3,"#) && told.file.contains(r#""nodes":3"#);
     assert!(agrees, "the file says three, too: {}", told.file);
 }
+
+/// Node 1 takes requests and passes them on, and node 0 must not see a third. Node 0 would count its own too.
+#[splitbrain::data(Saved)]
+struct Relay;
+
+impl splitbrain::Protocol for Relay {
+    type State = u8;
+    type Message = ();
+    type Timer = splitbrain::Nothing;
+    type Input = u32;
+    type Event = splitbrain::Nothing;
+
+    fn start(&self, _: &mut splitbrain::Outbox<Self>) -> u8 {
+        0
+    }
+
+    fn on_input(&self, seen: &mut u8, _: u32, out: &mut splitbrain::Outbox<Self>) {
+        match out.me().0 {
+            0 => *seen += 1,
+            _ => out.send(splitbrain::NodeId(0), ()),
+        }
+    }
+
+    fn on_message(
+        &self,
+        seen: &mut u8,
+        _: splitbrain::NodeId,
+        (): (),
+        _: &mut splitbrain::Outbox<Self>,
+    ) {
+        *seen += 1;
+    }
+}
+
+#[test]
+fn a_shrunk_trace_sends_requests_only_where_clients_do() {
+    use splitbrain::{Act, Invariant, NodeId, Scenario, To, broken};
+    let requests = splitbrain::simulate::Storm::default()
+        .clients(1, |_, _, number| Some((To::Node(NodeId(1)), number)));
+    let few = Invariant::<Relay>::node("few", "At most two.", |_, _, node| {
+        if node.state > 2 { broken("three") } else { Ok(()) }
+    });
+    let mut scenario = Scenario::new("relay", Relay, 3).storm(requests).invariant(few);
+    scenario.least_nodes = 1;
+    let checked = scenario.simulate(20, 1);
+    let steps = &checked.assert_violates("few").steps;
+    let inputs = steps.iter().filter(|step| matches!(step.act, Act::Input { .. }));
+    assert_eq!(inputs.map(|step| step.node).collect::<Vec<_>>(), [NodeId(1); 3], "{steps:?}");
+}

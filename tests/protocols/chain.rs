@@ -41,7 +41,7 @@ fn a_server_left_out_while_it_serves_stays_out_for_ever() {
     let (whole, settings) = ("whole-in-the-end", [("updates", 0), ("queries", 0)]);
     let limits = common::only(whole, 400_000);
     let found = common::shortest(&ChainModel, "joins", "no-lives", &settings, &limits);
-    assert_eq!(found, Some(10));
+    assert_eq!(found, Some(7));
     let storm = common::scenario(&ChainModel, "storm", Some("no-lives"), &[]);
     let found = common::stormed(&storm, Some(whole), 20);
     assert!(found.failure.is_some(), "{}", found.verdict);

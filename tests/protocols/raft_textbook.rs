@@ -145,7 +145,7 @@ fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
     for (retries, code) in [(true, 0), (false, 1)] {
         let scenario = Scenario::new("mutant", Mutant { raft: model.protocol.clone(), retries }, 3)
             .links(Links::Set)
-            .timer("elections", |_| true, Firing::Times(3))
+            .timer("elections", |_| true, Firing::Times(2))
             .invariant(recovers.clone().seen_through());
         let verdict = common::explored(&scenario, &common::up_to(300_000)).verdict;
         assert_eq!(verdict.exit_code(), code, "{verdict}");

@@ -28,7 +28,10 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
     assert_eq!(fast.verdict, plain.verdict);
     let found = |explored: &Exploration<P>| {
-        let traces = explored.found.iter().map(|found| found.trace.len()).collect::<Vec<_>>();
+        // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
+        let ends =
+            explored.found.iter().filter(|_| !fast.verdict.to_string().contains(" for ever "));
+        let traces = ends.map(|found| found.trace.len()).collect::<Vec<_>>();
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
     assert_eq!(found(&search(false, 0)), found(&fast));

@@ -260,8 +260,13 @@ fn books_of_the_first_release_open_and_say_what_they_came_to() {
         // It is gone on with.
         ("simulated: holds", 0),
     ];
-    assert_eq!(asked.lines().count(), since.len());
-    for (asked, (words, code)) in asked.lines().zip(since) {
+    let (merge, asked): (Vec<&str>, Vec<&str>) =
+        asked.lines().partition(|it| it.contains("--merge"));
+    let merge = merge[0].replace("paxos-shard", &kept.join("paxos-shard").display().to_string());
+    let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
+    assert!(code == 0 && out.contains("covered       20 runs"), "{out}{err}");
+    assert_eq!(asked.len(), since.len());
+    for (asked, (words, code)) in asked.into_iter().zip(since) {
         let (command, name) = asked.rsplit_once(' ').expect("a file");
         let books = std::fs::read_to_string(kept.join(name)).expect("books");
         std::fs::write(folder.path().join(name), &books).expect("a copy");

@@ -41,7 +41,7 @@ impl Edge {
 
 /// A state of the main search in which faults stop.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Origin {
+pub(super) struct RecoveryOrigin {
     /// The state of this graph in which recovery then starts.
     pub(super) world: u32,
     /// Its number in the main search.
@@ -64,7 +64,7 @@ pub(super) struct Graph<'a> {
     pub(super) judged: IndexMap<Box<[u32]>, bool, FxBuildHasher>,
     pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
     /// The origins of the case that is being searched, by increasing depth.
-    pub(super) origins: Vec<Origin>,
+    pub(super) origins: Vec<RecoveryOrigin>,
     /// The states to expand, by timeouts and messages in flight, each with the steps that led to it.
     frontier: BTreeMap<(u16, usize), VecDeque<(u32, u32)>>,
     /// By state: the range of its edges, or `UNEXPANDED`.
@@ -181,7 +181,7 @@ impl<'a> Graph<'a> {
         let (mut key, known) = (self.parts.begin(world, fate), self.worlds.len());
         self.parts.flush(&mut key, |_, _| true);
         if let Some(world) = self.number(key, 0, 0).filter(|world| *world as usize >= known) {
-            self.origins.push(Origin { world, state: state as u32, depth });
+            self.origins.push(RecoveryOrigin { world, state: state as u32, depth });
         }
     }
 

@@ -23,6 +23,10 @@ pub(crate) trait Clusters: Send + Sync {
         keeps: RecordLevel,
         listener: Option<&'a mut dyn Listener>,
     ) -> Box<dyn Cluster + 'a>;
+
+    /// Returns the request of that number, if the scenario generates requests by number.
+    fn request(&self, client: ClientId, number: u32)
+    -> Option<(crate::scenario::To, super::Value)>;
 }
 
 /// A cluster that runs.

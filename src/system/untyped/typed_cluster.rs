@@ -9,10 +9,10 @@ use crate::protocol::mail::Links;
 use crate::protocol::node::{Node, Occurrence, Panicked, asked, caught, in_system, mistaken};
 use crate::protocol::shared::Shared;
 use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
 use crate::random::{Purpose, stream};
-use crate::scenario::Scenario;
 use crate::scenario::invariant::{Goal, Sign, Violation, Watch};
+use crate::scenario::{Scenario, To};
 use crate::system::checks::Checks;
 use crate::system::monitors::{Audience, Shown};
 use crate::system::situation::{Look, first_watches, violations_of};
@@ -22,7 +22,7 @@ use crate::system::untyped::numbered_cluster::{
     RecordLevel, Since, StepOutput, StepResult,
 };
 use crate::system::untyped::scenario::{untyped_steps, untyped_world};
-use crate::system::untyped::{AnyScenario, AnyWorld};
+use crate::system::untyped::{AnyScenario, AnyWorld, Value};
 
 /// Begins clusters of a scenario, with its values and functions.
 pub(super) struct TypedClusters<P: Protocol>(pub(super) Scenario<P>);
@@ -36,6 +36,11 @@ impl<P: Protocol> Clusters for TypedClusters<P> {
         listener: Option<&'a mut dyn Listener>,
     ) -> Box<dyn Cluster + 'a> {
         Box::new(TypedCluster::begin(&self.0, streams, only, keeps, listener))
+    }
+
+    fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)> {
+        let (to, input) = self.0.storm.request?(&self.0.protocol, client, number)?;
+        Some((to, Value::of(input)))
     }
 }
 

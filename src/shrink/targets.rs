@@ -1,0 +1,55 @@
+//! The nodes to which the requests of a trace may be sent. A trace does not record them, and a smaller trace
+//! must not send a request where no client would.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::protocol::{ClientId, NodeId};
+use crate::scenario::To;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
+
+/// A shrunk trace lacks most requests of its run, so this many more than it has are generated.
+const MARGIN: usize = 2_000;
+
+/// The targets that the scenario gives to the requests of a trace.
+pub(super) struct Targets(BTreeMap<(ClientId, Value), Vec<To>>);
+
+impl Targets {
+    pub(super) fn of(scenario: &AnyScenario, trace: &[AnyStep]) -> Targets {
+        let mut known: BTreeMap<(ClientId, Value), Vec<To>> = BTreeMap::new();
+        for (lane, client) in scenario.lanes.iter().zip(0..) {
+            for (to, input) in &lane.inputs {
+                known.entry((ClientId(client), input.clone())).or_default().push(*to);
+            }
+        }
+        let mut missing: BTreeMap<ClientId, BTreeSet<&Value>> = BTreeMap::new();
+        for step in trace {
+            if let AnyAct::Input { client, input } = &step.act
+                && !known.contains_key(&(*client, input.clone()))
+            {
+                missing.entry(*client).or_default().insert(input);
+            }
+        }
+        if missing.is_empty() || scenario.storm.request.is_none() {
+            return Targets(known);
+        }
+        let clusters = scenario.protocol.clusters(scenario);
+        for (client, mut inputs) in missing {
+            let numbers = 0..(trace.len() + MARGIN) as u32;
+            for (to, input) in numbers.map_while(|number| clusters.request(client, number)) {
+                if inputs.remove(&input) {
+                    known.insert((client, input), vec![to]);
+                }
+                if inputs.is_empty() {
+                    break;
+                }
+            }
+        }
+        Targets(known)
+    }
+
+    /// Returns the target of a request that was sent to `node`. If it is not known, that node is the only one.
+    pub(super) fn get(&self, client: ClientId, input: &Value, node: NodeId) -> To {
+        let known = self.0.get(&(client, input.clone())).into_iter().flatten();
+        known.copied().find(|to| to.admits(node)).unwrap_or(To::Node(node))
+    }
+}
