@@ -17,6 +17,10 @@ use crate::sleeps::{RESUME, WORK, up_to};
 use crate::tasks::SPINS;
 use crate::watch;
 
+/// What searches and simulations both assume.
+const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that a \
+                           node gets no input before it first asks for one";
+
 /// A service as a protocol.
 ///
 /// `orders`, `delays` and `preemptions` bound a search, and its verdict prints them. A simulation
@@ -203,7 +207,7 @@ fn say<S: Service>(said: &[Said<S>], out: &mut Outbox<Async<S>>) {
     }
 }
 
-/// Returns the bounds and assumptions of a search, in words.
+/// Returns the bounds of a search, in words.
 fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bool) -> String {
     let at_most = |n, what| format!("at most {n} {what}{}", if n == 1 { "" } else { "s" });
     let mut parts = vec!["one order of tasks and `select!` branches".to_string()];
@@ -229,11 +233,13 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
             at_most(n, "preemption")
         ),
     });
+    if preemptions == 0 {
+        parts.push("no message while no task awaits one or has ever peeked for one".to_string());
+    }
     parts.push(format!("at most {SPINS} polls between two events"));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("one sequence of random numbers".to_string());
     parts.push("a node's clock says what its own sleeps took".to_string());
-    parts.push("assuming that tasks do not run in parallel".to_string());
     parts.join("; ")
 }
 
@@ -279,7 +285,7 @@ impl<S: Service> Protocol for Async<S> {
         process.takes_inputs()
     }
 
-    /// A message stays in flight until a task awaits one, or the node pauses.
+    /// A message stays in flight until a task awaits one or has peeked for one, or the node pauses.
     fn defers(&self, _: NodeId, process: &Process<S>, _: NodeId, _: &S::Message) -> bool {
         !process.takes_messages()
     }
@@ -293,6 +299,19 @@ impl<S: Service> Protocol for Async<S> {
             format!("; assuming that nodes go on alike which answered {many} questions alike")
         });
         Some(in_words(self.bounds(), self.crash_points) + &merged)
+    }
+
+    fn assumes(&self) -> Option<String> {
+        Some(ASSUMPTIONS.to_string())
+    }
+
+    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
+        if (self.bounds(), self.crash_points) == (saved.bounds(), saved.crash_points) {
+            return Some(self.clone());
+        }
+        // What merging has learned holds only for the scheduler that it was learned with.
+        let alike = self.alike.questions().map_or_else(Alike::default, |_| Alike::asking());
+        Some(Async { service: self.service.clone(), alike, ..saved.clone() })
     }
 
     fn learns(&self) -> Option<bool> {

@@ -19,6 +19,10 @@ pub(crate) const DELAY_POINTS: u32 = 8;
 /// let a long step get far before that happens.
 const RARITIES: [u64; 8] = [1, 2, 2, 4, 8, 16, 64, 512];
 
+/// The most that the timers of a simulated node are late. tokio rounds a deadline up to a whole
+/// millisecond, and its thread may sleep for another.
+const MOST_LATENESS: Duration = Duration::from_millis(2);
+
 /// The scheduling fields of [`Async`](crate::Async).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(crate) struct Bounds {
@@ -61,6 +65,8 @@ pub(crate) struct Schedule {
     noise: u64,
     /// The step is disturbed at one opportunity in this many. It is 0 in a search.
     rarity: u64,
+    /// How late every timer of the node fires. Its first step decides that, and it is zero in a search.
+    lateness: Option<Duration>,
 }
 
 /// The output function of splitmix64.
@@ -93,6 +99,14 @@ impl Schedule {
             let seed = u64::from(self.sample(1 << 12));
             (self.noise, self.rarity) = (mix(seed + 1), RARITIES[seed as usize % RARITIES.len()]);
         }
+        let micros = mix(self.noise) % MOST_LATENESS.as_micros() as u64;
+        self.lateness.get_or_insert(Duration::from_micros(micros));
+    }
+
+    /// Returns how long after its deadline a timer fires in a simulation. All timers of a node are
+    /// equally late, so they keep their order, and a chain of sleeps drifts as it does on tokio.
+    pub(crate) fn lateness(&self) -> Duration {
+        self.lateness.unwrap_or_default()
     }
 
     /// Ends the step, and returns the script that repeats it.

@@ -210,21 +210,29 @@ impl<T> Inbox<T> {
 }
 
 /// Counts a task that waits at an inbox, until it is dropped.
-struct Listens(Arc<Shared>, usize);
+struct Listens {
+    node: Arc<Shared>,
+    kind: usize,
+    /// The step in which it began to wait.
+    since: u64,
+}
 
 impl Listens {
     fn begin(node: Arc<Shared>, kind: usize) -> Listens {
-        {
+        let since = {
             let inner = &mut *node.inner();
             inner.listens[kind] += 1;
             inner.has_listened[kind] = true;
-        }
-        Listens(node, kind)
+            inner.sleeps.now().step
+        };
+        Listens { node, kind, since }
     }
 }
 
 impl Drop for Listens {
     fn drop(&mut self) {
-        self.0.inner().listens[self.1] -= 1;
+        let inner = &mut *self.node.inner();
+        inner.listens[self.kind] -= 1;
+        inner.has_peeked[self.kind] |= self.since == inner.sleeps.now().step;
     }
 }

@@ -61,6 +61,8 @@ pub(crate) struct Inner {
     pub(crate) listens: [usize; 2],
     /// Whether a task has ever asked for a message, and for an input.
     pub(crate) has_listened: [bool; 2],
+    /// Whether a task has asked for a message, and for an input, and given up within the same step.
+    pub(crate) has_peeked: [bool; 2],
     /// Whether the current poll has called `yield_now`.
     pub(crate) has_yielded: bool,
     /// The wakers of the sleeps of length zero that end in the next step.

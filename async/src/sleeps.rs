@@ -71,7 +71,7 @@ struct Sleep {
     length: Duration,
     /// Later steps, each with the most time that can be left from then on.
     left: Vec<(u64, Duration)>,
-    /// The deadline in the time of a simulation.
+    /// When it fires, in the time of a simulation.
     rings: Option<Duration>,
     number: u64,
     waker: Option<Waker>,
@@ -157,7 +157,7 @@ impl Sleeps {
     }
 
     /// Starts a sleep, or restarts the one at `place`, and returns its place. `moment` is the time
-    /// of a simulation.
+    /// of a simulation, plus the lateness of the node's timers.
     pub(crate) fn start(
         &mut self,
         place: Option<usize>,

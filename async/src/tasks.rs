@@ -341,9 +341,12 @@ impl Tasks {
     /// Returns whether a message, and an input, can reach the node now.
     pub(crate) fn listen(&self) -> [bool; 2] {
         let inner = self.shared.inner();
-        // A task that is about to run may find something in an inbox without having waited there.
-        let [messages, inputs] = [0, 1]
-            .map(|kind| inner.listens[kind] > 0 || self.are_paused() && inner.has_listened[kind]);
+        // A task may find something in an inbox without having waited there: if it is about to run,
+        // or if it only ever peeks.
+        let [messages, inputs] = [0, 1].map(|kind| {
+            let peeks = inner.has_peeked[kind] && !self.is_v1 && !self.have_ended();
+            inner.listens[kind] > 0 || peeks || self.are_paused() && inner.has_listened[kind]
+        });
         [messages || matches!(self.pause, Some(Pause::Preempted)), inputs]
     }
 

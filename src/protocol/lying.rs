@@ -235,6 +235,15 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         self.honest.leaves_out()
     }
 
+    fn assumes(&self) -> Option<String> {
+        self.honest.assumes()
+    }
+
+    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
+        let honest = self.honest.scheduled_like(&saved.honest)?;
+        Some(WithLiars { honest, liars: self.liars.clone() })
+    }
+
     fn learns(&self) -> Option<bool> {
         self.honest.learns()
     }

@@ -292,6 +292,20 @@ pub trait Protocol: Data {
         None
     }
 
+    /// Returns what every verdict on the protocol assumes, also that of a simulation. It is printed
+    /// after the word "assuming".
+    fn assumes(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the choices
+    /// in a trace of `saved` their meaning. Returns `None` if the protocol has no scheduler.
+    #[doc(hidden)]
+    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
+        let _ = saved;
+        None
+    }
+
     /// Whether it has found out, since it was last asked, that it took different states for equal
     /// ones: a search then begins anew. `None` if it never takes any for equal that are not.
     #[doc(hidden)]

@@ -6,9 +6,11 @@ use std::time::Duration;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Limits, explore};
 use crate::observer::{LooksOnly, Observer};
+use crate::protocol::Protocol;
+use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::shrink::Standing;
-use crate::shrink::standing::{around, contains, is_led_to, walk_near};
+use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
 use crate::simulate::{Campaign, Rerun, simulate};
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
@@ -30,12 +32,13 @@ const MOST_WALKS: u64 = 1_000;
 /// 1. The whole scenario is searched.
 /// 2. The saved trace may lie outside that search: it may have other nodes, or more requests, timeouts or
 ///    faults. Then, or if the first search did not end, every schedule is searched that spends no more of
-///    these than the trace did.
+///    these than the trace did. An async service gets the scheduler and the bounds of the file there.
 /// 3. If a search did not end, random walks near the trace are sampled.
 /// 4. If a simulation found the violation, the scenario is simulated with the same seed, for 20 times
 ///    the runs that it took then: at least 1,000 and at most 100,000.
 ///
-/// The violation is fixed only if the searches end. Otherwise the result is a sample, and inconclusive
+/// The violation is fixed only if the searches end, and if the trace does not depend on a
+/// [sample](crate::Outbox::sample) that no search takes. Otherwise the result is a sample, and inconclusive
 /// unless you [accept](Recheck::accept_sample) it. A stalled run has no steps to search, so it can only be
 /// sampled: its plan is repeated with 100 other random streams, followed by step 4.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -87,6 +90,21 @@ pub(crate) fn recheck(
 ) -> (Option<Standing>, Evidence) {
     let unchecked =
         |why| Evidence { omitted: vec![Omission::Unchecked(why)], ..Evidence::default() };
+    // The choices in a file mean what they meant to the scheduler that saved it.
+    let rescheduled =
+        with_scheduler_of(file, restored).filter(|_| !matches!(replay, Replay::Breaks { .. }));
+    let again = rescheduled.as_ref().map(|scenario| file.replay(scenario));
+    if let Some(Replay::Breaks { steps, violation }) = again {
+        let reason = declared.in_names(&violation.reason);
+        let covered =
+            format!("it still breaks `{}` with the file's scheduler", violation.invariant);
+        let steps = steps.saturating_sub(starts_in(&file.steps));
+        let standing = Standing::StillBreaks { steps, reason: reason.clone() };
+        let violation = Some(Violation { reason, ..violation });
+        return (Some(standing), Evidence { violation, covered, ..Evidence::default() });
+    }
+    let (restored, replay) =
+        (rescheduled.as_ref().unwrap_or(restored), again.as_ref().unwrap_or(replay));
     let mut stale = None;
     match replay {
         Replay::Breaks { violation, .. } => {
@@ -139,6 +157,12 @@ pub(crate) fn recheck(
         }
         (Continue(()), _) => hunt.conclude(),
     }
+}
+
+/// Returns the scenario with the scheduler and the search bounds of the file, if those differ.
+fn with_scheduler_of(file: &Counterexample, scenario: &AnyScenario) -> Option<AnyScenario> {
+    let protocol = scenario.protocol.scheduled_like(&file.protocol)?;
+    (protocol != scenario.protocol).then(|| Scenario { protocol, ..scenario.clone() })
 }
 
 /// Returns the scenario with only the file's invariant.
@@ -210,7 +234,12 @@ impl<'a> Hunt<'a> {
             self.reached_all_but(whole.evidence.unreached);
         }
         let same_cluster = (declared.nodes, declared.links) == (restored.nodes, restored.links);
-        if self.unproved.is_some() || !same_cluster || !contains(declared, trace) {
+        let is_same = same_cluster && with_scheduler_of(file, declared).is_none();
+        if self.is_beyond_search() {
+            let why = "the trace may depend on random choices that no search makes";
+            self.unproved.get_or_insert(why.to_string());
+        }
+        if self.unproved.is_some() || !is_same || !contains(declared, trace) {
             self.is_near_trace = true;
             let mut bounded = around(restored, trace);
             if file.invariant != NO_PANIC {
@@ -236,6 +265,15 @@ impl<'a> Hunt<'a> {
             // The scenario may not be made for simulation, which ignores its budgets.
             FoundBy::Explore | FoundBy::Hand => Continue(()),
         }
+    }
+
+    /// Returns whether the trace may depend on samples. A fix can change what its steps choose, so it is
+    /// also replayed with the file's own configuration of the protocol.
+    fn is_beyond_search(&self) -> bool {
+        let Hunt { file, restored, .. } = *self;
+        file.found_by != FoundBy::Explore
+            && may_depend_on_samples(restored, &file.steps)
+            && may_depend_on_samples(&restored.clone().configured(&file.protocol), &file.steps)
     }
 
     fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<HuntEnd> {

@@ -572,6 +572,7 @@ impl<P: Protocol> Scenario<P> {
         };
         lines.extend(self.liars_in_words());
         lines.extend(self.protocol.leaves_out());
+        lines.extend(self.protocol.assumes().map(|assumed| format!("assuming {assumed}")));
         lines.extend(self.timers.iter().map(TimerRule::in_words));
         lines.extend(self.patience.iter().map(|held| format!("assuming {}", held.sentence)));
         lines.extend((!is_system).then(|| self.faults.to_string()));

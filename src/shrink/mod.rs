@@ -188,6 +188,9 @@ fn shrink_trace(
             work.stage("fault plan");
         }
         let minimality = work.shorten();
+        if matches!(minimality, Minimality::Shortest { .. }) {
+            shorter::without_samples(work);
+        }
         work.put_in_order();
         minimality
     });

@@ -7,11 +7,35 @@ use crate::scenario::budget::{Faults, Firing};
 use crate::scenario::invariant::Violation;
 use crate::scenario::{Lane, To};
 use crate::shrink::fit::same_kind;
+use crate::shrink::standing::may_depend_on_samples;
 use crate::shrink::{Minimality, TraceShrinker};
 use crate::system::starts::{starts_in, starts_in_at_most};
 use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyTimers, Value,
 };
+
+/// The most states of the search for a trace without samples.
+const UNSAMPLED_STATES: usize = 20_000;
+
+/// Replaces a shortest trace that has samples with one that a search finds, if there is one. That one
+/// shows only the choices that matter, and a search can prove later that its violation is fixed.
+pub(super) fn without_samples(work: &mut TraceShrinker<'_>) {
+    if !may_depend_on_samples(&work.scenario, &work.failing) {
+        return;
+    }
+    let mut bounded = within_budget_of(&work.scenario, &work.failing);
+    bounded.depth = Some((work.failing.len() - starts_in(&work.failing)) as u32);
+    let invariant = work.violation.invariant.clone();
+    let states = Some(work.effort.states.min(UNSAMPLED_STATES));
+    let limits = Limits { states, only: Some(invariant.clone()), ..Limits::default() };
+    let Ok(explored) = explore(&bounded, &limits, work.observer) else { return };
+    if let Some(found) = explored.found.into_iter().find(|found| found.invariant == invariant)
+        && work.breaks(&found.trace)
+    {
+        let violation = Violation { invariant, reason: found.reason };
+        (work.failing, work.violation) = (found.trace, violation);
+    }
+}
 
 /// Explores the scenario with no more budget than the trace spent, to one step less than its
 /// length. What it finds is the shortest there is; if it finds nothing, the trace is.

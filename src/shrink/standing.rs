@@ -2,13 +2,16 @@
 
 use serde::Serialize;
 
+use crate::protocol::Protocol;
+use crate::protocol::choices::Chooser;
+use crate::protocol::node::Node;
 use crate::random::{Purpose, below, stream};
 use crate::scenario::To;
 use crate::scenario::budget::{Faults, Ledger};
 use crate::scenario::invariant::Violation;
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
-use crate::system::replay::{drawn_step, replay_watching, unwatched};
+use crate::system::replay::{drawn_step, go_on, replay_watching, unwatched};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
@@ -71,6 +74,39 @@ pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
         && scenario.depth.is_none_or(|depth| steps.len() <= depth as usize)
         && steps.iter().all(&mut affordable)
         && stays_within_boundary(scenario, trace)
+}
+
+/// Returns whether the trace may depend on a [sample](crate::Outbox::sample) other than the first
+/// alternative, which no search takes.
+///
+/// A trace does not record which of its choices are samples, so only a replay can distinguish them. If the
+/// protocol samples at all, the choices of steps that no longer replay count as samples.
+pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let departs = |step: &AnyStep| step.choices.iter().any(|taken| *taken > 0);
+    let Some(last) = trace.iter().rposition(departs) else { return false };
+    let mut out = scenario.outbox();
+    let mut here = Start::of_trace(scenario, trace).here;
+    let mut samples = scenario.protocol.scheduled_like(&scenario.protocol).is_some();
+    let starts = starts_in(trace);
+    for (at, step) in trace[..=last].iter().enumerate() {
+        let replays = if at < starts {
+            out.choices.chooser = Chooser::Script(step.choices.clone());
+            let clock = scenario.first_clock(step.node);
+            Node::start(&scenario.protocol, step.node, clock, &mut out).is_ok()
+                && out.choices.taken() == step.choices
+        } else {
+            go_on(scenario, &mut here, step, &mut out).is_ok()
+        };
+        let made = &out.choices.made;
+        samples |= made.iter().any(|choice| choice.of == 0);
+        if !replays {
+            return samples;
+        }
+        if made.iter().any(|choice| choice.of == 0 && choice.taken > 0) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Returns whether the trace, as far as it still replays, takes no step from beyond the state constraint.

@@ -15,7 +15,7 @@ pub use super::instant::Instant;
 pub use super::interval::{Interval, interval, interval_at};
 use super::task::Either;
 use crate::shared::{Shared, here};
-use crate::sleeps::{Deadline, FOREVER, Moment};
+use crate::sleeps::{Deadline, FOREVER, Moment, TICK};
 use crate::tasks::Place;
 
 /// What a sleep is for, and where it was created.
@@ -41,9 +41,9 @@ pub(super) struct Alarm {
 enum State {
     /// It has this place among the node's sleeps.
     Set(usize),
-    /// Its deadline is the time of this step. On tokio it may wait for the next tick.
+    /// Its deadline is the time of this step, or within a tick before it. On tokio it may wait for the next tick.
     Empty(u64),
-    /// Its deadline had passed when it was set.
+    /// Its deadline had passed by a tick or more when it was set.
     Late,
 }
 
@@ -62,13 +62,16 @@ impl Alarm {
             let now = inner.sleeps.now();
             let length = deadline.and_then(|deadline| match deadline {
                 Deadline::After(length) | Deadline::Work(length) => Some(length),
-                Deadline::At(ends, _) => ends.checked_sub(now.clock),
+                // tokio rounds a deadline up to a tick, so one that has just passed may still wait.
+                Deadline::At(ends, _) => {
+                    (now.clock.saturating_sub(ends) < TICK).then(|| ends.saturating_sub(now.clock))
+                }
             });
             self.state = match deadline.zip(length) {
                 None => State::Late,
                 Some((_, Duration::ZERO)) => State::Empty(now.step),
                 Some((deadline, _)) => {
-                    let moment = inner.schedule.moment();
+                    let moment = inner.schedule.moment().map(|at| at + inner.schedule.lateness());
                     self.state = State::Set(inner.sleeps.start(place, deadline, moment, self.of));
                     return;
                 }
@@ -116,6 +119,8 @@ struct Timed {
     created: (Moment, Option<Duration>, Duration),
     /// Computed on demand for a relative sleep, because a trace records each read of the clock.
     deadline: OnceLock<Instant>,
+    /// Whether it has been polled or reset. Until then tokio's timer does not know it.
+    is_registered: bool,
 }
 
 impl Timed {
@@ -125,7 +130,7 @@ impl Timed {
             (inner.sleeps.now(), inner.schedule.moment(), span.min(FOREVER))
         };
         let alarm = Alarm::new(node, Deadline::After(span), of);
-        Timed { alarm, created, deadline: OnceLock::new() }
+        Timed { alarm, created, deadline: OnceLock::new(), is_registered: false }
     }
 
     fn reset(&mut self, deadline: Instant) {
@@ -189,14 +194,18 @@ impl Sleep {
     /// Changes the deadline, even if the sleep has completed.
     pub fn reset(mut self: Pin<&mut Self>, deadline: Instant) {
         match &mut self.0 {
-            Either::Checked(timed) => timed.reset(deadline),
+            Either::Checked(timed) => {
+                timed.is_registered = true;
+                timed.reset(deadline);
+            }
             Either::Real(sleep) => sleep.as_mut().reset(deadline.into_std().into()),
         }
     }
 
-    /// Returns whether it has elapsed.
+    /// Returns whether it has elapsed. As on tokio, that is `false` until it is polled or reset.
     pub fn is_elapsed(&self) -> bool {
         match &self.0 {
+            Either::Checked(Timed { is_registered: false, .. }) => false,
             Either::Checked(Timed { alarm, .. }) => match alarm.state {
                 State::Set(place) => alarm.node.inner().sleeps.has_ended(place),
                 State::Empty(_) | State::Late => true,
@@ -210,7 +219,10 @@ impl Future for Sleep {
     type Output = ();
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         match &mut self.0 {
-            Either::Checked(timed) => Pin::new(&mut timed.alarm).poll(context),
+            Either::Checked(timed) => {
+                timed.is_registered = true;
+                Pin::new(&mut timed.alarm).poll(context)
+            }
             Either::Real(sleep) => sleep.as_mut().poll(context),
         }
     }

@@ -4,8 +4,9 @@ use std::future::pending;
 use std::process::Command;
 
 use splitbrain::settings::NO_PANIC;
-use splitbrain::{Firing, Invariant, NodeId, Nothing, Scenario, broken, data};
-use splitbrain_async::tokio::sync::oneshot;
+use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::{Firing, Invariant, NodeId, Nothing, Scenario, Verdict, broken, data};
+use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};
 use splitbrain_async::{Async, Net, Service};
@@ -19,6 +20,9 @@ enum Worker {
     YieldsForever,
     DeadlocksUnderAnEndlessTimeout,
     NeverAwaits,
+    /// Yields forever while another task awaits a message.
+    AlwaysWorks,
+    SendsWithTimeout,
 }
 
 impl Service for Worker {
@@ -56,6 +60,16 @@ impl Service for Worker {
                 let (_sender, receiver) = oneshot::channel::<()>();
                 let _ = timeout(Duration::MAX, receiver).await;
             }
+            Worker::AlwaysWorks => {
+                spawn(async move { net.recv().await });
+                loop {
+                    yield_now().await;
+                }
+            }
+            Worker::SendsWithTimeout => {
+                let (sender, _receiver) = mpsc::channel(1);
+                let _ = sender.send_timeout((), Duration::from_secs(1)).await;
+            }
             Worker::NeverAwaits => {
                 spawn(async { std::thread::sleep(Duration::MAX) });
                 pending().await
@@ -81,6 +95,29 @@ fn a_paused_node_is_not_quiescent() {
     scenario.simulate(200, 1).assert_holds();
     scenario.protocol.preemptions = 1;
     scenario.explore().assert_holds();
+}
+
+#[test]
+fn a_simulation_that_never_checks_a_quiet_invariant_is_vacuous() {
+    let storm = Storm::default().kinds(FaultKinds::NONE);
+    let verdict = finishes(Worker::AlwaysWorks).storm(storm).simulate(1, 1).verdict.clone();
+    assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
+}
+
+#[test]
+fn a_simulation_prints_its_assumptions() {
+    let printed = scenario(Worker::Pauses).runs_in_words().join("; ");
+    assert!(
+        printed.contains("tasks do not run in parallel, that a poll takes no time"),
+        "{printed}"
+    );
+    assert!(!printed.contains("preemption"), "{printed}");
+}
+
+#[test]
+fn send_timeout_is_reported_because_it_needs_the_real_runtime() {
+    let explored = scenario(Worker::SendsWithTimeout).explore();
+    assert!(explored.assert_violates(NO_PANIC).reason.contains("there is no reactor running"));
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod merging;
 mod mistakes;
 mod order;
 mod real;
+mod recheck;
 mod saved;
 mod slips;
 mod tasks;

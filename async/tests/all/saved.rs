@@ -103,6 +103,15 @@ fn old_counterexamples_still_replay() {
 }
 
 #[test]
+#[should_panic = "still breaks `succeeds` with the file's scheduler"]
+fn an_old_counterexample_that_needs_other_orders_is_not_fixed() {
+    let only = tempfile::tempdir().unwrap();
+    let name = "schedules-explored.json";
+    std::fs::copy(folder("programs").join(name), only.path().join(name)).unwrap();
+    assert_fixed(only.path(), &[scenario(Program::Schedules)]);
+}
+
+#[test]
 fn an_old_counterexample_that_tokio_cannot_produce_says_so() {
     for (name, program, reason) in [
         ("short-sleep.json", Program::ShortSleep, "cannot end before the sleep at saved.rs:"),

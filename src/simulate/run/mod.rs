@@ -91,6 +91,8 @@ pub(in crate::simulate) struct Run<'a> {
     only: Option<&'a str>,
     /// Whether something looks at messages on their way.
     pub(in crate::simulate) keeps_mail: bool,
+    /// Whether the scenario has an [`Invariant::quiet`](crate::Invariant::quiet).
+    checks_quiet: bool,
     /// What the last step said.
     pub(in crate::simulate) said: StepOutput,
     pub(in crate::simulate) places: Vec<RunNode>,
@@ -171,6 +173,7 @@ impl<'a> Run<'a> {
             plan,
             only,
             keeps_mail: scenario.looks_at_mail(),
+            checks_quiet: scenario.has_invariant_on("quiet"),
             said: StepOutput {
                 reached: vec![false; scenario.goals.len() + usize::from(storm.progress.is_some())],
                 counts: vec![0; storm.counts.len()],
@@ -459,7 +462,8 @@ impl<'a> Run<'a> {
     #[inline]
     fn note_quiet(&mut self, quiet: bool) {
         if quiet {
-            self.outcome.quiet += 1;
+            // The invariant is skipped while a node works, so such a state must not count as checked.
+            self.outcome.quiet += u64::from(!(self.checks_quiet && self.cluster.is_working()));
             self.outcome.came_to_rest |= self.outcome.tally.delivered > 0;
         }
     }

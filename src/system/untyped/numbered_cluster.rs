@@ -84,6 +84,9 @@ pub(crate) trait Cluster {
     /// Whether that timer of that node is a lie.
     fn is_lie(&self, me: NodeId, timer: u32) -> bool;
 
+    /// Returns whether a node has a timer that [continues work](crate::Protocol::is_work).
+    fn is_working(&self) -> bool;
+
     /// Frees the numbers of a node's timers that are done.
     fn forget(&mut self, me: NodeId, is_done: &dyn Fn(u32) -> bool);
 

@@ -50,6 +50,8 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn learns(&self) -> Option<bool>;
     fn leaves_out(&self) -> Option<String>;
+    fn assumes(&self) -> Option<String>;
+    fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
     fn liars(&self) -> Option<&dyn Liars<AnyProtocol>>;
 
@@ -162,6 +164,14 @@ impl Protocol for AnyProtocol {
 
     fn leaves_out(&self) -> Option<String> {
         self.0.leaves_out()
+    }
+
+    fn assumes(&self) -> Option<String> {
+        self.0.assumes()
+    }
+
+    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
+        self.0.scheduled_like(saved)
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {

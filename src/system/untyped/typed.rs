@@ -183,6 +183,16 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.leaves_out()
     }
 
+    fn assumes(&self) -> Option<String> {
+        self.scenario.protocol.assumes()
+    }
+
+    fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol> {
+        let protocol = self.scenario.protocol.scheduled_like(Embeds::<P>::inner(saved))?;
+        let scenario = Scenario { protocol, ..self.scenario.clone() };
+        Some(AnyProtocol(Arc::new(Typed { scenario, files: self.files.clone() })))
+    }
+
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>> {
         self.scenario.protocol.as_transitions().map(|_| self as &dyn Steps<AnyProtocol>)
     }

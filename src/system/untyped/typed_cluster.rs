@@ -528,6 +528,11 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         self.scenario.lie_in(self.timers[me.index()].name(timer)).is_some()
     }
 
+    fn is_working(&self) -> bool {
+        let mut timers = self.world.nodes.iter().flat_map(|node| &node.timers);
+        timers.any(|(timer, _)| self.scenario.protocol.is_work(timer))
+    }
+
     fn forget(&mut self, me: NodeId, is_done: &dyn Fn(u32) -> bool) {
         self.timers[me.index()].forget(is_done);
     }

@@ -188,6 +188,18 @@ impl Case {
 use Clock::{Paused, Real};
 
 #[test]
+fn a_task_that_only_peeks_receives_messages() {
+    case("peeks", Paused, 1).has_apart_from(&["received"], &["nothing"]);
+}
+
+#[test]
+fn timers_are_as_coarse_as_on_tokio() {
+    case("chain_of_sleeps", Paused, 0).has(&["in time", "elapsed"]);
+    case("deadline_just_passed", Paused, 0).has(&["ready", "pending"]);
+    case("unpolled_sleep", Paused, 0).has(&["false true"]);
+}
+
+#[test]
 fn sleeps_end_in_the_order_of_their_deadlines() {
     case("short_sleep_after_idling", Paused, 1).has(&["in time"]);
     // In the rare orders a timer fires late, or the message is very fast or slow.

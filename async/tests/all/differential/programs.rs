@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::{JoinSet, spawn_blocking, yield_now};
-use tokio::time::{Duration, Instant, interval, sleep, timeout};
+use tokio::time::{Duration, Instant, interval, sleep, sleep_until, timeout};
 
 use super::tokio;
 use crate::differential::{Boxed, Inbox};
@@ -56,6 +56,46 @@ async fn timer_order(inbox: Inbox) -> String {
     log.put("long");
     ticks.await.unwrap();
     log.all()
+}
+
+/// Looks for a message after each of three sleeps, and never waits for one.
+async fn peeks(inbox: Inbox) -> String {
+    for _ in 0..3 {
+        sleep(ms(200)).await;
+        tokio::select! {
+            biased;
+            () = inbox.recv() => return "received".to_string(),
+            () = ready(()) => {}
+        }
+    }
+    "nothing".to_string()
+}
+
+/// Each sleep takes up to a millisecond longer than it asks for.
+async fn chain_of_sleeps(_: Inbox) -> String {
+    let chain = async {
+        for _ in 0..20 {
+            sleep(Duration::from_micros(100)).await;
+        }
+    };
+    in_time(timeout(ms(15), chain).await)
+}
+
+async fn deadline_just_passed(_: Inbox) -> String {
+    sleep(ms(3)).await;
+    let passed = sleep_until(Instant::now() - Duration::from_micros(1));
+    tokio::select! {
+        biased;
+        () = passed => "ready".to_string(),
+        () = ready(()) => "pending".to_string(),
+    }
+}
+
+async fn unpolled_sleep(_: Inbox) -> String {
+    let (unpolled, mut reset) = (sleep(ms(1)), Box::pin(sleep(ms(1))));
+    reset.as_mut().reset(Instant::now() + ms(2));
+    sleep(ms(5)).await;
+    format!("{} {}", unpolled.is_elapsed(), reset.is_elapsed())
 }
 
 fn twice<T: Clone>(value: T) -> (T, T) {
@@ -292,6 +332,6 @@ pub fn named(name: &str, inbox: Inbox) -> Boxed<String> {
         blocking_timeout abort_blocking lock_race long_lock_race batch queued_message yield_spin
         empty_sleep_spin busy_timeout overtaking select_is_fair select_evaluates_in_order
         same_deadline same_deadline_sleep_first endless_timeouts endless_interval deadline
-        other_methods
+        other_methods peeks chain_of_sleeps deadline_just_passed unpolled_sleep
     )
 }

@@ -1,0 +1,90 @@
+//! `assert_fixed` on bugs that need more of the scheduler than a scenario's search has.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::{Invariant, Nothing, Observed, Scenario, To, broken, data};
+use splitbrain_async::tokio::task::{JoinSet, yield_now};
+use splitbrain_async::{Async, Net, Service};
+
+#[data(Copy, Saved)]
+enum Race {
+    /// Fails if its second task finishes first.
+    Buggy,
+    /// The same bug, with other choices.
+    Refactored,
+    /// Fails in every order.
+    Broken,
+    Fixed,
+}
+
+impl Service for Race {
+    type Message = Nothing;
+    type Input = ();
+    /// Whether it succeeded.
+    type Event = bool;
+    type Memory = ();
+
+    async fn run(self, net: Net<Race>, (): ()) {
+        net.input().await;
+        if self == Race::Refactored {
+            yield_now().await;
+            yield_now().await;
+        }
+        let order = (0..2).map(|number| async move { number }).collect::<JoinSet<_>>().join_all();
+        let is_in_order = order.await == [0, 1];
+        net.emit(self == Race::Fixed || self != Race::Broken && is_in_order);
+    }
+}
+
+fn scenario(race: Race) -> Scenario<Async<Race>> {
+    let succeeds = |(): &mut (), seen: &Observed<'_, Async<Race>>| match seen {
+        Observed::Event { event: false, .. } => broken("it failed"),
+        _ => Ok(()),
+    };
+    Async::scenario("race", race, 1).client([(To::Any, ())]).invariant(Invariant::history(
+        "succeeds",
+        "It succeeds.",
+        (),
+        succeeds,
+    ))
+}
+
+/// Calls `assert_fixed_with` on one file, and returns the message of its panic.
+fn recheck(file: &str, race: Race, effort: Recheck) -> Result<(), String> {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("race.json"), file).unwrap();
+    let assert = || assert_fixed_with(folder.path(), &[scenario(race)], effort);
+    catch_unwind(AssertUnwindSafe(assert)).map_err(|panic| *panic.downcast().unwrap())
+}
+
+#[test]
+fn a_file_is_rechecked_with_the_bounds_that_found_it() {
+    scenario(Race::Buggy).explore().assert_holds();
+    let mut wide = scenario(Race::Buggy);
+    wide.protocol.orders = 1;
+    let file = wide.explore().assert_violates("succeeds").to_json();
+    for race in [Race::Buggy, Race::Refactored] {
+        let why = recheck(&file, race, Recheck::QUICK).unwrap_err();
+        assert!(why.contains("still breaks `succeeds`"), "{why}");
+    }
+    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
+}
+
+#[test]
+fn no_search_proves_a_bug_fixed_that_only_a_simulation_can_find() {
+    let file = scenario(Race::Buggy).simulate(100, 1).assert_violates("succeeds").to_json();
+    let why = recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err();
+    assert!(why.contains("random choices that no search makes"), "{why}");
+    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK.accept_sample()), Ok(()));
+}
+
+#[test]
+fn a_simulated_trace_keeps_no_samples_that_its_bug_does_not_need() {
+    for seed in 1..=8 {
+        let simulated = scenario(Race::Broken).simulate(1, seed);
+        let file = simulated.assert_violates("succeeds");
+        assert!(file.steps.iter().flat_map(|step| &step.choices).all(|taken| *taken == 0));
+        assert_eq!(recheck(&file.to_json(), Race::Fixed, Recheck::QUICK), Ok(()));
+    }
+}
