@@ -223,6 +223,12 @@ fn keys_of(records: &[Record], keyed: Option<bool>) -> Result<Keys, Misread> {
         (None, _) if tuples() => Keys::Tuples,
         (None, _) => Keys::None,
     };
+    let mut ends = records.iter().filter(|record| keys == Keys::None && record.key.is_some());
+    if let Some(other) = ends.next().and_then(|first| ends.find(|it| it.key != first.key)) {
+        let what = "the operations end with different keys, and begin without one; write the `key` in \
+                    every invoke";
+        return Err(Misread::at(other.place, what));
+    }
     match (keyed, keys, begun.first()) {
         (Some(true), Keys::None, Some(first)) => Err(Misread::at(
             first.place,

@@ -95,3 +95,24 @@ pub(crate) fn field<'a>(map: &'a Datum, names: &[&str]) -> Option<&'a Datum> {
         found.map(|(_, value)| value)
     })
 }
+
+/// Returns an error message if `map` has one of `names` in two spellings with different values.
+pub(crate) fn spelled_once(map: &Datum, names: &[&[&str]]) -> Result<(), String> {
+    let Datum::Map(fields) = map else { return Ok(()) };
+    let mut seen: Vec<(&str, &Datum, &Datum)> = Vec::new();
+    for (key, value) in fields {
+        let Some(word) = key.word() else { continue };
+        let mut all = names.iter().copied().flatten();
+        let Some(name) = all.find(|name| is_one_of(word, &[name])) else { continue };
+        match seen.iter().find(|(other, ..)| other == name) {
+            Some((_, other, first)) if *first != value => {
+                return Err(format!(
+                    "{other} and {key} are one field, with different values; keep one"
+                ));
+            }
+            Some(_) => {}
+            None => seen.push((name, key, value)),
+        }
+    }
+    Ok(())
+}

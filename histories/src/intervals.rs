@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::datum::Datum;
-use super::function::{Function, field, is_one_of};
+use super::function::{Function, field, is_one_of, spelled_once};
 use super::record::{
     Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, process_of,
 };
@@ -19,6 +19,7 @@ const UNKNOWN: &[&str] = &["unknown", "timed-out"];
 const TIMEOUT: &[&str] = &["timeout"];
 const STATUS: &[&str] = &["status", "outcome"];
 const OK: &[&str] = &["ok", "success", "succeeded", "swapped"];
+const SWAPPED: &[&str] = &["swapped"];
 const ERROR: &[&str] = &["error", "err"];
 const EXISTS: &[&str] = &["exists", "found"];
 
@@ -70,13 +71,22 @@ impl<'a> Response<'a> {
     }
 
     fn status(&self) -> Result<Option<Type>, String> {
-        let Some(status) = self.all(STATUS).next() else { return Ok(None) };
-        match status.word().unwrap_or_default().to_ascii_lowercase().as_str() {
-            "ok" | "success" | "succeeded" | "done" | "committed" => Ok(Some(Type::Ok)),
-            "fail" | "failed" | "rejected" | "refused" | "aborted" => Ok(Some(Type::Fail)),
-            "info" | "unknown" | "error" | "timeout" | "indeterminate" => Ok(Some(Type::Info)),
-            _ => Err(format!("ok, fail or unknown as the status, found {status}")),
+        let mut first = None;
+        for status in self.all(STATUS) {
+            let kind = match status.word().unwrap_or_default().to_ascii_lowercase().as_str() {
+                "ok" | "success" | "succeeded" | "done" | "committed" => Type::Ok,
+                "fail" | "failed" | "rejected" | "refused" | "aborted" => Type::Fail,
+                "info" | "unknown" | "error" | "timeout" | "indeterminate" => Type::Info,
+                // Beside a known status it is a detail, such as an HTTP code.
+                _ if first.is_some() => continue,
+                _ => return Err(format!("ok, fail or unknown as the status, found {status}")),
+            };
+            let (other, other_kind) = *first.get_or_insert((status, kind));
+            if other_kind != kind {
+                return Err(format!("one status, found {other} and {status}"));
+            }
         }
+        Ok(first.map(|(_, kind)| kind))
     }
 }
 
@@ -98,6 +108,9 @@ impl Records {
             _ => {}
         }
         let is_conditional = function.is_conditional();
+        if response.has(SWAPPED, true)? && response.has(OK, false)? {
+            return Err("one outcome, found `swapped` true beside a false `ok` or `success`".into());
+        }
         let usage = &mut self.ok_usage;
         usage.true_elsewhere |= !is_conditional && response.has(OK, true)?;
         if response.has(OK, false)? {
@@ -156,7 +169,7 @@ impl Records {
             Some(_) => output,
             None => shared,
         };
-        self.note_unused(operation, input, output);
+        self.check_fields(operation, input, output).map_err(|what| Misread::at(place, what))?;
         let outcome = self.outcome(function, &Response { operation, output, value });
         let (kind, unchecked) = outcome.map_err(|what| missing(&what))?;
         let start = Record {
@@ -180,16 +193,23 @@ impl Records {
         if ended.is_some() { self.push(end) } else { Ok(()) }
     }
 
-    /// Records the fields of a whole operation that nothing reads.
-    fn note_unused(&mut self, operation: &Datum, input: Option<&Datum>, output: Option<&Datum>) {
+    /// Records the fields of a whole operation that nothing reads, and refuses one that appears twice.
+    fn check_fields(
+        &mut self,
+        operation: &Datum,
+        input: Option<&Datum>,
+        output: Option<&Datum>,
+    ) -> Result<(), String> {
         let request = [FUNCTION, &["key", "value"]].concat();
         let response = [UNKNOWN, TIMEOUT, STATUS, OK, ERROR, EXISTS, &["value"]].concat();
         let outer = [BEGUN, ENDED, PROCESS, &["input", "output"], &request, &response].concat();
         for (map, known) in [(Some(operation), outer), (input, request), (output, response)] {
-            let Some(Datum::Map(fields)) = map else { continue };
+            let Some(map @ Datum::Map(fields)) = map else { continue };
+            spelled_once(map, &[&known])?;
             let names = fields.iter().filter_map(|(name, _)| name.word());
             self.ignored.extend(names.filter(|name| !is_one_of(name, &known)).map(String::from));
         }
+        Ok(())
     }
 
     /// Finds the clients whose whole operations overlap. Such a name identifies no session: Go writes

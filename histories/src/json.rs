@@ -1,7 +1,9 @@
 //! Values in JSON with the places where they begin: one a line, over several lines, or in an array.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use serde::de::{self, Deserialize, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, Value};
 
@@ -50,13 +52,13 @@ pub(super) fn each(
                 false => Ok(()),
             };
         }
-        let mut values = Deserializer::from_str(rest).into_iter::<Value>();
+        let mut values = Deserializer::from_str(rest).into_iter::<Parsed>();
         match values.next() {
-            Some(Ok(value)) if has_double(&value) => {
+            Some(Ok(Parsed { has_double: true, .. })) => {
                 let text = &rest[..values.byte_offset()];
                 show(place, unrounded(text).expect("it was just read"))?;
             }
-            Some(Ok(value)) => show(place, value.into())?,
+            Some(Ok(Parsed { datum, .. })) => show(place, datum)?,
             Some(Err(error)) if error.is_eof() => {
                 let end = match rest.as_bytes()[0] {
                     b'[' => ']',
@@ -89,13 +91,82 @@ pub(super) fn each(
     }
 }
 
-/// Whether a number in it was read as a double, and so may be rounded.
-fn has_double(value: &Value) -> bool {
-    match value {
-        Value::Number(number) => number.is_f64(),
-        Value::Array(values) => values.iter().any(has_double),
-        Value::Object(fields) => fields.values().any(has_double),
-        Value::Null | Value::Bool(_) | Value::String(_) => false,
+/// A JSON value in which no object repeats a key with another value.
+struct Parsed {
+    datum: Datum,
+    /// Whether a number in it was read as a double, and so may be rounded.
+    has_double: bool,
+}
+
+impl Parsed {
+    fn exact<E>(datum: Datum) -> Result<Parsed, E> {
+        Ok(Parsed { datum, has_double: false })
+    }
+}
+
+impl<'de> Deserialize<'de> for Parsed {
+    fn deserialize<D: de::Deserializer<'de>>(parser: D) -> Result<Parsed, D::Error> {
+        parser.deserialize_any(ParsedVisitor)
+    }
+}
+
+struct ParsedVisitor;
+
+impl<'de> Visitor<'de> for ParsedVisitor {
+    type Value = Parsed;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a JSON value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Parsed, E> {
+        Parsed::exact(Datum::Nil)
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Parsed, E> {
+        Parsed::exact(Datum::Bool(value))
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Parsed, E> {
+        Parsed::exact(Datum::Int(value))
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Parsed, E> {
+        Parsed::exact(Value::from(value).into())
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Parsed, E> {
+        Ok(Parsed { datum: Value::from(value).into(), has_double: true })
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Parsed, E> {
+        Parsed::exact(Datum::Text(value.to_string()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
+        let (mut items, mut has_double) = (Vec::new(), false);
+        while let Some(item) = access.next_element::<Parsed>()? {
+            has_double |= item.has_double;
+            items.push(item.datum);
+        }
+        Ok(Parsed { datum: Datum::List(items), has_double })
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
+        let (mut fields, mut has_double) = (Vec::new(), false);
+        while let Some((key, value)) = access.next_entry::<String, Parsed>()? {
+            has_double |= value.has_double;
+            fields.push((Datum::Text(key), value.datum));
+        }
+        fields.sort();
+        fields.dedup();
+        match fields.windows(2).find(|two| two[0].0 == two[1].0) {
+            Some(two) => Err(de::Error::custom(format_args!(
+                "the key {} appears twice, with different values; keep one",
+                two[0].0
+            ))),
+            None => Ok(Parsed { datum: Datum::Map(fields), has_double }),
+        }
     }
 }
 

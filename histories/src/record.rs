@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use super::datum::Datum;
 use super::edn::Reader;
-use super::function::{Function, field, is_one_of};
+use super::function::{Function, field, is_one_of, spelled_once};
 use super::intervals::{OkUsage, is_interval};
 use super::time::moment;
 use super::{Misread, Place, json, log};
@@ -247,6 +247,7 @@ impl Records {
                 self.ignored.insert(name.to_string());
             }
         }
+        spelled_once(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(wrong)?;
         let missing = |name: &str| wrong(format!("the event has no `{name}`; {shape}"));
         let (client, value) = (field(event, PROCESS), field(event, &["value"]));
         if client.and_then(Datum::word) == Some("nemesis") {

@@ -182,6 +182,17 @@ impl Transactions {
             is_unordered: ranks.is_none(),
             skipped,
         };
+        // Either the clock of such a process stepped back, or its events are out of order in the file.
+        let mut disordered = BTreeSet::new();
+        if let Some((ranks, Some("time"))) = &ranks {
+            let mut latest = BTreeMap::new();
+            for Events { last, span, .. } in all.iter().flatten() {
+                if latest.insert(&last.process, ranks[span.0]).is_some_and(|it| it > ranks[span.0])
+                {
+                    disordered.insert(last.process.clone());
+                }
+            }
+        }
         let mut sessions = BTreeMap::new();
         for mut events in order.into_iter().filter_map(|(_, at)| all[at].take()) {
             Misread::unless(may_go_on())?;
@@ -192,8 +203,9 @@ impl Transactions {
             let rank = |at: usize| ranks.as_ref().map(|(ranks, _)| ranks[at]);
             let has_invoke = events.invoke.is_some() || last.kind == Type::Invoke;
             let position = rank(span.0).filter(|_| history.clock == Some("index"));
+            let is_session = last.is_session && !disordered.contains(&last.process);
             history.timings.push(Timing {
-                session: last.is_session.then_some((session, position.unwrap_or(span.0))),
+                session: is_session.then_some((session, position.unwrap_or(span.0))),
                 begun: rank(span.0).filter(|_| has_invoke),
                 ended: rank(span.1),
             });
@@ -295,8 +307,8 @@ impl Transactions {
         } else if level.orders_real_time() {
             lacking("real time is unknown: the invoke is missing", |it| it.begun.is_some())
         } else if level.orders_sessions() {
-            let what =
-                "sessions are unknown: the process is missing or runs several transactions at once";
+            let what = "sessions are unknown: the process is missing, runs several transactions at once, or has \
+                 times that go back";
             lacking(what, |it| it.session.is_some())
         } else {
             None

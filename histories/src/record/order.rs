@@ -11,12 +11,14 @@ use crate::time::in_units;
 const FEW: usize = 10;
 
 impl Records {
-    /// Puts the events into the order of their numbers, if all have one, else of their times.
+    /// Sorts the events by index if each has its own, and otherwise by time.
     pub fn sort(&mut self) -> Result<(), Misread> {
         let lacking = |has: fn(&Record) -> bool| {
             self.records.iter().find(|record| !has(record)).map(|record| record.place)
         };
         match (lacking(|record| record.index.is_some()), lacking(|record| record.time.is_some())) {
+            (None, None) if self.repeats_indices() => self.sort_by_time(),
+            (None, Some(_)) if self.repeats_indices() => self.indices_in_order()?,
             (None, _) => {
                 self.records.sort_by_key(|record| record.index);
                 for fault in &mut self.faults {
@@ -30,6 +32,31 @@ impl Records {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether two events have one index. Indices then number operations, or the events of each
+    /// client, and do not order the history.
+    fn repeats_indices(&self) -> bool {
+        let mut indices: Vec<i64> = self.records.iter().filter_map(|record| record.index).collect();
+        indices.sort_unstable();
+        indices.windows(2).any(|two| two[0] == two[1])
+    }
+
+    /// Refuses indices that go back, unless they repeat and times order the events instead.
+    fn indices_in_order(&self) -> Result<(), Misread> {
+        let Some((first, second)) = back(&self.records, |record| record.index.map(i128::from))
+        else {
+            return Ok(());
+        };
+        if !self.repeats_indices() {
+            return Err(disorder(first, second, "index"));
+        }
+        if self.records.iter().all(|record| record.time.is_some()) {
+            return Ok(());
+        }
+        let what = "the `index` goes back here, and indices repeat, so they do not order the events; give \
+                    each event a `time`, or remove `index` if the file is in the order of real time";
+        Err(Misread::at(second.place, what))
     }
 
     /// Sorts the events by time. Operations that touch are concurrent: at one time, starts come first.
@@ -77,8 +104,8 @@ impl Records {
                     && two[1].kind == Type::Invoke
         };
         self.records.iter().all(|one| one.time.is_some())
-            && self.records.iter().any(|one| one.index.is_none())
             && self.records.windows(2).any(is_unclear)
+            && (self.records.iter().any(|one| one.index.is_none()) || self.repeats_indices())
     }
 
     /// Returns a rank for each event that increases with real time, and the field that gave it. The order
@@ -155,9 +182,7 @@ impl Records {
     /// Refuses events that say themselves that they stand in another order than in the file. Clocks
     /// that differ a little are told of.
     pub fn in_order(&self) -> Result<Option<String>, Misread> {
-        if let Some((first, second)) = back(&self.records, |record| record.index.map(i128::from)) {
-            return Err(disorder(first, second, "index"));
-        }
+        self.indices_in_order()?;
         let times = || self.records.iter().filter_map(|record| record.time);
         let span = times().max().unwrap_or(0).saturating_sub(times().min().unwrap_or(0));
         let Some((first, second)) = back(&self.records, |record| record.time) else {

@@ -243,3 +243,54 @@ fn a_check_that_is_stopped_at_any_point_does_not_pass() {
         }
     }
 }
+
+#[track_caller]
+fn assert_refused(text: &str, options: &Options, why: &str) {
+    let error = check(text, options, &mut |_| true).expect_err(text).to_string();
+    assert!(error.contains(why), "{error}");
+}
+
+#[test]
+fn a_record_that_contradicts_itself_is_refused() {
+    let read = |fields: &str| {
+        let invoke = r#"{"process": 0, "type": "invoke", "f": "get"}"#;
+        invoke.to_string() + &invoke.replace(r#""invoke""#, &format!(r#""ok", {fields}"#))
+    };
+    let (mut options, keyed) =
+        (Options::default(), |key| read(&format!(r#""value": null, "key": {key}"#)));
+    options.object = Some(Object::Register);
+    for (text, why) in [
+        (read(r#""value": 7, "value": null"#), "\"value\" appears twice"),
+        (read(r#""value": [{"a": 1.5, "a": 2.5}]"#), "\"a\" appears twice"),
+        (read(r#""value": 7, "Value": null"#), "are one field"),
+        (wholes(&[(GET, r#""value": 7, "Value": null"#)]), "are one field"),
+        (wholes(&[(PUT, r#""status": "ok", "outcome": "fail""#)]), "one status"),
+        (wholes(&[(CAS, r#""ok": false, "swapped": true"#)]), "one outcome"),
+        (keyed(1) + &keyed(2), "different keys"),
+    ] {
+        assert_refused(&text, &options, why);
+    }
+    assert_eq!(verdict(&checked(&read(r#""value": null, "value": null"#), &options)), "holds");
+}
+
+#[test]
+fn indices_that_repeat_do_not_order_events() {
+    // The indices number the operations, or the events of each client.
+    let concurrent = [(1, "invoke", 0), (0, "invoke", 1), (0, "ok", 1), (1, "ok", 0)];
+    let stale = [(0, "invoke", 0), (0, "ok", 1), (1, "invoke", 0), (1, "ok", 1)];
+    for (events, found, expected) in [(concurrent, "1", "holds"), (stale, "nil", "violated")] {
+        let line = |(time, (process, kind, index)): (usize, (u8, &str, u8))| {
+            let (f, value) = if process == 0 { ("write", "1") } else { ("read", found) };
+            format!(
+                "{{:process {process} :type :{kind} :f :{f} :value {value} :index {index} :time {time}}}"
+            )
+        };
+        let text: String = events.into_iter().enumerate().map(line).collect();
+        for sort in [false, true] {
+            let mut options = Options::default();
+            options.sort = sort;
+            assert_eq!(verdict(&checked(&text, &options)), expected, "{text}");
+            assert_refused(&text.replace(":time", ":other"), &options, "indices repeat");
+        }
+    }
+}

@@ -57,6 +57,9 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
         (at(1, WRITE, "time", [5, 6]) + &at(2, STALE, "time", [1, 2]), "holds", "holds"),
         (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 2]), "holds", stale),
         (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 5]), "holds", "holds"),
+        // The file and the times disagree on the order within a session.
+        (at(1, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 2]), no_sessions, stale),
+        (at(1, WRITE, "time", [5, 6]) + &at(1, STALE, "time", [1, 2]), "holds", "holds"),
         (at(2, STALE, "index", [5, 6]) + &at(1, WRITE, "index", [1, 2]), "holds", stale),
         (at(1, WRITE, "index", [0, 1]) + &at(2, STALE, "index", [0, 1]), "holds", no_time),
         (
