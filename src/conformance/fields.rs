@@ -11,6 +11,7 @@ use rustc_hash::FxHasher;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
+use super::mistyped::Mistyped;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, Value, ValueRole};
@@ -226,6 +227,9 @@ pub struct Difference {
     pub model: Option<String>,
     /// The fields that the model has there, if it lacks this one.
     pub fields: Vec<String>,
+    /// Whether the two values differ in their types.
+    #[serde(skip)]
+    pub(super) mistyped: Option<Mistyped>,
 }
 
 impl fmt::Display for Difference {
@@ -328,6 +332,7 @@ impl NodeNames {
             system: shown(said),
             model,
             fields,
+            mistyped: None,
         };
         match (said, innermost(value)) {
             (Json::Object(fields), Json::Object(known)) if self.share_a_field(fields, value) => {
@@ -356,7 +361,8 @@ impl NodeNames {
                 let own = own.map(|(name, _)| name).filter(|name| *name != value);
                 let model = shown(value)
                     + &own.map(|name| format!(" (the log's {name})")).unwrap_or_default();
-                vec![differs(called, said, Some(model), Vec::new())]
+                let mistyped = Mistyped::of(said, value, self);
+                vec![Difference { mistyped, ..differs(called, said, Some(model), Vec::new()) }]
             }
         }
     }

@@ -11,6 +11,7 @@ mod cover;
 mod exchange;
 mod fields;
 mod follow;
+mod mistyped;
 mod pairing;
 
 // For the values of a stimulus and a response, without a dependency of one's own.

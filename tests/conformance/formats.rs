@@ -223,3 +223,62 @@ fn every_kind_of_nesting_counts_against_one_limit() {
     let line = format!(r#"{{"node":0,"{}":1}}"#, dotted(120));
     assert_error(Log::new("log", line), "the model has no field state.a");
 }
+
+/// The election, and then a heartbeat.
+fn with_heartbeat(old: &str, new: &str) -> Log {
+    let heartbeat = r#"{"node":"n0","input":"replicate","prev_index":0,"entries":0,"commit":0}
+{"node":"n0","send":"append","to":"n1","entries":[]}
+{"node":"n1","receive":"append","from":"n0","state":{"voted_for":"n0"}}
+{"node":"n2","state":{"voted_for":null}}
+"#;
+    let text = ELECTION.to_string() + heartbeat;
+    assert!(text.contains(old), "{old}");
+    Log::new("log", text.replacen(old, new, 1))
+}
+
+#[test]
+fn a_value_of_another_type_is_an_error_and_another_value_is_a_violation() {
+    for (field, old, other, mistyped) in [
+        ("granted", "true", "false", &["null", "[true]", r#"{"value":true}"#][..]),
+        ("entries", "[]", "1", &["null", "false", r#""""#]),
+        ("role", r#""leader""#, r#""follower""#, &["2", "true", r#"["leader"]"#]),
+        ("voted_for", r#""n0""#, "null", &["-1", r#""""#, r#""10.0.0.1:80""#]),
+        ("voted_for", r#""n0""#, "2", &["7", "true"]),
+        ("voted_for", "null", "0", &["-1", r#""""#]),
+        ("state", r#"{"role":"leader"}"#, r#"{"term":2}"#, &[r#""leader""#, "null", "3"]),
+    ] {
+        let log =
+            |new| with_heartbeat(&format!("\"{field}\":{old}"), &format!("\"{field}\":{new}"));
+        assert_all_fit(log(old), 14);
+        followed(log(other)).expect(field).assert_does_not_fit();
+        for new in mistyped {
+            assert_error(log(new), &format!("{field} is {new}; expected"));
+        }
+    }
+    let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
+    let timer = r#""timeout":"election""#;
+    for (old, new, why) in [
+        (vote, r#""send":"vote","term":null"#, "vote.term is null; expected a number"),
+        (vote, r#""send":null"#, "expected an object"),
+        (vote, r#""send":{"vote":[1,true]}"#, "expected an object"),
+        (vote, r#""send":"Reply { term: 1 }""#, "the model has no message `reply`"),
+        (timer, r#""timeout":"election","ms":150"#, "(--ignore ms)"),
+        (timer, r#""timeout":null"#, "the model has no timer"),
+    ] {
+        assert_error(with_heartbeat(old, new), why);
+    }
+}
+
+#[test]
+fn a_repeated_key_is_an_error_if_its_values_differ_and_it_is_read() {
+    let (granted, role) = (r#""granted":true"#, r#""role":"leader""#);
+    for (old, new, path) in [
+        (granted, r#""granted":false,"granted":true"#, "granted"),
+        (granted, r#""granted":false,"fields":{"granted":true}"#, "granted"),
+        (role, r#""role":"follower","role":"leader""#, "state.role"),
+    ] {
+        assert_error(with_heartbeat(old, new), &format!("it has `{path}` twice"));
+        assert_all_fit(with_heartbeat(old, new).ignore(path), 14);
+    }
+    assert_all_fit(with_heartbeat(granted, r#""node":"n1","msg":"a","msg":"b""#), 14);
+}

@@ -257,6 +257,7 @@ fn unpaired(part: &str, said: &[ListItem<'_>], known: &[ListItem<'_>]) -> Vec<Di
             system,
             model: Some(model),
             fields: Vec::new(),
+            mistyped: None,
         }
     };
     let mut found = Vec::new();

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json};
 
 use super::log_records::{LogTime, not_json};
+use super::repeated_keys;
 use crate::conformance::fields::{self, NodeNames, plain, scalar, shown, too_deep};
 use crate::names::choose_among;
 use crate::protocol::NodeId;
@@ -129,14 +130,20 @@ impl LineReader {
     }
 
     fn parse(&self, text: &str, tidies: bool) -> Result<Option<LogLine>, String> {
-        let mut fields = object(text)?;
+        let (mut fields, mut repeated) = object(text)?;
         let mut unwanted = self.ignored.iter().filter_map(|it| it.split_once('='));
         if unwanted.any(|(name, value)| has(&fields, name, value)) {
             return Ok(None);
         }
         let in_span = node_of_spans(&fields);
         match fields.remove("fields") {
-            Some(Json::Object(inner)) => fields.extend(inner),
+            Some(Json::Object(inner)) => {
+                let differs = |(name, value): &(&String, &Json)| {
+                    fields.get(*name).is_some_and(|outer| outer != *value)
+                };
+                repeated.extend(inner.iter().filter(differs).map(|(name, _)| name.clone()));
+                fields.extend(inner);
+            }
             other => fields.extend(other.map(|it| ("fields".to_string(), it))),
         }
         let is_ignored = |name: &String| self.ignored.contains(name);
@@ -150,6 +157,9 @@ impl LineReader {
         let mut state = fields.remove("state").map(|state| opened(state, "state", &mut false));
         if verb.is_none() && state.is_none() {
             return Ok(None);
+        }
+        if let Some(path) = repeated.iter().find(|path| self.is_read(path)) {
+            return Err(format!("it has `{path}` twice, with different values; keep one"));
         }
         let node = match node {
             Some(name) => self.node(&name)?,
@@ -204,6 +214,19 @@ impl LineReader {
         }))
     }
 
+    /// Returns whether the field with this dotted path is neither the logger's nor ignored.
+    fn is_read(&self, path: &str) -> bool {
+        let path = path.strip_prefix("fields.").unwrap_or(path);
+        let in_value = path.split_once('.').map_or(path, |(_, rest)| rest);
+        let is_within = |path: &str, outer: &str| {
+            path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        let is_ignored = |name: &String| {
+            is_within(path, name) || name.contains('.') && is_within(in_value, name)
+        };
+        !ENVELOPE.iter().any(|name| is_within(path, name)) && !self.ignored.iter().any(is_ignored)
+    }
+
     /// Removes the top-level fields that are not compared, and returns their names.
     fn take_ignored(&self, fields: &mut Map<String, Json>) -> Vec<String> {
         let is_compared = |name: &String| {
@@ -233,9 +256,10 @@ impl LineReader {
     }
 }
 
-fn object(text: &str) -> Result<Map<String, Json>, String> {
-    match serde_json::from_str(text) {
-        Ok(Json::Object(fields)) => Ok(fields),
+/// Returns the fields of a line, and the paths of those that it repeats with another value.
+fn object(text: &str) -> Result<(Map<String, Json>, Vec<String>), String> {
+    match repeated_keys::parse(text) {
+        Ok((Json::Object(fields), repeated)) => Ok((fields, repeated)),
         Ok(_) => Err("it is no JSON object; write one object on each line".to_string()),
         Err(error) if fields::is_too_deep(&error) => Err(too_deep()),
         Err(error) => Err(format!(

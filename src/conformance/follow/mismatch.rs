@@ -164,6 +164,7 @@ impl Follower<'_> {
                     system,
                     model: Some(model),
                     fields: Vec::new(),
+                    mistyped: None,
                 });
             }
             (format!("then it {}", effect_in_words(effect)), differences)

@@ -1,7 +1,7 @@
 //! The search for a run of the model that explains a log.
 //!
 //! - `log_records` splits a file, `line` parses a record, `log_order` orders them, and `log` holds them all.
-//!   `vocabulary` recognises format problems, and `views` converts the model's values to JSON.
+//!   `repeated_keys` and `vocabulary` recognise format problems, and `views` converts the model's values to JSON.
 //! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and `chain` the
 //!   list that runs share.
 //! - `follower` calls handlers, `offers` lists what may reach a node, `advance` takes a node over its next line,
@@ -25,6 +25,7 @@ mod log_order;
 mod log_records;
 mod mismatch;
 mod offers;
+mod repeated_keys;
 mod torn_writes;
 mod views;
 mod vocabulary;

@@ -38,19 +38,27 @@ impl Vocabulary {
         Vocabulary { messages, timers, inputs }
     }
 
+    /// Returns what the values of a verb are called, and their variants.
+    fn of_verb(&self, verb: Verb) -> Option<(&'static str, &[String])> {
+        let (noun, known) = match verb {
+            Verb::Receive | Verb::Send => ("message", &self.messages),
+            Verb::Timeout => ("timer", &self.timers),
+            Verb::Input => ("input", &self.inputs),
+            Verb::Life | Verb::Event => return None,
+        };
+        Some((noun, known.as_ref()?))
+    }
+
     /// Returns an error message if a line names a message, timer or input that the model does not have.
     pub(super) fn check(&self, line: &LogLine) -> Result<(), String> {
-        let (verb, noun, known) = match line.verb {
-            Some(verb @ (Verb::Receive | Verb::Send)) => (verb, "message", &self.messages),
-            Some(verb @ Verb::Timeout) => (verb, "timer", &self.timers),
-            Some(verb @ Verb::Input) => (verb, "input", &self.inputs),
-            Some(Verb::Life | Verb::Event) | None => return Ok(()),
+        let Some((verb, (noun, known))) = line.verb.and_then(|it| Some((it, self.of_verb(it)?)))
+        else {
+            return Ok(());
         };
         let name = line.value.as_str().unwrap_or(&line.kind);
         // `Debug` does not follow serde's renaming, and `none` may stand for an empty `Option`.
         let is_open = line.printed || ["", "none"].contains(&plain(name).as_str());
-        let Some(known) = known.as_ref().filter(|_| !is_open) else { return Ok(()) };
-        if known.iter().any(|it| plain(it) == plain(name)) {
+        if is_open || known.iter().any(|it| plain(it) == plain(name)) {
             return Ok(());
         }
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
@@ -74,7 +82,8 @@ impl Follower<'_> {
     ) -> Option<String> {
         let nearest = mismatch.could.first()?;
         let state = &run.of(mismatch.node).node.state;
-        let printed = format!("{state:?} {nearest}");
+        let of_state = format!("{state:?}");
+        let printed = format!("{of_state} {nearest}");
         let summary = fields::summary(&self.scenario.protocol, state);
         // `Debug` prints the fields of a struct without quotes. A map that lacks a key is a real difference.
         let is_field = |name: &String| {
@@ -84,11 +93,19 @@ impl Follower<'_> {
         let of_field = nearest.differences.iter().find_map(|it| match &it.model {
             None if it.fields.iter().any(is_field) => Some(unknown_field(it)),
             None => None,
-            Some(model) => wrong_type(it, model),
+            Some(_) => {
+                // Other values may have a field of the same name and another type.
+                let own = if it.field.starts_with("state.") { &of_state } else { &nearest.why };
+                let expected = it.mistyped?.expected(&it.field, own)?;
+                Some(format!("{} is {}; expected {expected}", it.field, it.system))
+            }
         });
         of_field.or_else(|| match line.verb? {
             Verb::Input if nearest.step.is_none() => self.unreadable_input(line),
-            Verb::Timeout => self.unreadable_timer(line),
+            Verb::Timeout => self.unreadable_timer(line).or_else(|| self.unknown_printed(line)),
+            Verb::Receive | Verb::Send if nearest.differences.is_empty() => {
+                self.unknown_printed(line)
+            }
             Verb::Event => self.unknown_event(line),
             _ => None,
         })
@@ -101,14 +118,34 @@ impl Follower<'_> {
         ))
     }
 
-    /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold.
+    /// Rejects a kind that `Debug` printed, if the model has no variant of that name.
+    fn unknown_printed(&self, line: &LogLine) -> Option<String> {
+        let (noun, known) = self.lines.vocabulary.of_verb(line.verb?)?;
+        let is_unknown = line.printed
+            && !line.kind.is_empty()
+            && known.iter().all(|it| plain(it) != plain(&line.kind));
+        let known: Vec<&str> = known.iter().map(String::as_str).collect();
+        is_unknown.then(|| {
+            format!("the model has no {noun} `{}`; {}", line.kind, choose_among(&known, &line.kind))
+        })
+    }
+
+    /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold, and fields of
+    /// a timer that has none.
     fn unreadable_timer(&self, line: &LogLine) -> Option<String> {
         let known = self.lines.vocabulary.timers.as_ref()?;
+        let files = self.scenario.protocol.files();
+        let is_timer = |timer: Json| files.read(ValueRole::Timer, &timer.to_string()).is_ok();
+        if let Some((kind, Json::Object(fields))) = fields::wrapped(&line.value) {
+            let name = known.iter().find(|it| plain(it) == plain(kind) && is_timer(json!(it)))?;
+            let field = fields.keys().next()?;
+            return Some(format!(
+                "the timer `{name}` has no fields; leave out `{field}` (--ignore {field})"
+            ));
+        }
         let value = fields::scalar(&line.value).filter(|_| line.kind.is_empty())?;
-        let holds = |name: &String| {
-            let timer = json!({ name: line.value }).to_string();
-            self.scenario.protocol.files().read(ValueRole::Timer, &timer).is_ok()
-        };
+        // Serde reads `{"name": null}` as a variant without fields.
+        let holds = |name: &String| is_timer(json!({ name: line.value })) && !is_timer(json!(name));
         (!known.iter().any(holds)).then(|| {
             format!("the model has no timer {value}; name one, or skip such lines (--ignore timeout={value})")
         })
@@ -143,22 +180,4 @@ fn unknown_field(difference: &Difference) -> String {
     let parts = difference.field.split('.').map(|part| part.split('[').next().unwrap_or(part));
     let path = parts.collect::<Vec<_>>().join(".");
     format!("{difference}; rename the field, or leave it out (--ignore {path})")
-}
-
-/// Returns an error message if a number or a Boolean of the model is logged as a value of another type.
-fn wrong_type(difference: &Difference, model: &str) -> Option<String> {
-    let [logged, model] =
-        [&difference.system, model].map(|it| serde_json::from_str::<Json>(it).ok());
-    let expected = match (logged?, model?) {
-        (Json::String(text), _) if plain(&text) == "none" => return None,
-        (Json::String(text), Json::Bool(_))
-            if ["true", "false"].contains(&plain(&text).as_str()) =>
-        {
-            return None;
-        }
-        (Json::String(_) | Json::Number(_), Json::Bool(_)) => "true or false",
-        (Json::String(_) | Json::Bool(_), Json::Number(_)) => "a number",
-        _ => return None,
-    };
-    Some(format!("{} is {}; expected {expected}", difference.field, difference.system))
 }
