@@ -17,6 +17,7 @@ fn it_holds_in_every_small_scenario() {
         ("takeover", (4_771, 46_928, 16)),
         ("rivals", (25_821, 294_474, 11)),
         ("figure-8", (4_804, 70_184, 10)),
+        ("stale-ack", (12_544, 346_000, 11)),
     ];
     common::small_scenarios_are(&RaftTextbookModel, &table.map(|(name, _)| name));
     common::hold_as_large(&RaftTextbookModel, &table, &common::up_to(300_000));
@@ -31,6 +32,7 @@ fn it_holds_where_its_mistakes_show() {
 fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
     for (name, settings) in [
         ("figure-8", &[("noop", 1)][..]),
+        ("stale-ack", &[("noop", 1)]),
         ("replication", &[("noop", 1), ("durable-commit", 1), ("commands", 0)]),
     ] {
         let scenario = common::scenario(&RaftTextbookModel, name, None, settings);

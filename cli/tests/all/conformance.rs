@@ -71,7 +71,10 @@ fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() 
     assert!(code == 0 && out.contains("left out      rivals: it cannot run"), "{out}{err}");
     let (code, out, _) = cover("--nodes 5 --json");
     let answer: Value = serde_json::from_str(&out).expect("JSON");
-    assert_eq!((code, &answer["left_out"]), (0, &serde_json::json!(["rivals", "figure-8"])));
+    assert_eq!(
+        (code, &answer["left_out"]),
+        (0, &serde_json::json!(["rivals", "figure-8", "stale-ack"]))
+    );
     let (code, _, err) = cover("--nodes 5 --scenario election,rivals");
     assert!(code == 2 && err.contains("`rivals` cannot run"), "{err}");
 }
@@ -136,6 +139,11 @@ fn the_manuals_raft_in_python_fits_both_ways_and_its_mistakes_do_not() {
     };
     let (code, told, tested) = judged(PYTHON_RAFT);
     assert!(code == 0 && tested.ends_with(" tests pass\n"), "{told}{tested}");
+    // Random runs seldom show this bug, so only the generated tests must find it.
+    let check = r#"is_now and self.role == "leader" and kind == "appended""#;
+    let accepts_stale = PYTHON_RAFT.replace(check, &check.replace("is_now and ", ""));
+    let failed = python(folder, &accepts_stale, &["test", "."]).expect("Python runs");
+    assert!(String::from_utf8_lossy(&failed.stderr).contains(": commit is 2, not 0"));
     for (right, wrong, field) in MISTAKES {
         let (code, told, tested) = judged(&PYTHON_RAFT.replace(right, wrong));
         assert!(

@@ -5,7 +5,7 @@ use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Act, ClientId, Faults, Firing, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
-use super::{Bug, Input, Message, Part, RaftTextbook, Timer, invariants};
+use super::{Bug, Entry, Input, Message, Part, RaftTextbook, Timer, invariants};
 use crate::parts::named::nodes_named;
 use crate::raft::{Index, Term};
 
@@ -89,8 +89,63 @@ fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftText
             "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3",
             [rivals, vec![arrives(n1, n0, call(2, 0))], elected(n0, n2, 3, 1)].concat(),
         )),
+        "stale-ack" => Some((
+            "n0 leads term 5, and an acknowledgement from its term 3 is still in flight",
+            stale_acknowledgement(noop),
+        )),
         _ => None,
     }
+}
+
+/// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still on its way to it. That
+/// acknowledges index 2, where n0 now has another entry, so a leader that accepts it commits too early.
+fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
+    let [n0, n1, n2] = [0, 1, 2].map(NodeId);
+    let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
+    let input = |leader, input| Step::new(leader, Act::Input { client: ClientId(2), input });
+    let call = |term, (last_term, last_index)| Message::RequestVote {
+        term: Term(term),
+        last_index: Index(last_index),
+        last_term: Term(last_term),
+    };
+    let elected = |leader, term, end| {
+        vec![
+            Step::new(leader, Act::Timeout(Timer::Election)),
+            arrives(leader, n2, call(term, end)),
+            arrives(n2, leader, Message::Vote { term: Term(term), granted: true }),
+        ]
+    };
+    // A new leader's first entry is the empty one, or else a command.
+    let first = if noop { "" } else { "a" };
+    let begins =
+        |leader| Vec::from_iter((!noop).then(|| input(leader, Input::Command(first.into()))));
+    // `peer` is the receiver's place among the leader's peers.
+    let replicates = |leader, (peer, to), term, log: &[(u32, &str)]| {
+        let part = Part { prev_index: Some(0), entries: Some(log.len() as u32), commit: Some(0) };
+        let entries =
+            log.iter().map(|it| Entry { term: Term(it.0), command: it.1.into() }).collect();
+        let (term, prev_index, prev_term, commit) = (Term(term), Index(0), Term(0), Index(0));
+        vec![
+            Step { choices: vec![peer], ..input(leader, Input::Replicate(part)) },
+            arrives(leader, to, Message::Append { term, prev_index, prev_term, entries, commit }),
+        ]
+    };
+    [
+        elected(n0, 1, (0, 0)),
+        begins(n0),
+        vec![input(n0, Input::Command("b".into())), arrives(n0, n1, call(1, (0, 0)))],
+        elected(n1, 2, (0, 0)),
+        begins(n1),
+        vec![arrives(n1, n0, call(2, (0, 0)))],
+        elected(n0, 3, (1, 2)),
+        replicates(n0, (1, n2), 3, &[(1, first), (1, "b")]),
+        vec![arrives(n0, n1, call(3, (1, 2)))],
+        elected(n1, 4, (2, 1)),
+        replicates(n1, (0, n0), 4, &[(2, first)]),
+        elected(n0, 5, (2, 1)),
+        begins(n0),
+    ]
+    .concat()
 }
 
 /// One client asks for a command now and then. Otherwise they let the leader send what it likes.
@@ -173,6 +228,12 @@ const SCENARIOS: &[ScenarioInfo] = &[
         about: "A leader replicates an entry of an earlier term, and may not commit it by counting.",
         engine: Engine::Explore,
         settings: &[("turns", 2), ("commands", 1), ("appends", 1)],
+    },
+    ScenarioInfo {
+        name: "stale-ack",
+        about: "A leader gets an acknowledgement from an earlier term, for an index whose entry has been replaced.",
+        engine: Engine::Explore,
+        settings: &[("appends", 1)],
     },
     ScenarioInfo {
         name: "deep",
