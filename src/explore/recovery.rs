@@ -79,7 +79,6 @@ pub(super) fn recovered<'a>(
             recovered.unknown.push(Omission::UnsoundReduction(why));
             continue;
         }
-        drop(recovery);
         let name = invariant.name;
         match answer {
             RecoveryAnswer::Within(timeouts) => {
@@ -91,16 +90,29 @@ pub(super) fn recovered<'a>(
                 recovered.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
             }
             RecoveryAnswer::Not(start) => {
-                let trace = search.trace_to(start);
-                let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();
-                let there = Situation::behind(scenario, &whole).0.world;
-                let reason = match Recovery::new(scenario, *rules, &**well).lost(&there) {
-                    Some(lost) => lost.to_string(),
-                    None => "after faults stop, a run does not recover, but there are too many \
-                             states to show it"
-                        .to_string(),
+                let witness = |start: usize| {
+                    let trace = search.trace_to(start);
+                    let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();
+                    let (violation, _) =
+                        Situation::behind(scenario, &whole).0.lost(scenario, Some(name))?;
+                    Some((violation, trace))
                 };
-                recovered.found.push((Violation { invariant: name.to_string(), reason }, trace));
+                let mut found = witness(start);
+                if found.is_none() {
+                    // The trace may lead to the stored state with other names, which may matter now.
+                    search.recovers_alike(&mut recovery)?;
+                    // Or the shortest run takes more timeouts after faults stop than a replay follows.
+                    found = recovery.nearest_origin().filter(|it| *it != start).and_then(witness);
+                }
+                if found.is_none() {
+                    let why = "a run seems not to recover, but a replay does not find it again \
+                               within its limits on states and timeouts (Calm::timeouts)";
+                    recovered.unknown.push(Omission::Recovery {
+                        invariant: name.to_string(),
+                        why: why.to_string(),
+                    });
+                }
+                recovered.found.extend(found);
             }
         }
     }

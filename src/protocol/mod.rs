@@ -237,7 +237,8 @@ pub trait Protocol: Data {
     /// seen to do so, though its terms grow. The search checks the claim: it calls each handler
     /// again with higher terms, and the answer must be the same with higher terms. The term 0 stays
     /// 0: it may mean that there is none. If a handler counts on from 0, states that still hold a current
-    /// term of 0 are not merged with others.
+    /// term of 0 are not merged with others. No states are merged if a node can start again at a low term
+    /// after that.
     fn terms_in_state(&self, state: &mut Self::State, terms: &mut Terms<'_>) {
         let _ = (state, terms);
     }

@@ -222,7 +222,16 @@ impl<'a> Hunt<'a> {
             }
             if self.unproved.is_some() {
                 let walks = self.runs().min(MOST_WALKS);
-                if let Some((steps, _)) = walk_near(&bounded, trace, &file.invariant, walks) {
+                let Ok(walked) = walk_near(&bounded, trace, &file.invariant, walks) else {
+                    let invariant = file.invariant.clone();
+                    let why = "near the saved trace, a sampled schedule had not recovered at its \
+                               limit (Calm::timeouts for each node)";
+                    return Break(HuntEnd::Blocked(Omission::Recovery {
+                        invariant,
+                        why: why.to_string(),
+                    }));
+                };
+                if let Some((steps, _)) = walked {
                     self.confirm(&steps)?;
                     let why = "a walk violates the invariant only within the trace's own budget";
                     return Break(HuntEnd::Blocked(Omission::Unchecked(why.to_string())));

@@ -441,12 +441,13 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Whether something looks at messages on their way: an invariant, a client, a timer that waits for
-    /// them, or a boundary.
+    /// them, a boundary, or recovery on set links that may not lose them all.
     pub(crate) fn looks_at_mail(&self) -> bool {
         self.has_invariant_on("world")
             || self.offers_by_mail()
             || !self.patience.is_empty()
             || self.has_world_boundary()
+            || self.links == Links::Set && !self.loses_freely() && self.has_invariant_on("recovers")
     }
 
     /// Whether an invariant that is asked in each state depends on messages on their way.

@@ -152,7 +152,8 @@ pub(super) fn same_failure(
     like: &Violation,
 ) -> Option<Violation> {
     let name = Some(like.invariant.as_str());
-    let found = here.violation(scenario, changed, name).or_else(|| here.seems_lost(scenario, name));
+    let found =
+        here.violation(scenario, changed, name).or_else(|| here.seems_lost(scenario, name).ok()?);
     found.filter(|violation| same_kind(scenario, violation, like))
 }
 

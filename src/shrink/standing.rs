@@ -8,6 +8,7 @@ use crate::scenario::budget::{Faults, Ledger};
 use crate::scenario::invariant::Violation;
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
+use crate::system::calm::Undecided;
 use crate::system::replay::{drawn_step, replay_watching, unwatched};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -138,12 +139,19 @@ pub(crate) fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
 
 /// Samples `runs` walks that follow the trace as well as they can, with random steps in between and after
 /// it. Returns the first that violates the invariant, with its steps.
+///
+/// # Errors
+/// A walk reached a state of which it is not known whether the system recovers.
 pub(crate) fn walk_near(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     invariant: &str,
     runs: u64,
-) -> Option<(Vec<AnyStep>, Violation)> {
+) -> Result<Option<(Vec<AnyStep>, Violation)>, Undecided> {
+    let start = Start::of_trace(scenario, steps);
+    if let Some(found) = start.here.seems_lost(scenario, Some(invariant))? {
+        return Ok(Some((start.steps, found)));
+    }
     let mut texts = Texts::new();
     for run in 0..runs {
         let mut draws = stream(0, run, Purpose::Run);
@@ -170,15 +178,18 @@ pub(crate) fn walk_near(
                     None => break,
                 },
             };
-            let found = here.violation(scenario, Some(step.node), Some(invariant));
+            let found = match here.violation(scenario, Some(step.node), Some(invariant)) {
+                None => here.seems_lost(scenario, Some(invariant))?,
+                found => found,
+            };
             taken.push(step);
-            if let Some(found) = found.or_else(|| here.seems_lost(scenario, Some(invariant))) {
-                return Some((taken, found));
+            if let Some(found) = found {
+                return Ok(Some((taken, found)));
             }
             if here.panicked.is_some() {
                 break;
             }
         }
     }
-    None
+    Ok(None)
 }

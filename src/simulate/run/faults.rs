@@ -186,7 +186,7 @@ impl Run<'_> {
 
     /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
     fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
-        // A replay on set links cannot know which messages were in flight, so only their loss is checked.
+        // A replay on set links cannot know which messages were in flight: they are all lost, or all kept.
         if self.scenario.links == Links::Set {
             return Vec::new();
         }

@@ -1,9 +1,10 @@
-//! Decides whether a run can stay for ever in a component in which no timer fires.
+//! Decides whether a run can stay for ever in a component.
 //!
 //! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set would fire
-//! in a real system, so a livelock must cancel every timer or set it again.
+//! in a real system, so a livelock must cancel every timer or set it again. A deferred message waits at its
+//! node, so its delivery is strongly fair: one that is enabled again and again happens.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
@@ -38,15 +39,27 @@ struct InnerStep {
 /// A strongly connected component with its steps.
 pub(super) struct Cycles {
     steps: IndexMap<u32, (Vec<Duty>, Vec<InnerStep>), FxBuildHasher>,
+    /// The messages that can be delivered in some of its states, and are deferred somewhere.
+    offered: BTreeSet<u32>,
+}
+
+/// Returns the message that a duty is to deliver.
+fn delivered(duty: &Duty) -> Option<u32> {
+    match duty {
+        Duty::Action(_, CalmAction::Arrives(letter)) => Some(*letter),
+        _ => None,
+    }
 }
 
 impl Cycles {
     /// Collects the steps between `members`, which are sorted.
     pub(super) fn of(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
-        let mut steps = IndexMap::default();
+        let (mut steps, mut offered) = (IndexMap::default(), BTreeSet::new());
+        let deferred: BTreeSet<u32> = graph.parts.waiting().into_iter().map(|it| it.1).collect();
         for &world in members {
             let key = graph.worlds[world as usize].clone();
             let duties = graph.parts.duties(&key);
+            offered.extend(duties.iter().filter_map(delivered).filter(|it| deferred.contains(it)));
             let (mut successors, mut inner) = (Vec::new(), Vec::new());
             graph.parts.steps(&key, |taken, next| successors.push((taken, next)));
             for (taken, next) in successors {
@@ -69,16 +82,64 @@ impl Cycles {
                                 graph.parts.moved(NumberedPart::Letter(letter), by) != letter
                             })
                     }
+                    Duty::Deferred(_) | Duty::Timeout => false,
                 });
+                for &letter in graph.parts.mail(&key).iter().filter(|it| deferred.contains(it)) {
+                    let part = NumberedPart::Letter(letter);
+                    if taken.action.letter() == Some(letter)
+                        || taken.flushed.contains(&letter)
+                        || lowering.as_ref().is_some_and(|by| graph.parts.moved(part, by) != letter)
+                    {
+                        served.push(Duty::Deferred(letter));
+                    }
+                }
+                served.extend(taken.fires().then_some(Duty::Timeout));
                 inner.push(InnerStep { action: (taken.node, taken.action), to, served });
             }
             steps.insert(world, (duties, inner));
         }
-        Cycles { steps }
+        Cycles { steps, offered }
     }
 
+    /// Whether a message that is deferred somewhere can be delivered in the component.
+    pub(super) fn offers_deferred(&self) -> bool {
+        !self.offered.is_empty()
+    }
+
+    /// Whether a timer fires in the component.
+    pub(super) fn is_timed(&self) -> bool {
+        self.serves(&Duty::Timeout)
+    }
+
+    fn serves(&self, duty: &Duty) -> bool {
+        self.steps.values().flat_map(|(_, steps)| steps).any(|step| step.served.contains(duty))
+    }
+
+    /// If the component withholds deferred messages, returns the states in which none of them can be
+    /// delivered. A fair run can stay only among these.
+    pub(super) fn without_withheld(&self) -> Option<Vec<u32>> {
+        let mut withheld = self.offered.clone();
+        withheld.retain(|letter| !self.serves(&Duty::Deferred(*letter)));
+        let offers =
+            |duties: &[Duty]| duties.iter().filter_map(delivered).any(|it| withheld.contains(&it));
+        let rest = self.steps.iter().filter(|(_, (duties, _))| !offers(duties));
+        (!withheld.is_empty()).then(|| rest.map(|(world, _)| *world).collect())
+    }
+
+    /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was pending.
+    fn duties_from(&self, first: u32) -> Vec<Duty> {
+        let mut duties = match self.is_timed() {
+            true => vec![Duty::Timeout],
+            false => self.steps[&first].0.clone(),
+        };
+        duties.extend(self.offered.iter().map(|letter| Duty::Deferred(*letter)));
+        duties
+    }
+
+    /// Judges a component that withholds no deferred message.
     pub(super) fn fairness(&self) -> Fairness {
-        let mut unserved = self.steps[0].0.clone();
+        let (&first, _) = self.steps.first().expect("a component has a state");
+        let mut unserved = self.duties_from(first);
         for step in self.steps.values().flat_map(|(_, steps)| steps) {
             unserved.retain(|duty| !step.served.contains(duty));
         }
@@ -93,7 +154,7 @@ impl Cycles {
 
     /// Returns a short loop from `first` that serves every duty. The component must be a livelock.
     pub(super) fn fair_loop(&self, first: u32) -> Vec<LoopStep> {
-        let mut pending = self.steps[&first].0.clone();
+        let mut pending = self.duties_from(first);
         let (mut here, mut taken) = (first, Vec::new());
         while !pending.is_empty() || here != first {
             let path = self.path(here, |step| match pending.is_empty() {

@@ -25,7 +25,7 @@ impl Edge {
     /// Where all is well.
     const WELL: u32 = u32::MAX >> 1;
 
-    fn new(to: u32, fires: bool) -> Edge {
+    pub(super) fn new(to: u32, fires: bool) -> Edge {
         Edge(to << 1 | u32::from(fires))
     }
 
@@ -70,6 +70,10 @@ pub(super) struct Graph<'a> {
     /// By state: the range of its edges, or `UNEXPANDED`.
     ranges: Vec<Range<u32>>,
     edges: Vec<Edge>,
+    /// By state: whether it also stands for one with higher terms.
+    is_merged: Vec<bool>,
+    /// The states with a step that is right only for terms as high as they really are.
+    absolute: Vec<u32>,
     /// The number of states that were taken from the frontier.
     pub(super) expanded: usize,
     /// Why the first state that was not followed was cut off.
@@ -98,6 +102,8 @@ impl<'a> Graph<'a> {
             frontier: BTreeMap::new(),
             ranges: Vec::new(),
             edges: Vec::new(),
+            is_merged: Vec::new(),
+            absolute: Vec::new(),
             expanded: 0,
             cut_off: None,
             panics: BTreeMap::new(),
@@ -116,6 +122,8 @@ impl<'a> Graph<'a> {
         self.frontier.clear();
         self.ranges.clear();
         self.edges.clear();
+        self.is_merged.clear();
+        self.absolute.clear();
         self.panics.clear();
         (self.expanded, self.cut_off) = (0, None);
     }
@@ -157,13 +165,15 @@ impl<'a> Graph<'a> {
         if is_well {
             return None;
         }
-        let in_flight = self.parts.mail(&key).len();
+        let (in_flight, is_merged) = (self.parts.mail(&key).len(), normal.is_some());
         let (number, is_new) = self.worlds.insert_full(normal.unwrap_or(key).into());
         if is_new {
             self.ranges.push(UNEXPANDED);
+            self.is_merged.push(false);
             let queue = self.frontier.entry((timeouts, in_flight)).or_default();
             queue.push_back((number as u32, steps));
         }
+        self.is_merged[number] |= is_merged;
         Some(number as u32)
     }
 
@@ -228,6 +238,9 @@ impl<'a> Graph<'a> {
             self.parts.steps(&self.worlds[at as usize], |taken, next| reached.push((taken, next)));
             for (taken, next) in reached.drain(..) {
                 let fires = taken.fires();
+                if self.parts.terms.is_absolute(taken.before, taken.action) {
+                    self.absolute.push(at);
+                }
                 if let Some(message) = taken.panicked {
                     self.panics.entry(at).or_insert(message);
                     continue;
@@ -240,7 +253,25 @@ impl<'a> Graph<'a> {
             }
             self.ranges[at as usize] = first as u32..self.edges.len() as u32;
         }
+        self.check_merges();
         Ok(())
+    }
+
+    /// Stops merging if a state that stands for higher terms leads to a step that needs the real ones.
+    fn check_merges(&mut self) {
+        if self.absolute.is_empty() {
+            return;
+        }
+        let mut is_merged = std::mem::take(&mut self.is_merged);
+        let mut work: Vec<u32> = (0..).zip(&is_merged).filter(|it| *it.1).map(|it| it.0).collect();
+        while let Some(world) = work.pop() {
+            let next = self.edges(world).iter().filter_map(|edge| edge.to());
+            work.extend(next.filter(|to| !std::mem::replace(&mut is_merged[*to as usize], true)));
+        }
+        if self.absolute.iter().any(|world| is_merged[*world as usize]) {
+            self.parts.terms.stop_merging();
+        }
+        self.is_merged = is_merged;
     }
 
     /// Whether the steps from a state are known.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::system::calm::fairness::{Cycles, Fairness};
 use crate::system::calm::graph::Graph;
-use crate::system::calm::loops::{LoopSummary, Prospect};
+use crate::system::calm::loops::{LoopSummary, Prospect, components_within};
 use crate::system::calm::numbered::{CalmAction, Key, WorldStep};
 use crate::system::calm::terms::NumberedPart;
 use crate::system::untyped::AnyStep;
@@ -16,6 +16,11 @@ const TRIED: usize = 60;
 
 /// How the reason of a run starts that loses no message at the moment when faults stop.
 pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
+
+const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
+                             only when no message is in flight";
+const NO_BOUND: &str = "timers can fire any number of times while a node takes a message only in \
+                        between, and defers it otherwise";
 
 /// A run that does not recover.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -143,25 +148,37 @@ pub(super) struct Analysis {
     pub(super) summary: LoopSummary,
     /// A short run that does not recover.
     pub(super) lasso: Option<Lasso>,
-    /// Whether messages can flow for ever while a timer stays set.
-    pub(super) starves_timer: bool,
+    /// Why a loop that is no counterexample still prevents a proof.
+    pub(super) undecided: Option<&'static str>,
 }
 
 impl Analysis {
     pub(super) fn of(graph: &mut Graph<'_>) -> Analysis {
-        let summary = LoopSummary::of(graph);
-        let (mut livelocks, mut starves_timer) = (Vec::new(), false);
-        for members in summary.untimed_components() {
-            match Cycles::of(graph, &members).fairness() {
+        let mut summary = LoopSummary::of(graph);
+        let (mut livelocks, mut undecided) = (Vec::new(), None);
+        let mut components = summary.looping_components(graph.parts.has_deferred());
+        while let Some(members) = components.pop() {
+            let cycles = Cycles::of(graph, &members);
+            if cycles.offers_deferred() {
+                summary.distrust_timed_loops(members[0]);
+            } else if summary.is_on_timed_loop(members[0]) {
+                continue;
+            }
+            if let Some(rest) = cycles.without_withheld() {
+                undecided = undecided.or(cycles.is_timed().then_some(NO_BOUND));
+                components.extend(components_within(graph, &rest));
+                continue;
+            }
+            match cycles.fairness() {
                 Fairness::Unfair => {}
-                Fairness::StarvesTimer => starves_timer = true,
+                Fairness::StarvesTimer => undecided = Some(STARVES_TIMER),
                 Fairness::Livelock => livelocks.push(members),
             }
         }
         let fails = |world: u32| graph.is_end(world) || summary.is_on_timed_loop(world);
         let has_run = !livelocks.is_empty() || (0..graph.worlds.len() as u32).any(fails);
         let lasso = has_run.then(|| shortest(graph, &summary, &livelocks));
-        Analysis { summary, lasso, starves_timer }
+        Analysis { summary, lasso, undecided }
     }
 }
 

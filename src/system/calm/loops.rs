@@ -39,7 +39,7 @@ pub(super) struct LoopSummary {
 
 impl LoopSummary {
     pub(super) fn of(graph: &Graph<'_>) -> LoopSummary {
-        let (part, order) = parts(graph);
+        let (part, order) = parts(graph.worlds.len(), |world| graph.edges(world));
         let count = part.iter().max().map_or(0, |last| *last as usize + 1);
         let mut components = vec![Component::default(); count];
         let recovered = Component { prospect: Prospect::Open, ..Component::default() };
@@ -79,18 +79,24 @@ impl LoopSummary {
         self.components.iter().map(|component| component.timeouts).max().unwrap_or(0)
     }
 
-    /// Whether a state lies on a loop on which a timer fires. Such a loop is fair, because timers fire only
-    /// when nothing else is enabled.
+    /// Whether a state lies on a loop on which a timer fires. Unless it withholds a deferred message, such a
+    /// loop is fair, because timers fire only when nothing else is enabled.
     pub(super) fn is_on_timed_loop(&self, world: u32) -> bool {
         self.component(world).has_timed_loop
     }
 
-    /// Returns the states of each component that has loops, none of them with a timeout.
-    pub(super) fn untimed_components(&self) -> Vec<Vec<u32>> {
+    /// Notes that the timed loops through a state need not be fair.
+    pub(super) fn distrust_timed_loops(&mut self, world: u32) {
+        self.components[self.part[world as usize] as usize].has_timed_loop = false;
+    }
+
+    /// Returns the states of each component that has loops. Those with timeouts are left out unless
+    /// `with_timed` is set.
+    pub(super) fn looping_components(&self, with_timed: bool) -> Vec<Vec<u32>> {
         let mut members: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for (world, &part) in (0..).zip(&self.part) {
             let component = self.components[part as usize];
-            if component.has_loop && !component.has_timed_loop {
+            if component.has_loop && (with_timed || !component.has_timed_loop) {
                 members.entry(part).or_default().push(world);
             }
         }
@@ -127,11 +133,28 @@ impl LoopSummary {
     }
 }
 
+/// Returns the components with loops that remain if only `members`, which are sorted, may be visited.
+pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u32>> {
+    let inner = |world: &u32| -> Vec<Edge> {
+        let places =
+            graph.edges(*world).iter().filter_map(|it| members.binary_search(&it.to()?).ok());
+        places.map(|place| Edge::new(place as u32, false)).collect()
+    };
+    let edges: Vec<Vec<Edge>> = members.iter().map(inner).collect();
+    let (part, _) = parts(members.len(), |place| &edges[place as usize]);
+    let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+    for (place, &world) in members.iter().enumerate() {
+        if edges[place].iter().filter_map(|it| it.to()).any(|to| part[to as usize] == part[place]) {
+            components.entry(part[place]).or_default().push(world);
+        }
+    }
+    components.into_values().collect()
+}
+
 /// The parts of a graph whose worlds all lead to each other (Tarjan, "Depth-first search and linear graph
 /// algorithms", 1972): the part of each world, and all worlds by their parts.
-fn parts(graph: &Graph<'_>) -> (Vec<u32>, Vec<u32>) {
+fn parts<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<u32>) {
     const NEW: u32 = u32::MAX;
-    let count = graph.worlds.len();
     let (mut number, mut low) = (vec![NEW; count], vec![0; count]);
     let (mut part, mut order) = (vec![NEW; count], Vec::with_capacity(count));
     let (mut stack, mut way, mut next, mut parts) = (Vec::new(), Vec::new(), 0, 0);
@@ -148,7 +171,7 @@ fn parts(graph: &Graph<'_>) -> (Vec<u32>, Vec<u32>) {
                 next += 1;
                 stack.push(world);
             }
-            let mut rest = graph.edges(world).iter().enumerate().skip(edge);
+            let mut rest = edges(world).iter().enumerate().skip(edge);
             let deeper = rest.find_map(|(edge, to)| {
                 let to = to.to()?;
                 if number[to as usize] == NEW {

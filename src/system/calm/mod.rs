@@ -15,7 +15,7 @@
 //! Otherwise the longest path gives the number of timeouts that recovery takes.
 //!
 //! - `numbered` has the rules; `terms` and `obsolete` merge states that behave alike;
-//! - `graph` is the search, `loops` finds its components, and `fairness` judges those without timeouts;
+//! - `graph` is the search, `loops` finds its components, and `fairness` judges their loops;
 //! - `lasso` extracts a counterexample, and `sampling` stands in for the search in simulation.
 
 mod fairness;
@@ -104,12 +104,10 @@ impl<'a> Recovery<'a> {
             Ok((_, Analysis { lasso: Some(lasso), .. })) => {
                 return RecoveryAnswer::Not(lasso.start);
             }
+            Ok((_, Analysis { undecided: Some(why), .. })) => {
+                return RecoveryAnswer::Unknown(why.to_string());
+            }
             Ok((_, analysis)) => match self.graph.cut_off {
-                _ if analysis.starves_timer => {
-                    let why = "messages can flow for ever while a timer stays set, and timers fire \
-                               only when no message is in flight";
-                    return RecoveryAnswer::Unknown(why.to_string());
-                }
                 None => return RecoveryAnswer::Within(analysis.summary.timeouts()),
                 Some(CutOff::Timeouts) => {
                     let most = many(calm.timeouts, "timeout");
@@ -123,6 +121,13 @@ impl<'a> Recovery<'a> {
         };
         let advice = if self.graph.expanded > 0 { self.graph.parts.terms.advice() } else { "" };
         RecoveryAnswer::Unknown(why + advice)
+    }
+
+    /// After the answer [`Not`](RecoveryAnswer::Not), returns the origin from which a run fails soonest,
+    /// however long the path to it is.
+    pub(crate) fn nearest_origin(&mut self) -> Option<usize> {
+        self.graph.origins.iter_mut().for_each(|origin| origin.depth = 0);
+        Analysis::of(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
     /// Searches one case after the other until a run fails. Returns the last case and what it showed.
@@ -243,7 +248,7 @@ impl<'a> Recovery<'a> {
                     self.graph = self.graph.empty_like();
                     Ok(self.lost(world))
                 }
-                Ok((_, it)) if !it.starves_timer && self.graph.cut_off.is_none() => Ok(None),
+                Ok((_, it)) if it.undecided.is_none() && self.graph.cut_off.is_none() => Ok(None),
                 Ok(_) | Err(_) => Err(Undecided),
             },
         }
@@ -317,13 +322,18 @@ impl Situation {
     }
 
     /// Returns the violation if a few sampled schedules show that there is one.
+    ///
+    /// # Errors
+    /// A sampled schedule was cut off, and a small search did not settle the question.
     pub(crate) fn seems_lost(
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Option<Violation> {
-        let lost = self.recovery(scenario, name?)?.seems_lost(&self.world).ok()??;
-        Some(Violation { invariant: name?.to_string(), reason: lost.to_string() })
+    ) -> Result<Option<Violation>, Undecided> {
+        let Some(name) = name else { return Ok(None) };
+        let Some(mut recovery) = self.recovery(scenario, name) else { return Ok(None) };
+        let lost = recovery.seems_lost(&self.world)?;
+        Ok(lost.map(|lost| Violation { invariant: name.to_string(), reason: lost.to_string() }))
     }
 
     /// Whether no schedule recovers if faults stop here and the messages in flight are delivered.

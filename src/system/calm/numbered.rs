@@ -121,6 +121,10 @@ pub(super) enum Duty {
     Action(usize, CalmAction),
     /// A timer that is set at this node.
     Timer(usize, Value),
+    /// A message that can be delivered again and again, although its node defers it in between.
+    Deferred(u32),
+    /// Any timeout.
+    Timeout,
 }
 
 pub(crate) struct NumberedParts<'a> {
@@ -183,6 +187,11 @@ impl<'a> NumberedParts<'a> {
     /// Those that waited because their node deferred them: the node as it was, and the letter.
     pub(crate) fn waiting(&self) -> Vec<(u32, u32)> {
         self.waiting.borrow().iter().copied().collect()
+    }
+
+    /// Whether any message was deferred so far.
+    pub(super) fn has_deferred(&self) -> bool {
+        !self.waiting.borrow().is_empty()
     }
 
     /// Whether the node of that number defers a letter.

@@ -47,7 +47,12 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let mut draws = stream(SEED, run, Purpose::Run);
     let (mut here, mut steps, mut timeouts) = (first.clone(), Vec::new(), 0);
     // The states in which a timer fired. A loop without one may be unfair.
-    let mut known: IndexMap<Key, usize, FxBuildHasher> = IndexMap::default();
+    // By normal form: the number of steps before it, and the state as it was.
+    let mut known: IndexMap<Key, (usize, Key), FxBuildHasher> = IndexMap::default();
+    // By message: the last step that could have delivered it, and did not.
+    let mut passed_over: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
+    // The last step that was right only for terms as high as they were.
+    let mut absolute = None;
     loop {
         interrupt::poll();
         let Err(wrong) = graph.wrong(&here) else { return Sample::Recovers };
@@ -64,15 +69,28 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
         }
         let mut outcomes = Vec::new();
         let action = actions[below(&mut draws, actions.len() as u64) as usize];
+        if graph.parts.has_deferred() {
+            let letters = actions.iter().filter_map(|(_, action)| action.letter());
+            passed_over.extend(letters.map(|letter| (letter, steps.len())));
+            if let Some(letter) = action.1.letter() {
+                passed_over.swap_remove(&letter);
+            }
+        }
         graph.parts.take(&here, action, |taken, next| outcomes.push((taken, next)));
         let (taken, next) = outcomes.swap_remove(below(&mut draws, outcomes.len() as u64) as usize);
         if taken.fires() {
             let normal = graph.parts.normal(&here).unwrap_or_else(|| here.clone());
-            let before = known.insert(normal, steps.len());
-            if before.is_some() && graph.parts.terms.refuted.is_none() {
-                return fails(steps, before, wrong.to_string());
+            if let Some((before, state)) = known.insert(normal, (steps.len(), here.clone()))
+                && graph.parts.terms.refuted.is_none()
+                && (state == here || absolute < Some(before))
+                && graph.parts.mail(&here).iter().all(|it| passed_over.get(it) < Some(&before))
+            {
+                return fails(steps, Some(before), wrong.to_string());
             }
             timeouts += 1;
+        }
+        if graph.parts.terms.is_absolute(taken.before, taken.action) {
+            absolute = Some(steps.len());
         }
         steps.extend(graph.parts.steps_of(&taken));
         if let Some(panicked) = taken.panicked {

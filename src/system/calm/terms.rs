@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
 use crate::protocol::{Protocol, TermCounting, Terms};
@@ -20,8 +20,22 @@ pub(crate) struct TermTables {
     /// The same node or message with its terms changed.
     moved: IndexMap<(NumberedPart, Arc<TermChange>), u32, FxBuildHasher>,
     zero: ZeroTerm,
+    /// The handler calls that are right only for terms as high as they really are, such as one that starts
+    /// again at term 1. No state may be merged from which one of them can be reached.
+    absolute: IndexSet<(u32, CalmAction), FxBuildHasher>,
+    merging: Merging,
     /// Evidence that the protocol does more with terms than compare them and count on from them.
     pub(crate) refuted: Option<String>,
+}
+
+/// Whether states with higher terms are merged at all.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Merging {
+    #[default]
+    On,
+    /// A merged state leads to an absolute call: the search must start again.
+    Misjudged,
+    Off,
 }
 
 /// What a current term of 0 stands for. The search assumes "no term" until a handler counts on from 0.
@@ -43,14 +57,30 @@ enum ZeroTerm {
 impl TermTables {
     /// Whether states were merged that must be distinguished.
     pub(crate) fn merged_wrongly(&self) -> bool {
-        self.zero == ZeroTerm::Misjudged
+        self.zero == ZeroTerm::Misjudged || self.merging == Merging::Misjudged
+    }
+
+    /// Whether a handler call is right only for terms as high as they really are.
+    pub(super) fn is_absolute(&self, node: u32, action: CalmAction) -> bool {
+        self.absolute.contains(&(node, action))
+    }
+
+    /// Notes that a merged state leads to an absolute call.
+    pub(super) fn stop_merging(&mut self) {
+        // A misjudged term of 0 may be the only cause.
+        if self.zero != ZeroTerm::Misjudged {
+            self.merging = Merging::Misjudged;
+        }
     }
 
     /// Returns whether states were merged wrongly. If so, the caller must discard them.
     pub(super) fn take_back(&mut self) -> bool {
         let was_wrong = self.merged_wrongly();
-        if was_wrong {
+        if self.zero == ZeroTerm::Misjudged {
             self.zero = ZeroTerm::First;
+        }
+        if self.merging == Merging::Misjudged {
+            self.merging = Merging::Off;
         }
         was_wrong
     }
@@ -77,6 +107,10 @@ impl TermTables {
     pub(super) fn advice(&self) -> &'static str {
         let shows_terms = self.of_nodes.iter().flatten().any(|terms| !terms.is_empty());
         match self.zero {
+            _ if self.merging == Merging::Off => {
+                "; states with higher terms were not merged, because a handler makes a term that \
+                 it did not count on from a current one"
+            }
             ZeroTerm::Pinned => {
                 "; a current term of 0 kept states with higher terms from being merged, because a \
                  handler counts on from 0: where 0 means none, do not pass it to Terms::current"
@@ -138,6 +172,9 @@ impl NumberedParts<'_> {
 
     /// Returns the change that takes a state to its [`normal`](Self::normal) form, if it needs one.
     pub(super) fn lowering(&mut self, key: &[u32]) -> Option<Arc<TermChange>> {
+        if self.terms.merging != Merging::On {
+            return None;
+        }
         let first = key.len() - self.mail(key).len();
         let nodes = key[..self.scenario.nodes].iter().map(|&node| NumberedPart::Node(node));
         let parts = nodes.chain(key[first..].iter().map(|&letter| NumberedPart::Letter(letter)));
@@ -198,6 +235,14 @@ impl NumberedParts<'_> {
         from.retain(|term| least.is_none_or(|least| *term <= least));
         from.sort_unstable();
         from.dedup();
+        if self.makes_up_term(outcomes, least, &from)
+            || least.is_none()
+                && !from
+                    .iter()
+                    .all(|it| self.is_alike(before, action, outcomes, TermChange::Up(*it)))
+        {
+            self.terms.absolute.insert((before, action));
+        }
         if has_zero && matches!(self.terms.zero, ZeroTerm::Absent | ZeroTerm::Assumed) {
             // A handler that makes 1 from 0 does so however high the other terms are.
             let mut firsts = [1].iter().chain(from.iter().filter(|first| **first > 1));
@@ -216,6 +261,26 @@ impl NumberedParts<'_> {
                 self.terms.refuted = Some(why);
             }
         }
+    }
+
+    /// Whether a handler returns a term that lies below `least`, the lowest current one that it was given.
+    /// It may only go on recording those that it was `given`.
+    fn makes_up_term(
+        &mut self,
+        outcomes: &[CalmOutcome],
+        least: Option<u64>,
+        given: &[u64],
+    ) -> bool {
+        let is_made_up = |&(counted, term): &(TermCounting, u64)| {
+            term > 0
+                && least.is_none_or(|least| term < least)
+                && (counted == TermCounting::On || !given.contains(&term))
+        };
+        outcomes.iter().any(|outcome| {
+            let letters = outcome.letters.iter().map(|&letter| NumberedPart::Letter(letter));
+            let mut parts = letters.chain([NumberedPart::Node(outcome.node)]);
+            parts.any(|part| self.terms_in(part).iter().any(is_made_up))
+        })
     }
 
     fn terms_in(&mut self, part: NumberedPart) -> &[(TermCounting, u64)] {

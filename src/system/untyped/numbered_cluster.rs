@@ -51,7 +51,8 @@ pub(crate) trait Cluster {
         said: &mut StepOutput,
     ) -> StepResult;
 
-    /// Returns the nodes as they are, with these messages in flight: receiver, sender and slot.
+    /// Returns the nodes as they are, with these messages in flight: receiver, sender and slot. Set
+    /// links that may not lose all messages have every one that was sent instead, as in a replay.
     fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> super::AnyWorld;
 
     /// The invariant that the last look found broken, if it is one that is looked for.

@@ -426,6 +426,9 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
     }
 
     fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> AnyWorld {
+        if self.scenario.links == Links::Set && !self.scenario.loses_freely() {
+            return untyped_world(&self.world);
+        }
         let mail = self.scenario.node_ids().map(|_| Arc::default()).collect();
         let mut world = World::<P> { nodes: self.world.nodes.clone(), mail };
         for &(to, from, slot) in in_flight {
