@@ -9,7 +9,6 @@ mod witnesses;
 
 use lock::Lock;
 use protocols::{Behind, Commit, FIRST, Ill, Party, Ring, Trap, Vote};
-use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::tell;
 use splitbrain::explore::{Exploration, Fingerprint, Limits, explore};
 use splitbrain::settings::Firing;
@@ -33,13 +32,7 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         let traces = explored.found.iter().map(|found| found.trace.len()).collect::<Vec<_>>();
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
-    let reduced = search(false, 0);
-    assert_eq!(found(&reduced), found(&fast));
-    // Nodes may differ only after faults stop, so a trace must lead to the failing state with its names.
-    for found in &reduced.found {
-        let replayed = replay(scenario, &found.trace, Some(&found.invariant));
-        assert!(matches!(replayed, Replay::Breaks { .. }), "{}", reduced.verdict);
-    }
+    assert_eq!(found(&search(false, 0)), found(&fast));
     fast
 }
 

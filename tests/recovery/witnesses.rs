@@ -3,10 +3,13 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use splitbrain::engine::{Replay, replay};
+use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::testing::{Recheck, assert_fixed_with};
-use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data};
+use splitbrain::{
+    Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Undisturbed, Units, data,
+};
 
 use super::{both, recovers, said, when};
 
@@ -254,4 +257,50 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     let failure = catch_unwind(AssertUnwindSafe(check)).expect_err("the livelock is still there");
     let message = failure.downcast_ref::<String>().expect("a message");
     assert!(message.contains("whether it recovers is not known"), "{message}");
+}
+
+/// Node 0 gives work to two workers, which finish it at a timeout. The worker with this number never does.
+#[data]
+struct Lazy(u8);
+
+impl Protocol for Lazy {
+    /// Whether the node has work.
+    type State = bool;
+    type Message = ();
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me().0 == 0 {
+            out.broadcast(());
+        }
+        false
+    }
+
+    fn on_message(&self, has_work: &mut bool, _: NodeId, (): (), out: &mut Outbox<Self>) {
+        *has_work = true;
+        out.set_timer((), 1.s());
+    }
+
+    fn on_timeout(&self, has_work: &mut bool, (): (), out: &mut Outbox<Self>) {
+        *has_work = out.me().0 == self.0;
+    }
+}
+
+#[test]
+fn a_counterexample_replays_if_nodes_differ_only_after_faults_stop() {
+    for lazy in [1, 2] {
+        let scenario = Scenario::new("lazy", Lazy(lazy), 3)
+            .timer("work", |()| true, Firing::Times(0))
+            .faults(Faults { drops: 1, ..Faults::NONE });
+        // Only a worker that is alone with the work can get stuck.
+        let scenario = recovers(scenario, |_, nodes| {
+            when(nodes[1].state == nodes[2].state, "a worker is stuck")
+        });
+        let limits = Limits { by_name: Some(0), ..Limits::default() };
+        let explored = explore(&scenario, &limits, &mut Undisturbed).expect("it is valid");
+        let replayed = replay(&scenario, &explored.found[0].trace, Some("well"));
+        assert!(matches!(replayed, Replay::Breaks { .. }), "{lazy}: {}", explored.verdict);
+    }
 }
