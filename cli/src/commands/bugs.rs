@@ -7,13 +7,14 @@ use splitbrain::explore::Limits;
 use splitbrain::report::{CounterexampleReport, ExploreReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
+use splitbrain::{Evidence, Omission};
 
 use super::measured;
 use crate::arguments::{Bugs, Ends};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
 use crate::progress::{Stopwatch, Watch, interrupted};
-use crate::session::{Problem, Session, exit};
+use crate::session::{Problem, Session};
 
 /// Finds every bug with both engines.
 pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem> {
@@ -48,7 +49,15 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem
     let missed = rows.iter().any(|row| {
         row.explored.is_none() || row.simulated.is_none() && row.only_explored.is_none()
     });
-    let code = if missed { exit::INCONCLUSIVE } else { exit::HOLDS };
+    let mut evidence = Evidence::default();
+    if missed {
+        evidence.omitted.push(Omission::Unchecked("a known bug was not found".to_string()));
+    }
+    if rows.is_empty() {
+        session.remark("there are no known bugs to look for");
+        evidence.unreached.push("a known bug".to_string());
+    }
+    let code = evidence.verdict().exit_code();
     match session.json {
         true => session.say_json(&json!({ "bugs": rows, "exit_code": code }))?,
         false => session.say(&print::bugs::table(&rows))?,

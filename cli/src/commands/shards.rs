@@ -9,7 +9,7 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::counterexample::read;
 use splitbrain::simulate::{Books, Campaign};
-use splitbrain::{Observer, Progress};
+use splitbrain::{Evidence, Observer, Omission, Progress, Violation};
 
 use super::Answer;
 use crate::arguments::{Ends, Simulate};
@@ -92,11 +92,20 @@ pub(super) fn run(
         None => error.into(),
     })?;
 
-    // Only the whole campaign has a verdict: another shard may reach the goal that this one missed.
-    let (code, state) = match (books.failures, &stopped) {
-        (0, None) => (exit::HOLDS, "done"),
-        (0, Some(_)) => (exit::INCONCLUSIVE, "unfinished"),
-        (_, _) => (exit::VIOLATED, "violated"),
+    // Goals are left to the merge: another shard may reach the one that this one missed.
+    let unchecked = unchecked_runs(&books);
+    let omitted = stopped.iter().cloned().map(Omission::Stopped);
+    let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();
+    let violation = books
+        .kept
+        .first()
+        .map(|it| Violation { invariant: it.invariant.clone(), reason: it.reason.clone() });
+    let code = Evidence { violation, omitted, ..Evidence::default() }.verdict().exit_code();
+    let state = match code {
+        exit::HOLDS => "done",
+        exit::VIOLATED => "violated",
+        _ if stopped.is_some() => "unfinished",
+        _ => "inconclusive",
     };
     let mut page = Page::new(session.colour);
     page.line(&format!("{title}: {state}"));
@@ -111,13 +120,24 @@ pub(super) fn run(
     if let Some(why) = &stopped {
         page.row("stopped", &format!("{why}; the same command goes on"));
     }
+    page.row("why", &unchecked.join("; "));
     page.whole_row("saved", &format!("{place}, for --merge"));
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": books.runs,
         "failures": books.failures, "failure": books.kept.first(), "stopped": stopped,
-        "saved": place.to_string(), "exit_code": code,
+        "unchecked": unchecked, "saved": place.to_string(), "exit_code": code,
     });
     Answer { page, value, code, unsaved: None }.print(session)
+}
+
+/// Describes the runs of a shard that were made, but not checked to their end.
+fn unchecked_runs(books: &Books) -> Vec<String> {
+    let kinds = [
+        (books.cut_short, "reached the limit on steps"),
+        (books.recovery_undecided, "left recovery undecided"),
+    ];
+    let occurred = kinds.into_iter().filter(|(runs, _)| *runs > 0);
+    occurred.map(|(runs, what)| format!("{} {what}", of(runs, "run"))).collect()
 }
 
 /// Watches a shard and writes its file.

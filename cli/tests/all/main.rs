@@ -10,6 +10,7 @@ mod databases;
 mod disk;
 #[path = "../../../tests/each.rs"]
 mod each;
+mod exit_codes;
 mod faults;
 #[path = "../../../tests/golden.rs"]
 mod golden;

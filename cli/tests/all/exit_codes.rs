@@ -1,0 +1,115 @@
+//! Exit codes of commands that combine several results, or that do only a part of their work.
+
+use std::io::{self, ErrorKind, Write};
+
+use splitbrain::Scenario;
+use splitbrain::catalog::{Ask, BugInfo, Catalog, Model, Parameter, ScenarioInfo};
+use tempfile::{TempDir, tempdir};
+
+use super::model::{Lock, LockModel};
+use super::{answer_in, toy, toy_in};
+
+/// The toy without its known bugs, and with a limit on steps that truncates its simulated runs.
+struct Truncated;
+
+impl Model for Truncated {
+    type Protocol = Lock;
+
+    fn name(&self) -> &'static str {
+        "truncated"
+    }
+    fn about(&self) -> &'static str {
+        LockModel.about()
+    }
+    fn source(&self) -> &'static str {
+        LockModel.source()
+    }
+    fn not_modelled(&self) -> &'static [&'static str] {
+        &[]
+    }
+    fn parameters(&self) -> &'static [Parameter] {
+        LockModel.parameters()
+    }
+    fn scenarios(&self) -> &'static [ScenarioInfo] {
+        LockModel.scenarios()
+    }
+    fn bugs(&self) -> &'static [BugInfo] {
+        &[]
+    }
+    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
+        let mut scenario = LockModel.build(ask)?;
+        scenario.storm.steps = 1;
+        Ok(scenario)
+    }
+}
+
+/// Returns the exit code of a command line of [`Truncated`], and everything that it prints.
+fn truncated(folder: &TempDir, arguments: &str) -> (u8, String) {
+    let catalog = Catalog::new().with(Truncated);
+    let (code, out, err) = answer_in(folder.path(), "toy", &catalog, arguments);
+    (code, out + &err)
+}
+
+const COUNTEREXAMPLE: &str = "DIR/toy-always-grants-one-inside.json";
+
+/// Returns a folder with [`COUNTEREXAMPLE`].
+fn with_counterexample() -> TempDir {
+    let folder = tempdir().expect("a folder");
+    assert_eq!(toy_in(folder.path(), "explore toy --bug always-grants --save DIR").0, 1);
+    folder
+}
+
+#[test]
+fn a_shard_with_truncated_runs_is_inconclusive_like_its_merge() {
+    let (folder, campaign) = (tempdir().expect("a folder"), "simulate truncated --runs 4");
+    let (code, out) = truncated(&folder, &format!("{campaign} --shard 1/1 --campaign DIR/1"));
+    assert!(code == 3 && out.contains("4 runs reached the limit on steps"), "{code}: {out}");
+    let (code, out) = truncated(&folder, &format!("{campaign} --merge DIR/1"));
+    assert!(code == 3 && out.contains("4 runs were cut short"), "{code}: {out}");
+}
+
+#[test]
+fn bugs_is_vacuous_without_a_known_bug() {
+    let (code, out) = truncated(&tempdir().expect("a folder"), "bugs");
+    assert!(code == 4 && out.contains("no known bugs"), "{code}: {out}");
+}
+
+#[test]
+fn a_later_check_does_not_hide_a_violation() {
+    let (code, out, _) = toy("check toy --bug forgets-holder --runs 1 --seed 2 --no-save");
+    assert!(out.contains("2 checks: 1 violated, 1 inconclusive"), "{out}");
+    assert_eq!(code, 1);
+}
+
+#[test]
+fn a_later_file_does_not_hide_a_violation() {
+    let folder = with_counterexample();
+    let code = |arguments: &str| toy_in(folder.path(), arguments).0;
+    assert_eq!(code("cover toy --scenario small --states 50 --out DIR"), 0);
+    assert_eq!(code("replay DIR/runs/001.json"), 0);
+    assert_eq!(code(&format!("replay {COUNTEREXAMPLE} DIR/runs/001.json")), 1);
+}
+
+/// A pipe whose reader has exited.
+struct ClosedPipe;
+
+impl Write for ClosedPipe {
+    fn write(&mut self, _: &[u8]) -> io::Result<usize> {
+        Err(ErrorKind::BrokenPipe.into())
+    }
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn files_that_were_not_replayed_are_inconclusive() {
+    let folder = with_counterexample();
+    let file = COUNTEREXAMPLE.replace("DIR", &folder.path().display().to_string());
+    let catalog = Catalog::new().with(LockModel);
+    for (files, expected) in [(1, 0), (2, 3)] {
+        let words = [vec!["toy", "replay", "--without-bug"], vec![file.as_str(); files]].concat();
+        let (out, err) = (&mut ClosedPipe, &mut io::sink());
+        assert_eq!(splitbrain_cli::answer("toy", "1.2.3", &catalog, words, out, err), expected);
+    }
+}
