@@ -1,5 +1,7 @@
 //! What `follow` concludes about invariants, and when it must not conclude anything.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use serde_json::{Value, json};
 use splitbrain::catalog::build;
 use splitbrain::conformance::{Followed, Log, follow};
@@ -41,6 +43,18 @@ fn assert_inconclusive(found: &Followed, part: &str) {
     let is_expected =
         matches!(&found.verdict, Verdict::Inconclusive { why, .. } if why.contains(part));
     assert!(is_expected, "expected inconclusive, with `{part}`:\n{found}");
+}
+
+#[test]
+fn an_inconclusive_log_fails_both_assertions() {
+    let mut lines = late_wipe(1);
+    lines.push(json!({"node": 1, "event": "elected", "term": 9}));
+    let mut found = textbook().follow(&Log::new("log", text_of(&lines)).always("all"));
+    found.assert_does_not_fit();
+    // A search that gives up also reports the line at which it was stuck.
+    found.verdict = Verdict::Inconclusive { why: "time is up".into(), covered: String::new() };
+    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_fits())).is_err());
+    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_does_not_fit().line)).is_err());
 }
 
 #[test]

@@ -5,11 +5,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use splitbrain::counterexample::Counterexample;
 use splitbrain::report::ExploreReport;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::testing::{Checked, assert_fixed};
+use splitbrain::testing::{Checked, assert_fixed, assert_reproduces};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
-    Firing, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, Undisturbed, Units,
-    Verdict, broken, data,
+    Act, Firing, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To,
+    Undisturbed, Units, Verdict, broken, data,
 };
 use tempfile::TempDir;
 
@@ -176,6 +176,32 @@ fn a_sample_passes_only_if_it_is_accepted() {
     assert_fails_with("cut short", || {
         assert_fixed_with(&folder, &truncated, effort.accept_sample())
     });
+}
+
+#[test]
+fn a_scenario_that_cannot_be_searched_is_no_proof() {
+    let file = tanks(buggy(2), 1, 2).explore().assert_violates("no-overflow").clone();
+    let impossible = vec![Step::new(NodeId(0), Act::Timeout(()))];
+    assert_fails_with("the whole scenario cannot be searched", || {
+        assert_fixed(saved(&file), &[tanks(FIXED, 1, 2).after("a timeout", impossible)]);
+    });
+}
+
+#[test]
+fn a_violation_for_another_reason_does_not_reproduce_a_file() {
+    let scenarios = [tanks(buggy(2), 1, 2)];
+    let file = scenarios[0].explore().assert_violates("no-overflow").clone();
+    assert_reproduces(saved(&file), &scenarios);
+    let other = saved(&Counterexample { reason: "it leaks".to_string(), ..file });
+    assert_fails_with("it leaks", || assert_reproduces(&other, &scenarios));
+}
+
+#[test]
+fn assert_holds_fails_on_inconclusive_and_vacuous_results() {
+    let mut truncated = tanks(FIXED, 1, 1);
+    truncated.storm.steps = 1;
+    assert_fails_with("inconclusive", || truncated.simulate(5, 1).assert_holds());
+    assert_fails_with("vacuous", || tanks(FIXED, 1, 1).simulate(0, 1).assert_holds());
 }
 
 #[test]

@@ -200,7 +200,9 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
         reproduces("once calm, a run ends: no proposer has finished"),
         "as earlier releases wrote it"
     );
-    assert!(!reproduces("after faults stop, a run ends: no proposer has finished"));
+    let reason = "after faults stop, a run ends: no proposer has finished".to_string();
+    let without_loss = Counterexample { reason, ..file };
+    assert!(matches!(without_loss.replay(&reliable), Replay::RanToEnd));
 }
 
 /// Two nodes pass a growing number back and forth for ever. A third stays at term 0.

@@ -5,6 +5,7 @@ mod in_flight;
 mod lock;
 mod protocols;
 mod random;
+mod soundness;
 
 use lock::Lock;
 use protocols::{Behind, Commit, FIRST, Ill, Party, Ring, Trap, Vote};

@@ -1,0 +1,337 @@
+//! Limits, reductions and simulated faults must not turn a recovery check into a wrong verdict.
+
+use splitbrain::explore::{Limits, explore};
+use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
+use splitbrain::{
+    Calm, Faults, Firing, Goal, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
+    Scenario, Terms, Undisturbed, Units, data,
+};
+
+use super::protocols::{FIRST, Trap};
+use super::{AND_BACK, CRASH, recovers, said, when};
+
+/// Keeps timers from firing before faults stop, so that only the recovery search sees their effects.
+fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
+    // Without a goal, a search that takes no step is vacuous.
+    let starts = Goal::nodes("starts", "The nodes start.", |_, _| true);
+    scenario.timer("timeouts", |_| true, Firing::Times(0)).goal(starts)
+}
+
+fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> String {
+    explore(scenario, limits, &mut Undisturbed).expect("it is valid").verdict.to_string()
+}
+
+fn simulated<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> String {
+    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut Undisturbed);
+    simulated.expect("it is valid").verdict.to_string()
+}
+
+#[track_caller]
+fn assert_verdict(verdict: &str, start: &str, part: &str) {
+    assert!(verdict.starts_with(start) && verdict.contains(part), "{verdict}");
+}
+
+/// Counts its timeouts for ever, starting at 1.
+#[data]
+struct Counter {
+    /// Whether the count is declared as a term.
+    is_term: bool,
+    /// The count that the invariant waits for.
+    last: u32,
+}
+
+impl Protocol for Counter {
+    type State = u32;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        out.set_timer((), 1.s());
+        1
+    }
+
+    fn on_timeout(&self, count: &mut u32, (): (), out: &mut Outbox<Self>) {
+        *count += 1;
+        out.set_timer((), 1.s());
+    }
+
+    fn on_message(&self, _: &mut u32, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
+        match message {}
+    }
+
+    fn terms_in_state(&self, count: &mut u32, terms: &mut Terms<'_>) {
+        if self.is_term {
+            terms.current(count);
+        }
+    }
+}
+
+/// A counter that has recovered once it has counted to `last`.
+fn counts_to(last: u32) -> Scenario<Counter> {
+    let calm = Calm { timeouts: u16::MAX, ..Calm::default() };
+    let done = Invariant::<Counter>::recovers("done", "It counts.", calm, |counter, nodes| {
+        when(nodes[0].state == counter.last, "it is counting")
+    });
+    without_timeouts(Scenario::new("counter", Counter { is_term: false, last }, 1)).invariant(done)
+}
+
+#[test]
+fn every_recovery_invariant_is_checked() {
+    let scenario = recovers(counts_to(3), |_, _| when(false, "it never recovers"));
+    assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "`well`");
+}
+
+#[test]
+fn a_limit_that_ends_the_recovery_search_is_inconclusive() {
+    let verdict = explored(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
+    assert_verdict(&verdict, "inconclusive", "`done`: out of room");
+}
+
+/// The search first looks for a failing run after 32,768 states.
+#[test]
+fn the_recovery_search_continues_after_its_first_analysis() {
+    let verdict = explored(&counts_to(33_001), &Limits::default());
+    assert_verdict(&verdict, "holds", "within at most 33000 timeouts");
+}
+
+#[test]
+fn terms_are_not_merged_if_the_invariant_depends_on_their_height() {
+    let scenario = Scenario::new("counter", Counter { is_term: true, last: 2 }, 1);
+    let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
+    // Term 3 never recovers, but term 1, with which it would be merged, does.
+    let scenario = recovers(scenario, |it, nodes| when(nodes[0].state == it.last, "it is not 2"));
+    assert!(said(&scenario).contains("depends on how high they are"), "{}", said(&scenario));
+}
+
+/// Sends itself rising terms, two at a time, until one overtakes the other.
+#[data]
+struct Leapfrog;
+
+impl Protocol for Leapfrog {
+    /// The term that is expected next, if none was overtaken.
+    type State = Option<u32>;
+    type Message = u32;
+    type Timer = Nothing;
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Option<u32> {
+        out.send(FIRST, 1);
+        out.send(FIRST, 2);
+        Some(1)
+    }
+
+    fn on_message(&self, next: &mut Option<u32>, _: NodeId, term: u32, out: &mut Outbox<Self>) {
+        *next = (*next == Some(term)).then_some(term + 1);
+        if next.is_some() {
+            out.send(FIRST, term + 2);
+        }
+    }
+
+    fn terms_in_state(&self, next: &mut Option<u32>, terms: &mut Terms<'_>) {
+        if let Some(term) = next {
+            terms.current(term);
+        }
+    }
+
+    fn terms_in_message(&self, term: &mut u32, terms: &mut Terms<'_>) {
+        terms.current(term);
+    }
+}
+
+/// With merged terms, the loop always delivers term 1 and seems to withhold term 2 for ever.
+#[test]
+fn a_loop_that_renumbers_its_messages_is_fair() {
+    let scenario = Scenario::new("leapfrog", Leapfrog, 1)
+        .node_boundary("terms up to 2", |_, _, node| node.state <= Some(2));
+    let scenario = recovers(scenario, |_, nodes| when(nodes[0].state.is_none(), "it goes on"));
+    assert_verdict(&explored(&scenario, &Limits::default()), "violated", "can loop for ever");
+}
+
+#[test]
+fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
+    let well =
+        Invariant::<Trap>::recovers_despite_loss("well", "It is.", Calm::default(), |_, nodes| {
+            when(nodes[0].state == 1, "the timer has not fired")
+        });
+    let scenario = Scenario::new("chatter", Trap::Chatters, 2).invariant(well);
+    assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "a timer stays set");
+}
+
+/// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0 fires, it
+/// sends `true`, which node 1 returns.
+#[data]
+enum FalseClaim {
+    /// `false` is sent instead of `true`, and has the same effect.
+    ActsAtOnce,
+    /// `false` is sent with `true`. Node 1 panics if it arrives second.
+    ActsLater,
+    /// `false` is sent at the start, so the main search discards it. The claim ends when `true` arrives.
+    Lapses,
+}
+
+impl Protocol for FalseClaim {
+    type State = bool;
+    type Message = bool;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me() == FIRST {
+            out.set_timer((), 1.s());
+            if *self == FalseClaim::Lapses {
+                out.send(NodeId(1), false);
+            }
+        }
+        false
+    }
+
+    fn on_timeout(&self, _: &mut bool, (): (), out: &mut Outbox<Self>) {
+        if *self != FalseClaim::Lapses {
+            out.send(NodeId(1), false);
+        }
+        if *self != FalseClaim::ActsAtOnce {
+            out.send(NodeId(1), true);
+        }
+    }
+
+    fn on_message(&self, heard: &mut bool, from: NodeId, message: bool, out: &mut Outbox<Self>) {
+        assert!(message || !*heard);
+        if message || *self == FalseClaim::ActsAtOnce {
+            *heard = true;
+            if from == FIRST {
+                out.send(from, true);
+            }
+        }
+    }
+
+    fn ignores(&self, _: NodeId, heard: &bool, _: NodeId, message: &bool) -> bool {
+        !(*message || *self == FalseClaim::Lapses && *heard)
+    }
+}
+
+#[test]
+fn false_claims_about_obsolete_messages_decide_no_verdict() {
+    for (claim, start, part) in [
+        (FalseClaim::ActsAtOnce, "holds", "within at most 1 timeout"),
+        (FalseClaim::ActsLater, "violated", "a run ends"),
+        (FalseClaim::Lapses, "inconclusive", "n1 ignores a message in false, but no longer in"),
+    ] {
+        let scenario = without_timeouts(Scenario::new("claim", claim, 2));
+        let scenario = recovers(scenario, |_, nodes| when(nodes[0].state, "n0 waits"));
+        assert_verdict(&explored(&scenario, &Limits::default()), start, part);
+    }
+}
+
+/// Two nodes that pass a message back and forth for ever. Faults stop before any timer is due.
+fn chatter(trap: Trap) -> Scenario<Trap> {
+    let storm = Storm::default().lasts(1.ms(), 5.ms()).kinds(FaultKinds::NONE);
+    Scenario::new("chatter", trap, 2).links(Links::Fifo).storm(storm)
+}
+
+#[test]
+fn a_simulation_with_a_starved_timer_is_inconclusive() {
+    let scenario = recovers(chatter(Trap::Chatters), |_, nodes| when(nodes[0].state == 1, "no"));
+    assert_verdict(&simulated(&scenario, 1), "inconclusive", "whether it recovers is not known");
+}
+
+#[test]
+fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
+    let unchecked = Invariant::quiet("unchecked", "Nothing.", |_, _| when(false, "it is checked"));
+    let verdict = simulated(&chatter(Trap::OnlyChatters).invariant(unchecked), 1);
+    assert_verdict(&verdict, "vacuous", "`unchecked`");
+}
+
+#[test]
+fn a_simulation_leaves_no_more_nodes_down_than_may_crash() {
+    let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
+    let scenario = Scenario::new("joins", Trap::Joins, 2).may_crash([FIRST]);
+    let scenario = scenario.storm(Storm::default().lasts(200.ms(), 1.s()).kinds(crashes));
+    let scenario = recovers(scenario, |_, nodes| when(nodes[0].up, "n0 is down"));
+    assert_verdict(&simulated(&scenario.clone().faults(Faults::NONE), 50), "holds", "");
+    assert_verdict(&simulated(&scenario.faults(CRASH), 50), "violated", "n0 is down");
+}
+
+/// Node 0 sends one message to node 1 after 50 ms. Node 2 does nothing.
+#[data]
+struct Handover {
+    /// Whether node 1 defers the message until its own timer has fired, after a second.
+    defers: bool,
+}
+
+#[data]
+enum Stage {
+    Busy,
+    Ready,
+    Received,
+}
+
+impl Protocol for Handover {
+    type State = Stage;
+    type Message = ();
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Stage {
+        match out.me().0 {
+            0 => out.set_timer((), 50.ms()),
+            1 if self.defers => out.set_timer((), 1.s()),
+            _ => return Stage::Ready,
+        }
+        Stage::Busy
+    }
+
+    fn on_timeout(&self, stage: &mut Stage, (): (), out: &mut Outbox<Self>) {
+        *stage = Stage::Ready;
+        if out.me() == FIRST {
+            out.send(NodeId(1), ());
+        }
+    }
+
+    fn on_message(&self, stage: &mut Stage, _: NodeId, (): (), _: &mut Outbox<Self>) {
+        *stage = Stage::Received;
+    }
+
+    fn defers(&self, _: NodeId, stage: &Stage, _: NodeId, (): &()) -> bool {
+        *stage == Stage::Busy
+    }
+
+    fn restart(&self, crashed: &Stage, _: &mut Outbox<Self>) -> Stage {
+        crashed.clone()
+    }
+}
+
+fn has_received(_: &Handover, nodes: &Nodes<Handover>) -> Held {
+    when(nodes[1].state == Stage::Received, "n1 waits")
+}
+
+#[test]
+fn a_message_to_a_node_that_is_down_is_lost_only_where_loss_is_allowed() {
+    let scenario = Scenario::new("handover", Handover { defers: false }, 2)
+        .links(Links::Fifo)
+        .faults(AND_BACK)
+        .may_crash([NodeId(1)]);
+    let verdict = explored(&recovers(scenario.clone(), has_received), &Limits::default());
+    assert_verdict(&verdict, "holds", "");
+    let lossy = Invariant::recovers_despite_loss("well", "It is.", Calm::default(), has_received);
+    let verdict = explored(&scenario.invariant(lossy), &Limits::default());
+    assert_verdict(&verdict, "violated", "a run ends: n1 waits");
+}
+
+#[test]
+fn a_simulation_delivers_messages_that_wait_at_a_deferring_or_paused_node() {
+    // Recovery is checked before the crashed node restarts, while the receiver may still be paused.
+    let pauses = FaultKinds { pauses: true, crashes: true, ..FaultKinds::NONE };
+    for (defers, kinds) in [(true, FaultKinds::NONE), (false, pauses)] {
+        let scenario = Scenario::new("handover", Handover { defers }, 3)
+            .faults(CRASH)
+            .may_crash([NodeId(2)])
+            .storm(Storm::default().lasts(400.ms(), 2.s()).kinds(kinds));
+        let scenario = recovers(scenario, has_received);
+        assert_verdict(&simulated(&scenario, 300), "holds", "");
+    }
+}
