@@ -200,7 +200,9 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
         reproduces("once calm, a run ends: no proposer has finished"),
         "as earlier releases wrote it"
     );
-    assert!(!reproduces("after faults stop, a run ends: no proposer has finished"));
+    let reason = "after faults stop, a run ends: no proposer has finished".to_string();
+    let without_loss = Counterexample { reason, ..file };
+    assert!(matches!(without_loss.replay(&reliable), Replay::RanToEnd));
 }
 
 /// Two nodes pass a growing number back and forth for ever. A third stays at term 0.
@@ -261,6 +263,14 @@ fn a_term_of_zero_hides_no_loop_and_every_search_ends() {
     assert!(pinned.contains("after 3000 steps") && pinned.contains("term of 0"), "{pinned}");
     let undeclared = said(&ping_pong(false, false));
     assert!(undeclared.ends_with("name them in Protocol::terms_in_state"), "{undeclared}");
+}
+
+#[test]
+fn a_loop_that_ends_at_a_higher_term_is_no_violation() {
+    let mut scenario = ping_pong(true, false);
+    scenario.invariants.clear();
+    let answer = said(&recovers(scenario, |_, nodes| when(nodes[0].state >= 50, "it is low")));
+    assert!(answer.contains("within at most") || answer.contains("how high they are"), "{answer}");
 }
 
 #[test]

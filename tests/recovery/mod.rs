@@ -5,6 +5,7 @@ mod in_flight;
 mod lock;
 mod protocols;
 mod random;
+mod soundness;
 mod witnesses;
 
 use lock::Lock;
@@ -32,7 +33,8 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
         let ends =
             explored.found.iter().filter(|_| !fast.verdict.to_string().contains(" for ever "));
-        let traces = ends.map(|found| found.trace.len()).collect::<Vec<_>>();
+        let traces = ends.map(|it| tell(scenario, &it.trace, Some(&it.invariant)).steps.len());
+        let traces: Vec<usize> = traces.collect();
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
     assert_eq!(found(&search(false, 0)), found(&fast));

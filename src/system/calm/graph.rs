@@ -274,6 +274,18 @@ impl<'a> Graph<'a> {
         self.is_merged = is_merged;
     }
 
+    /// Whether the invariant holds in a state that stands for others once its terms are higher. A loop through
+    /// such a state may end by itself.
+    pub(super) fn is_well_when_higher(&mut self, world: u32) -> bool {
+        let mut nodes = self.worlds[world as usize][..self.parts.scenario.nodes].to_vec();
+        while self.is_merged[world as usize] && self.parts.raise(&mut nodes) {
+            if self.wrong(&nodes).is_ok() {
+                return true;
+            }
+        }
+        false
+    }
+
     /// Whether the steps from a state are known.
     pub(super) fn is_expanded(&self, world: u32) -> bool {
         self.ranges[world as usize] != UNEXPANDED

@@ -224,6 +224,11 @@ fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]
 }
 
 impl Lasso {
+    /// Returns the states of its loop.
+    pub(super) fn round(&self) -> impl Iterator<Item = u32> {
+        self.worlds[self.again.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
+    }
+
     /// Returns its steps from `here`, the state in which it starts, with terms as high as they really are.
     pub(super) fn run(
         &self,

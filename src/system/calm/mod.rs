@@ -176,6 +176,11 @@ impl<'a> Recovery<'a> {
         loop {
             graph.expand(graph.expanded.max(FIRST_LOOK), limit)?;
             let analysis = Analysis::of(graph);
+            let mut round = analysis.lasso.iter().flat_map(|lasso| lasso.round());
+            if round.any(|world| graph.is_well_when_higher(world)) {
+                graph.parts.terms.invariant_differs();
+            }
+            drop(round);
             let terms = &graph.parts.terms;
             if let Some(why) = terms.refuted.as_ref().filter(|_| !terms.merged_wrongly()) {
                 return Err(format!("terms are more than compared: {why}"));

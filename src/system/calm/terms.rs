@@ -9,6 +9,9 @@ use rustc_hash::FxBuildHasher;
 use crate::protocol::{Protocol, TermCounting, Terms};
 use crate::system::calm::numbered::{Brings, CalmAction, CalmOutcome, Key, NumberedParts};
 
+/// The highest term at which the invariant is tried on a loop. It fits every integer type.
+const HIGHEST: u64 = 127;
+
 /// The terms of nodes or of messages, by number; `None` for those that were not needed yet.
 type KnownTerms = Vec<Option<Box<[(TermCounting, u64)]>>>;
 
@@ -281,6 +284,19 @@ impl NumberedParts<'_> {
             let mut parts = letters.chain([NumberedPart::Node(outcome.node)]);
             parts.any(|part| self.terms_in(part).iter().any(is_made_up))
         })
+    }
+
+    /// Raises the terms of these nodes by one, unless they have none or one has reached [`HIGHEST`].
+    pub(super) fn raise(&mut self, nodes: &mut [u32]) -> bool {
+        let highest =
+            |node: &u32| self.terms_in(NumberedPart::Node(*node)).iter().map(|it| it.1).max();
+        let highest = nodes.iter().filter_map(highest).max();
+        let can_raise = highest.is_some_and(|highest| (1..HIGHEST).contains(&highest));
+        for node in nodes.iter_mut().filter(|_| can_raise) {
+            *node = self
+                .see_terms(NumberedPart::Node(*node), &mut |_, term| term + u64::from(term > 0));
+        }
+        can_raise
     }
 
     fn terms_in(&mut self, part: NumberedPart) -> &[(TermCounting, u64)] {
