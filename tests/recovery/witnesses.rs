@@ -8,7 +8,8 @@ use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
-    Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Undisturbed, Units, data,
+    Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Undisturbed, Units,
+    data,
 };
 
 use super::{both, recovers, said, when};
@@ -259,7 +260,8 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     assert!(message.contains("whether it recovers is not known"), "{message}");
 }
 
-/// Node 0 gives work to two workers, which finish it at a timeout. The worker with this number never does.
+/// At its timeout, node 0 gives work to two workers, which finish it at theirs. The worker with this
+/// number never does.
 #[data]
 struct Lazy(u8);
 
@@ -272,9 +274,7 @@ impl Protocol for Lazy {
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> bool {
-        if out.me().0 == 0 {
-            out.broadcast(());
-        }
+        out.set_timer((), 1.s());
         false
     }
 
@@ -284,7 +284,10 @@ impl Protocol for Lazy {
     }
 
     fn on_timeout(&self, has_work: &mut bool, (): (), out: &mut Outbox<Self>) {
-        *has_work = out.me().0 == self.0;
+        match out.me().0 {
+            0 => out.broadcast(()),
+            me => *has_work &= me == self.0,
+        }
     }
 }
 
@@ -292,7 +295,7 @@ impl Protocol for Lazy {
 fn a_counterexample_replays_if_nodes_differ_only_after_faults_stop() {
     for lazy in [1, 2] {
         let scenario = Scenario::new("lazy", Lazy(lazy), 3)
-            .timer("work", |()| true, Firing::Times(0))
+            .timer("work", |()| true, Firing::Times(1))
             .faults(Faults { drops: 1, ..Faults::NONE });
         // Only a worker that is alone with the work can get stuck.
         let scenario = recovers(scenario, |_, nodes| {
