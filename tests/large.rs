@@ -1,5 +1,7 @@
 //! A search says the same on disk, from its checkpoints, and with any number of workers.
 
+mod records;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;

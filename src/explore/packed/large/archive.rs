@@ -3,6 +3,7 @@
 //! It is one file that only grows: a list of records, each with its length and its checksum. A record
 //! holds a block of states or a checkpoint. A kill or a full disk leaves an incomplete last record, which
 //! costs only the work after the last checkpoint. A wrong checksum is damage, and the file is refused.
+//! So is a missing, repeated or foreign record: each checkpoint starts with a digest of all records before it.
 //!
 //! What is asleep in a state takes more bytes than its key, and is needed only until the state is
 //! expanded. So it stands in two files of its own, which the levels take in turn and write over.
@@ -12,8 +13,9 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::explore::packed::large::block::StateBlock;
-use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
+use crate::explore::packed::large::block::{BlockSummary, StateBlock};
+use crate::explore::packed::large::checkpoint::Checkpoint;
+use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
 use crate::folder::sync_folder;
 use crate::shell;
 use crate::words::many;
@@ -50,6 +52,11 @@ fn head_of(len: u64, sum: u64) -> [[u8; 8]; 3] {
     [len, sum, checksum([len, sum].as_flattened()).to_le_bytes()]
 }
 
+/// Returns the digest of the records that had `digest`, followed by one with the checksum `sum`.
+fn chained(digest: u64, sum: u64) -> u64 {
+    checksum([digest, sum].map(u64::to_le_bytes).as_flattened())
+}
+
 impl RecordFile {
     /// Writes a record, and says where it stands and what its checksum is.
     fn append(&mut self, record: &[u8]) -> io::Result<(u64, u64)> {
@@ -63,7 +70,7 @@ impl RecordFile {
 
     fn read(&self, at: u64) -> io::Result<RecordAt> {
         let (mut file, mut head) = (&self.file, [[0; 8]; 3]);
-        let Some(left) = file.metadata()?.len().checked_sub(at + HEAD) else {
+        let Some(left) = file.metadata()?.len().checked_sub(at.saturating_add(HEAD)) else {
             return Ok(RecordAt::Incomplete);
         };
         file.seek(SeekFrom::Start(at))?;
@@ -88,7 +95,8 @@ struct ArchiveContents {
     depth: u32,
     blocks: Vec<(usize, u64)>,
     checkpoints: Vec<u64>,
-    states: usize,
+    summary: BlockSummary,
+    digest: u64,
 }
 
 impl ArchiveContents {
@@ -97,32 +105,44 @@ impl ArchiveContents {
         let unreadable = |error| failed("read", path, &error);
         let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
         let mut contents = ArchiveContents::default();
-        let (mut at, mut states, mut depth) = (0, 0, 0);
+        let (mut at, mut summary, mut depth, mut digest) = (0, BlockSummary::default(), 0, 0_u64);
         loop {
-            let record = match records.read(at).map_err(unreadable)? {
-                RecordAt::Whole(record, _) => record,
+            let damaged = |contents: &ArchiveContents| io::Error::other(contents.damaged(path, at));
+            let (record, sum) = match records.read(at).map_err(unreadable)? {
+                RecordAt::Whole(record, sum) => (record, sum),
                 RecordAt::Incomplete => break,
-                RecordAt::Damaged => return Err(io::Error::other(contents.damaged(path, at))),
+                RecordAt::Damaged => return Err(damaged(&contents)),
             };
-            let next = at + HEAD + record.len() as u64;
-            if let [STATES, rest @ ..] = &record[..] {
-                let (block, sleep) = block_in(rest);
-                contents.blocks.push((states, at));
-                states += block.states;
-                depth = sleep.map_or(depth, |(depth, _)| depth);
-            } else {
-                contents.checkpoints.push(at);
-                (contents.end, contents.states, contents.depth) = (next, states, depth);
+            let (next, before) = (at + HEAD + record.len() as u64, digest.to_le_bytes());
+            digest = chained(digest, sum);
+            match &record[..] {
+                [STATES, rest @ ..] => {
+                    let (block, sleep) = block_in(rest).ok_or_else(|| damaged(&contents))?;
+                    contents.blocks.push((summary.states, at));
+                    summary.add(&block).ok_or_else(|| damaged(&contents))?;
+                    depth = sleep.map_or(depth, |(depth, _)| depth);
+                }
+                [CHECKPOINT, rest @ ..] => {
+                    let checkpoint: Option<Checkpoint> =
+                        rest.strip_prefix(&before).and_then(|mut rest| try_value(&mut rest));
+                    if !checkpoint.is_some_and(|it| it.can_follow(&summary)) {
+                        return Err(damaged(&contents));
+                    }
+                    contents.checkpoints.push(at);
+                    contents.summary.clone_from(&summary);
+                    (contents.end, contents.depth, contents.digest) = (next, depth, digest);
+                }
+                _ => return Err(damaged(&contents)),
             }
             at = next;
         }
-        contents.blocks.retain(|(first, _)| *first < contents.states);
+        contents.blocks.retain(|(first, _)| *first < contents.summary.states);
         Ok(contents)
     }
 
     fn damaged(&self, path: &Path, at: u64) -> String {
         let file = path.display().to_string();
-        let to = match self.states {
+        let to = match self.summary.states {
             0 => "start that search again, as no checkpoint precedes the damage".to_string(),
             states => format!("resume from the last good checkpoint ({})", many(states, "state")),
         };
@@ -163,6 +183,8 @@ pub(crate) struct Archive {
     blocks: Vec<(usize, u64)>,
     checkpoints: Vec<u64>,
     states: usize,
+    /// The digest of all records in the file of states.
+    digest: u64,
     /// Whether the file may still hold bytes after its last checkpoint, from an earlier process.
     has_stale_tail: bool,
 }
@@ -184,15 +206,16 @@ impl Archive {
     }
 
     /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has none. The
-    /// work after that checkpoint stays in the file until the first write.
-    pub(super) fn open(folder: &Path, name: &str) -> io::Result<Archive> {
+    /// work after that checkpoint stays in the file until the first write. Also returns a summary of its states.
+    pub(super) fn open(folder: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
         let path = |ending: &str| folder.join(format!("{name}.{ending}"));
         let mut archive = Archive::of_files(folder, &|ending| open_or_create(&path(ending)))?;
         sync_folder(folder).map_err(|error| failed("write to", folder, &error))?;
-        let ArchiveContents { end, depth, blocks, checkpoints, states } =
+        let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
             ArchiveContents::of(&path(ENDINGS[0]))?;
-        archive.records.end = end;
-        Ok(Archive { depth, blocks, checkpoints, states, has_stale_tail: true, ..archive })
+        (archive.records.end, archive.has_stale_tail) = (end, true);
+        let states = summary.states;
+        Ok((Archive { depth, blocks, checkpoints, states, digest, ..archive }, summary))
     }
 
     fn of_files(folder: &Path, open: &dyn Fn(&str) -> io::Result<File>) -> io::Result<Archive> {
@@ -209,6 +232,7 @@ impl Archive {
             blocks: Vec::new(),
             checkpoints: Vec::new(),
             states: 0,
+            digest: 0,
             has_stale_tail: false,
         })
     }
@@ -219,7 +243,9 @@ impl Archive {
             self.records.file.set_len(self.records.end)?;
             self.has_stale_tail = false;
         }
-        Ok(self.records.append(record)?.0)
+        let (at, sum) = self.records.append(record)?;
+        self.digest = chained(self.digest, sum);
+        Ok(at)
     }
 
     /// How many states it holds.
@@ -257,7 +283,8 @@ impl Archive {
 
     /// Adds a checkpoint, and waits until the disk has it.
     pub(super) fn add_checkpoint(&mut self, parts: [&[u8]; 2]) -> io::Result<()> {
-        let written = self.append(&[&[CHECKPOINT], parts[0], parts[1]].concat());
+        let digest = self.digest.to_le_bytes();
+        let written = self.append(&[&[CHECKPOINT], &digest[..], parts[0], parts[1]].concat());
         let synced = written.and_then(|at| self.records.file.sync_data().map(|()| at));
         self.checkpoints.push(synced.map_err(|error| failed("write to", &self.folder, &error))?);
         Ok(())
@@ -265,7 +292,7 @@ impl Archive {
 
     /// Its checkpoints, from the first on.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = io::Result<Vec<u8>>> {
-        self.checkpoints.iter().map(|&at| Ok(self.record(at)?.split_off(1)))
+        self.checkpoints.iter().map(|&at| Ok(self.record(at)?.split_off(1 + size_of::<u64>())))
     }
 
     /// The blocks that hold these states, each with the number of its first one.
@@ -283,7 +310,7 @@ impl Archive {
     }
 
     fn block(&self, at: u64, with_sleep: bool) -> io::Result<StateBlock> {
-        let (mut block, place) = block_in(&self.record(at)?[1..]);
+        let (mut block, place) = block_in(&self.record(at)?[1..]).expect("a checked block");
         // A later level may have written over it before the search was killed.
         if let Some((depth, (at, sum))) = place.filter(|_| with_sleep)
             && let Ok(RecordAt::Whole(sleep, found)) = self.sleep[depth as usize % 2].read(at)
@@ -305,8 +332,8 @@ impl Archive {
     }
 }
 
-fn block_in(mut record: &[u8]) -> (StateBlock, SleepPlace) {
-    (StateBlock::take(&mut record), take_value(&mut record))
+fn block_in(mut record: &[u8]) -> Option<(StateBlock, SleepPlace)> {
+    Some((StateBlock::try_take(&mut record)?, try_value(&mut record)?))
 }
 
 /// Opens a file to read and to write it.

@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::encoding::{
-    put_number, put_part, read_keys, take_layout, take_number, take_part, write_keys,
+    put_number, put_part, read_keys, take_layout, try_layout, try_number, try_part, write_keys,
 };
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::visited::Visited;
+use crate::explore::packed::wide::Wide;
 
 /// The most states in a block of the archive.
 pub(super) const BLOCK: usize = 1 << 12;
@@ -58,11 +59,19 @@ impl StateBlock {
         read_keys(&self.keys, layout).into_iter().zip(sleep)
     }
 
+    /// Returns whether each node's base, in each sleep set, is below its number of `slots`.
+    pub(super) fn has_bases_below<W: Word>(&self, visited: &Visited<W>, slots: &[usize]) -> bool {
+        let layout = &visited.layout;
+        let all = Sleep::<W>::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
+        let mut nodes = slots.iter().enumerate();
+        nodes.all(|(node, slots)| all.iter().all(|it| (it.base(layout, node) as usize) < *slots))
+    }
+
     /// The number of each state's parent.
     pub(super) fn parents(&self) -> impl Iterator<Item = usize> {
         let (mut gaps, mut parent) = (&self.parents[..], 0);
         (0..self.states).map(move |_| {
-            parent += take_number(&mut gaps);
+            parent += try_number(&mut gaps).expect("a parent for each state");
             parent
         })
     }
@@ -92,15 +101,79 @@ impl StateBlock {
         }
     }
 
-    /// Reads the next block.
+    /// Reads the next block. Returns `None` if its parts are incomplete.
+    pub(super) fn try_take(bytes: &mut &[u8]) -> Option<StateBlock> {
+        let states = try_number(bytes)?;
+        let mut part = || try_part(bytes).map(<[u8]>::to_vec);
+        Some(StateBlock { states, keys: part()?, parents: part()?, sleep: part()? })
+    }
+
+    /// Like [`try_take`](Self::try_take), for bytes that are known to be well-formed.
     pub(super) fn take(bytes: &mut &[u8]) -> StateBlock {
-        let states = take_number(bytes);
-        let [keys, parents, sleep] = std::array::from_fn(|_| take_part(bytes).to_vec());
-        StateBlock { states, keys, parents, sleep }
+        StateBlock::try_take(bytes).expect("a whole block")
     }
 
     /// Reads blocks to the end of the bytes.
     pub(super) fn all(mut bytes: &[u8]) -> impl Iterator<Item = StateBlock> {
         std::iter::from_fn(move || (!bytes.is_empty()).then(|| StateBlock::take(&mut bytes)))
+    }
+}
+
+/// Checks the blocks of a file in order, and records what the tables of a search must hold to read them.
+#[derive(Clone, Default)]
+pub(super) struct BlockSummary {
+    pub(super) states: usize,
+    /// The parent of the last state.
+    pub(super) last_parent: usize,
+    /// The largest id in each field of a key.
+    largest_ids: Vec<u32>,
+    /// The bits of the widest layout.
+    bits: u32,
+}
+
+impl BlockSummary {
+    /// Adds the next block. Returns `None` if it is malformed, or cannot follow the earlier ones.
+    pub(super) fn add(&mut self, block: &StateBlock) -> Option<()> {
+        let mut keys = &block.keys[..];
+        let layout = try_layout(&mut keys)?;
+        if self.states == 0 {
+            self.largest_ids = vec![0; layout.fields().len()];
+        }
+        if block.states == 0
+            || block.states.checked_mul(layout.stride()) != Some(keys.len())
+            || layout.fields().len() != self.largest_ids.len()
+            || !block.sleep.is_empty()
+        {
+            return None;
+        }
+        let (mut gaps, mut parent) = (&block.parents[..], 0_usize);
+        for state in self.states..self.states + block.states {
+            parent = parent.checked_add(try_number(&mut gaps)?)?;
+            // An initial state is written with the parent 0.
+            self.last_parent =
+                (self.last_parent..state.max(1)).contains(&parent).then_some(parent)?;
+        }
+        match layout.bits() {
+            ..=u64::BITS => self.add_ids::<u64>(block, &layout),
+            ..=u128::BITS => self.add_ids::<u128>(block, &layout),
+            _ => self.add_ids::<Wide<8>>(block, &layout),
+        }
+        self.states += block.states;
+        self.bits = self.bits.max(layout.bits());
+        Some(())
+    }
+
+    fn add_ids<W: Word>(&mut self, block: &StateBlock, layout: &Layout) {
+        let keys: Vec<W> = read_keys(&block.keys, layout);
+        for (largest, field) in self.largest_ids.iter_mut().zip(layout.fields()) {
+            *largest = keys.iter().map(|key| key.field(*field)).fold(*largest, u32::max);
+        }
+    }
+
+    /// Returns whether all keys fit the words of `visited`, and their ids are below `counts`.
+    pub(super) fn fits<W: Word>(&self, _visited: &Visited<W>, counts: &[usize]) -> bool {
+        self.bits <= W::BITS
+            && self.largest_ids.len() == counts.len()
+            && self.largest_ids.iter().zip(counts).all(|(id, count)| (*id as usize) < *count)
     }
 }

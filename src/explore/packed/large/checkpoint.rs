@@ -9,13 +9,15 @@ use crate::explore::packed::expand::ExpansionCounts;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
-use crate::explore::packed::large::block::{BLOCK, StateBlock};
+use crate::explore::packed::large::block::{BLOCK, BlockSummary, StateBlock};
 use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
 use crate::explore::packed::level::{Core, Halt, MEASURED_BY};
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::{Values, bound_of, number_of};
 use crate::explore::packed::visited::Visited;
 use crate::observer::{DiskUse, Observer};
+use crate::protocol::node;
+use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
 
 /// The bytes of questions that a resumed search asks before it first checks its limits.
@@ -26,6 +28,9 @@ const BLOCKS_PER_LOOK: usize = 64;
 
 /// The bytes per loaded state that the index reserves for new states.
 const SPARE_INDEX: usize = 3;
+
+/// No search counts that far, and sums of smaller counts do not overflow.
+const IMPOSSIBLE_COUNT: u64 = 1 << 56;
 
 /// What a search has counted, or one of its workers.
 #[derive(Serialize, Deserialize)]
@@ -47,6 +52,21 @@ pub(super) struct Checkpoint {
     found: Vec<(String, String, Vec<StepNumbers>)>,
     /// The digest of the answers to all questions so far.
     answers: u64,
+}
+
+impl Checkpoint {
+    /// Returns whether a search that has stored these blocks can have written it.
+    pub(super) fn can_follow(&self, blocks: &BlockSummary) -> bool {
+        let ExpansionCounts { transitions, quiet, notes, .. } = &self.counts.counted;
+        let counts = [transitions, quiet].into_iter().chain(notes).copied();
+        let mut counts = counts.chain(self.by_all_names.iter().map(|count| *count as u64));
+        (blocks.last_parent + 1..=blocks.states).contains(&self.at)
+            && self.levels.first() == Some(&0)
+            && self.levels.iter().chain([&blocks.states]).is_sorted_by(|one, next| one < next)
+            // Only the last two levels have states that are not expanded.
+            && self.levels.iter().filter(|first| **first > self.at).count() <= 1
+            && counts.all(|count| count < IMPOSSIBLE_COUNT)
+    }
 }
 
 impl Core<'_> {
@@ -136,7 +156,7 @@ impl Core<'_> {
         observer: &mut dyn Observer,
     ) -> Result<Option<String>, Halt> {
         let Some(folder) = &self.limits.checkpoint else { return Ok(None) };
-        let archive = Archive::open(folder, &self.archive_name())?;
+        let (archive, blocks) = Archive::open(folder, &self.archive_name())?;
         let changed = || {
             Halt::Refused(format!(
                 "handlers answer otherwise than when the checkpoint in {} was written: do they read \
@@ -170,12 +190,19 @@ impl Core<'_> {
         if last.answers != values.answers_digest(&self.tables) {
             return Err(changed());
         }
+        self.make_room(values, blocks.states)?;
+        if !self.can_resume(&last, &blocks, values) || !self.has_known_bases(last.at, values)? {
+            return Err(Halt::Refused(format!(
+                "the checkpoint in {} is damaged: it refers to states or steps that this search does \
+                 not have; nothing was changed. Restore it from a copy, or name another folder",
+                folder.display()
+            )));
+        }
         (self.at, self.saved, self.on_disk) = (last.at, last.at, true);
         (self.findings.levels, self.findings.by_all_names) = (last.levels, last.by_all_names);
         self.add_counts(&last.counts);
         let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
         self.findings.found = last.found.into_iter().map(found).collect();
-        self.make_room(values, self.len())?;
         observer.stored(DiskUse::Resumed, self.len());
         let stays = self.limits.spill.is_none() || self.len() <= self.states_that_fit(values);
         if self.limits.peers.is_some() || !stays {
@@ -186,6 +213,42 @@ impl Core<'_> {
             self.free_memory();
         }
         Ok(stop)
+    }
+
+    /// Returns whether the refilled tables have everything that `last` and the states refer to.
+    fn can_resume(&self, last: &Checkpoint, blocks: &BlockSummary, values: &Values<'_>) -> bool {
+        let SearchCounts { counted, cut, goals, .. } = &last.counts;
+        let bounds = number_of(Bound::Timer(self.scenario.timers.len())) as usize;
+        let is_cut = |bound: usize| counted.cut[bound / 64] >> (bound % 64) & 1 == 1;
+        // A start outside the state constraint is not stored, but may violate an invariant.
+        let violating = self.findings.found.iter().filter_map(|(_, it)| it.first()?.as_begun());
+        let starts: Vec<usize> = self.first.iter().map(|(it, _)| *it).chain(violating).collect();
+        let is_known = |step: &StepNumbers| match step.as_begun() {
+            Some(start) => starts.contains(&start),
+            None => node::asked(|| values.step_renamed(*step)).is_ok(),
+        };
+        let ids: Vec<usize> = values.counts().collect();
+        in_any_width!(&self.states, visited => blocks.fits(visited, &ids))
+            && last.levels.get(1).copied().unwrap_or(blocks.states) == self.first.len()
+            && last.by_all_names.len()
+                == self.tables.forms.as_ref().map_or(0, |_| last.levels.len())
+            && goals.len() == self.findings.goals.len()
+            && counted.notes.iter().skip(values.notes.len()).all(|count| *count == 0)
+            && cut.iter().all(|bound| (*bound as usize) < bounds)
+            && !(bounds..counted.cut.len() * 64).any(is_cut)
+            && last.found.iter().flat_map(|(.., steps)| steps).all(is_known)
+    }
+
+    /// Returns whether the sleep sets of the states from `at` on refer only to slots that exist.
+    fn has_known_bases(&self, at: usize, values: &Values<'_>) -> io::Result<bool> {
+        let slots: Vec<usize> = values.counts().take(self.scenario.nodes).collect();
+        for block in self.archive().blocks(at..self.archive().len(), true) {
+            let (_, block) = block?;
+            if !in_any_width!(&self.states, visited => block.has_bases_below(visited, &slots)) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Returns the limit that ends a search while it refills its tables, which cannot go to disk.

@@ -1,7 +1,7 @@
 //! Numbers, keys and lists as bytes, for the disk and for other workers.
 //!
-//! Only the program that wrote them reads them, and the archive has checked their sums before. So
-//! bytes that make no sense are a mistake in this code, and reading them panics.
+//! The `try_` functions return `None` for malformed bytes, and serve to check a file. The others panic:
+//! they read only what has been checked, or what the same program has just written.
 
 use std::hash::Hasher;
 
@@ -9,6 +9,7 @@ use rustc_hash::FxHasher;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::explore::packed::found_states::FoundStates;
 use crate::explore::packed::key::{Layout, Word};
 
 /// Writes a number, seven bits to a byte.
@@ -23,16 +24,16 @@ pub(super) fn put_number(mut number: usize, to: &mut Vec<u8>) {
 
 /// Reads the next number.
 #[inline]
-pub(super) fn take_number(bytes: &mut &[u8]) -> usize {
-    let (mut number, mut shift) = (0, 0);
-    loop {
-        let byte = *bytes.split_off_first().expect("a whole number");
+pub(super) fn try_number(bytes: &mut &[u8]) -> Option<usize> {
+    let mut number = 0;
+    for shift in (0..usize::BITS).step_by(7) {
+        let byte = *bytes.split_off_first()?;
         number |= usize::from(byte & 0x7F) << shift;
         if byte < 0x80 {
-            return number;
+            return Some(number);
         }
-        shift += 7;
     }
+    None
 }
 
 /// Writes bytes behind their length.
@@ -42,9 +43,14 @@ pub(super) fn put_part(part: &[u8], to: &mut Vec<u8>) {
 }
 
 /// Reads the next part.
+pub(super) fn try_part<'b>(bytes: &mut &'b [u8]) -> Option<&'b [u8]> {
+    let len = try_number(bytes)?;
+    bytes.split_off(..len)
+}
+
+/// Like [`try_part`], for bytes that are known to be well-formed.
 pub(super) fn take_part<'b>(bytes: &mut &'b [u8]) -> &'b [u8] {
-    let len = take_number(bytes);
-    bytes.split_off(..len).expect("a whole part")
+    try_part(bytes).expect("a whole part")
 }
 
 /// A part that holds a small value.
@@ -55,8 +61,13 @@ pub(super) fn value_part(value: &impl Serialize) -> Vec<u8> {
 }
 
 /// Reads such a part.
+pub(super) fn try_value<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
+    serde_json::from_slice(try_part(bytes)?).ok()
+}
+
+/// Like [`try_value`], for bytes that are known to be well-formed.
 pub(super) fn take_value<T: DeserializeOwned>(bytes: &mut &[u8]) -> T {
-    serde_json::from_slice(take_part(bytes)).expect("what this program wrote")
+    try_value(bytes).expect("what this program wrote")
 }
 
 /// Writes keys behind their layout, so that they can be read when the layout has changed.
@@ -69,8 +80,17 @@ pub(super) fn write_keys<W: Word>(layout: &Layout, keys: &[W]) -> Vec<u8> {
 }
 
 /// The layout in which keys were written.
+pub(super) fn try_layout(bytes: &mut &[u8]) -> Option<Layout> {
+    let widths = try_part(bytes)?.iter().map(|width| u32::from(*width));
+    let bits = widths.clone().try_fold(0, |bits, width| {
+        Some(bits + width).filter(|bits| width <= u32::BITS && *bits <= FoundStates::WIDEST)
+    });
+    bits.map(|_| Layout::of(widths))
+}
+
+/// Like [`try_layout`], for bytes that are known to be well-formed.
 pub(super) fn take_layout(bytes: &mut &[u8]) -> Layout {
-    Layout::of(take_part(bytes).iter().map(|width| u32::from(*width)))
+    try_layout(bytes).expect("a layout")
 }
 
 /// Reads keys, and gives them today's layout.

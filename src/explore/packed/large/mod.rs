@@ -200,7 +200,8 @@ impl Core<'_> {
             }
             keys.reverse();
             let way = core.way_through(layout, at, keys.len(), &|nth, key| keys[nth] == key);
-            let (steps, by, _) = way.expect("exact keys have a way");
+            let damaged = "its file of states is damaged: a state does not follow from its parent";
+            let (steps, by, _) = way.ok_or_else(|| io::Error::other(damaged))?;
             Ok((steps, by))
         }
         in_any_width!(&self.states, visited => way(self, visited, state))

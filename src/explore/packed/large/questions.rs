@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 
 use rustc_hash::FxHasher;
 
-use crate::explore::packed::large::encoding::{put_number, take_number};
+use crate::explore::packed::large::encoding::{put_number, try_number};
 use crate::explore::packed::tables::{Miss, Tables};
 use crate::explore::packed::values::Values;
 use crate::protocol::node::asked;
@@ -31,28 +31,30 @@ pub(crate) fn put_question(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
     numbers.iter().chain(slots).for_each(|number| put_number(*number as usize, to));
 }
 
-/// Reads the next question; and the slots, if its answer depends on them.
-fn take_question(bytes: &mut &[u8], slots: &mut [u32]) -> Miss {
-    let mut next = || take_number(bytes) as u32;
-    let miss = match next() {
-        0 => Miss::Actions { node: next(), slot: next() },
-        1 => Miss::Input { node: next(), slot: next(), input: next() },
-        2 => Miss::Outcomes { node: next(), slot: next(), action: next() },
-        3 => Miss::Arrival { node: next(), slot: next(), batch: next() },
-        4 => Miss::Cost { ledger: next(), cost: next() },
-        5 => Miss::Observed { watches: next(), observed: next() },
-        6 => Miss::Plain { node: next(), slot: next() },
-        7 => Miss::Offer { node: next(), input: next() },
-        8 => Miss::Kind { node: next(), slot: next() },
-        9 => Miss::Renamed { node: next(), slot: next(), by: next() as u16 },
-        10 => Miss::Ledger { ledger: next() },
-        11 => Miss::Order { pattern: next() },
-        other => unreachable!("no question is of kind {other}"),
+/// Reads the next question; and the slots, if its answer depends on them. Returns `None` if it is malformed.
+fn try_question(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
+    let mut next = || u32::try_from(try_number(bytes)?).ok();
+    let miss = match next()? {
+        0 => Miss::Actions { node: next()?, slot: next()? },
+        1 => Miss::Input { node: next()?, slot: next()?, input: next()? },
+        2 => Miss::Outcomes { node: next()?, slot: next()?, action: next()? },
+        3 => Miss::Arrival { node: next()?, slot: next()?, batch: next()? },
+        4 => Miss::Cost { ledger: next()?, cost: next()? },
+        5 => Miss::Observed { watches: next()?, observed: next()? },
+        6 => Miss::Plain { node: next()?, slot: next()? },
+        7 => Miss::Offer { node: next()?, input: next()? },
+        8 => Miss::Kind { node: next()?, slot: next()? },
+        9 => Miss::Renamed { node: next()?, slot: next()?, by: next()?.try_into().ok()? },
+        10 => Miss::Ledger { ledger: next()? },
+        11 => Miss::Order { pattern: next()? },
+        _ => return None,
     };
     if let Miss::Offer { .. } = miss {
-        slots.fill_with(next);
+        for slot in slots {
+            *slot = next()?;
+        }
     }
-    miss
+    Some(miss)
 }
 
 impl Values<'_> {
@@ -72,7 +74,7 @@ impl Values<'_> {
         let mut slots = vec![0; self.places.len()];
         let rest = questions.len().saturating_sub(bytes);
         while questions.len() > rest {
-            let miss = take_question(questions, &mut slots);
+            let Some(miss) = try_question(questions, &mut slots) else { return false };
             // Behind a changed answer, a question may be about a number that nothing has.
             if !matches!(asked(|| self.fill(tables, miss, &slots)), Ok(Ok(()))) {
                 return false;
