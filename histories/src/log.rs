@@ -72,14 +72,22 @@ fn name(field: &str) -> Datum {
 
 /// Where the type of an event stands in a line that has one, behind its process.
 fn type_in(line: &str) -> Option<std::ops::Range<usize>> {
-    let mut from = 0;
-    while let Some(at) = line[from..].find(':').map(|at| at + from) {
-        let word = line[at..].split_whitespace().next().unwrap_or_default();
-        let stands_alone = line[..at].ends_with(char::is_whitespace);
-        if stands_alone && TYPES.contains(&word) {
-            return Some(at..at + word.len());
-        }
-        from = at + 1;
+    // Only a colon that starts a word is examined, so that each word is scanned once.
+    let colons = line.match_indices(':').map(|(at, _)| at);
+    colons.filter(|at| line[..*at].ends_with(char::is_whitespace)).find_map(|at| {
+        let word = line[at..].split_whitespace().next()?;
+        TYPES.contains(&word).then(|| at..at + word.len())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// This takes hours if each colon scans the rest of its word.
+    #[test]
+    fn a_word_with_many_colons_is_skipped_in_linear_time() {
+        let line = format!("{} 0 :ok :read 1", "a:ok".repeat(1_000_000));
+        assert_eq!(type_in(&line), Some(4_000_003..4_000_006));
     }
-    None
 }
