@@ -154,8 +154,8 @@ impl BlockSummary {
                 (self.last_parent..state.max(1)).contains(&parent).then_some(parent)?;
         }
         match layout.bits() {
-            ..=u64::BITS => self.add_ids::<u64>(block, &layout),
-            ..=u128::BITS => self.add_ids::<u128>(block, &layout),
+            bits if bits <= u64::BITS => self.add_ids::<u64>(block, &layout),
+            bits if bits <= u128::BITS => self.add_ids::<u128>(block, &layout),
             _ => self.add_ids::<Wide<8>>(block, &layout),
         }
         self.states += block.states;
