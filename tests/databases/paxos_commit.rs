@@ -29,7 +29,8 @@ fn with_one_acceptor_it_blocks_until_the_coordinator_is_back() {
     let found = common::explored(&stays_down, &common::up_to(ROOM)).found;
     let told: Vec<_> =
         found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
-    let reason = "after faults stop, a run loops for ever (2 steps): n1 does not know the outcome";
+    let reason =
+        "after faults stop, a run can loop for ever (2 steps): n1 does not know the outcome";
     assert_eq!(told, [("outcome-known", 3, reason)]);
     let returns = common::scenario(&PaxosCommitModel, "crash", None, &[("acceptors", 1)]);
     common::holds(&returns, &common::up_to(ROOM));

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::exact;
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
+use crate::system::calm::WITHOUT_LOSS;
 use crate::system::untyped::AnyScenario;
 
 /// The first failing run of its kind.
@@ -92,6 +93,10 @@ pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();
     let is_node = |word: &str| NodeId::printed(word).is_some() || names.iter().any(|it| it == word);
     let (mut kind, mut depth) = (String::new(), 0_u32);
+    // Whether a run that does not recover starts by losing messages is incidental.
+    let lossy = reason.strip_prefix("after faults stop with ").and_then(|it| it.split_once(", "));
+    let reason =
+        lossy.map(|(_, rest)| rest).or(reason.strip_prefix(WITHOUT_LOSS)).unwrap_or(reason);
     for part in reason.split_inclusive(is_sign) {
         let word = part.trim_end_matches(is_sign);
         if depth == 0 {
@@ -126,6 +131,11 @@ mod tests {
         let kind = |reason: &str| kind_of(reason, &scenario.system());
         for (one, other, alike) in [
             ("alice enters while bob is inside", "bob enters while alice is inside", true),
+            (
+                "after faults stop, a run ends",
+                "after faults stop with 1 message lost, a run ends",
+                true,
+            ),
             ("n1 leads term 12", "n20 leads term 3", true),
             ("slot 3 has x7 and x12", "slot 14 has x8 and x9", true),
             ("lost [1, 2, 3] at n0", "lost [4] at n2", true),
