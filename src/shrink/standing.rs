@@ -12,6 +12,7 @@ use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
 use crate::system::calm::Undecided;
 use crate::system::replay::{drawn_step, go_on, replay_watching, unwatched};
+use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
@@ -160,6 +161,15 @@ pub(crate) fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
     steps[..at].iter().any(|step| step.node == by)
 }
 
+/// Whether the budget allows a step of the trace. A random step may have spent its fault or sent its request.
+fn is_unspent(scenario: &AnyScenario, here: &Situation, step: &AnyStep) -> bool {
+    let AnyAct::Input { client, input } = &step.act else {
+        return here.affordable(scenario, step).is_ok();
+    };
+    let sent = here.ledger.lanes[usize::from(client.0)];
+    scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
+}
+
 /// Samples `runs` walks that follow the trace as well as they can, with random steps in between and after
 /// it. Returns the first that violates the invariant, with its steps.
 ///
@@ -184,7 +194,10 @@ pub(crate) fn walk_near(
         for _ in 0..steps.len() + steps.len() / 4 {
             let follows = below(&mut draws, 8) > 0;
             let next = match follows {
-                true => rest.find_map(|step| fitting(scenario, &here, step, &mut following)),
+                true => rest.find_map(|step| {
+                    fitting(scenario, &here, step, &mut following)
+                        .filter(|step| is_unspent(scenario, &here, step))
+                }),
                 false => None,
             };
             let step = match next {

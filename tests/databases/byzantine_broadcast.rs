@@ -40,7 +40,11 @@ fn one_liar_too_many_breaks_agreement_and_integrity() {
 #[test]
 fn a_lying_sender_among_three_nodes_breaks_totality() {
     let (steps, reason) = first_found("withholding", Some("too-many-liars"), &[("nodes", 3)]);
-    assert!(reason.starts_with("totality: after faults stop, a run loops for ever"), "{reason}");
+    assert!(
+        reason
+            .starts_with("totality: after faults stop with 2 messages lost, a run loops for ever"),
+        "{reason}"
+    );
     assert_eq!(steps, 6);
 }
 

@@ -26,8 +26,18 @@ fn three_phase_commit_holds_in_every_small_scenario() {
 #[test]
 fn a_minority_blocks_and_so_does_a_majority_that_cannot_tell_which_attempt_is_the_later() {
     let table = [
-        ("down", ("crashes", 2), 3, "(1 step): n1 does not know the outcome"),
-        ("down", ("numbered", 0), 8, "(6 steps): n0 does not know the outcome"),
+        (
+            "down",
+            ("crashes", 2),
+            3,
+            ", a run loops for ever (1 step): n1 does not know the outcome",
+        ),
+        (
+            "down",
+            ("numbered", 0),
+            8,
+            " with 3 messages lost, a run loops for ever (6 steps): n0 does not know the outcome",
+        ),
     ];
     for (name, setting, steps, reason) in table {
         let scenario = common::scenario(&ThreePhaseCommitModel, name, None, &[setting]);
@@ -35,7 +45,7 @@ fn a_minority_blocks_and_so_does_a_majority_that_cannot_tell_which_attempt_is_th
         assert!(report.exhausted, "{name} is explored to the end");
         let told: Vec<_> =
             report.found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
-        let reason = format!("after faults stop, a run loops for ever {reason}");
+        let reason = format!("after faults stop{reason}");
         assert_eq!(told, [("outcome-known", steps, &*reason)]);
     }
 }
