@@ -18,6 +18,9 @@ use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 const MOST: usize = 20_000;
 const FEW: usize = 100;
 
+/// Longer traces keep their order, because the work grows with the square of the length.
+const LONGEST: usize = 2_000;
+
 /// How often the node changes on a way, and the nodes of its steps in order. The least is the steadiest; of
 /// equally steady ones, the one whose nodes come first.
 type Steadiness = (usize, Vec<NodeId>);
@@ -38,7 +41,7 @@ pub(crate) fn steadiest(
     let (begun, rest) = trace.split_at(fixed);
     let of = |node| rest.iter().filter(move |step| step.node == node).cloned().collect();
     let own: Vec<Vec<AnyStep>> = scenario.node_ids().map(of).collect();
-    if own.iter().filter(|steps| !steps.is_empty()).count() < 2 {
+    if rest.len() > LONGEST || own.iter().filter(|steps| !steps.is_empty()).count() < 2 {
         return None;
     }
     let scenario = &watching(scenario, &like.invariant);

@@ -78,7 +78,7 @@ fn failures(setup: Setup) -> Vec<String> {
 fn the_crate_passes_every_test_to_its_end() {
     MADE.suite.assert_passes(|_| Cluster(Bridged::cluster(Setup::BRIDGED)));
     assert!(MADE.goals.iter().all(|(_, reached)| *reached), "{:?}", MADE.goals);
-    assert_eq!((MADE.suite.tests.len(), MADE.suite.steps()), (95, 1_837));
+    assert_eq!((MADE.suite.tests.len(), MADE.suite.steps()), (117, 3_738));
 }
 
 #[test]
