@@ -53,5 +53,9 @@ fn it_holds_where_0_2_2_breaks() {
     let scenario = adapter::simulated();
     scenario.simulate(200, 1).assert_holds();
     let effort = splitbrain::testing::Recheck::QUICK.accept_sample();
-    splitbrain::testing::assert_fixed_with("../counterexamples/omnipaxos-0.2.2", &[scenario], effort);
+    splitbrain::testing::assert_fixed_with(
+        "../counterexamples/omnipaxos-0.2.2",
+        &[scenario],
+        effort,
+    );
 }

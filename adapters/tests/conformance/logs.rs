@@ -59,7 +59,8 @@ fn stops_at(followed: &Followed, part: &str) -> bool {
 fn is_refuted(setup: Setup, part: &str) -> bool {
     let mut all = SEEDS.map(|seed| follow_all(&run(setup, seed)));
     // A log that may show a crash between two writes of one step is inconclusive.
-    let is_torn = |followed: &Followed| followed.untried.iter().any(|it| it.contains("part of a step"));
+    let is_torn =
+        |followed: &Followed| followed.untried.iter().any(|it| it.contains("part of a step"));
     let found = all.find(|followed| stops_at(followed, part) && !is_torn(followed));
     found.inspect(|followed| _ = followed.assert_does_not_fit()).is_some()
 }

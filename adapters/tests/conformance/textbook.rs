@@ -78,7 +78,8 @@ fn a_log_does_not_fit_without_one_of_its_bridges_or_with_a_fault() {
     for setup in lacking.into_iter().chain(FAULTS.map(|fault| Setup::TEXTBOOK.with(fault))) {
         // A log that may show a crash between two writes of one step is inconclusive.
         let is_torn = |it: &Followed| it.untried.iter().any(|it| it.contains("part of a step"));
-        let found = SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds() && !is_torn(it));
+        let found =
+            SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds() && !is_torn(it));
         let found = found.unwrap_or_else(|| panic!("all logs fit with {setup:?}"));
         found.assert_does_not_fit();
     }

@@ -311,15 +311,17 @@ fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
     let Some(mut browser) = Browser::start("a run that does not recover") else { return };
     let server = Server::of("counterexamples/primary_backup-transfer-once.json");
     browser.open(&server.1);
-    browser.until("run.length === 8 && at === 0");
+    browser.until("run.length === 9 && at === 0");
     browser.go(" ", 1);
     browser.until("!view.remarks.length");
     browser.go(" ", 2);
+    // The third step loses the message in flight.
+    browser.go(" ", 3);
     browser
         .until("$('sheet').innerText.includes('faults stop') && !view.steps.at(-1).broken.length");
-    let end = "$('sheet').innerText.includes('and again from step 4')
+    let end = "$('sheet').innerText.includes('and again from step 5')
                && view.steps.at(-1).broken[0][0] === 'recovers'";
-    browser.go("End", 8);
+    browser.go("End", 9);
     browser.until(end);
     let file = browser.saved("save", "primary_backup-transfer-once-recovers.json");
     let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
@@ -328,17 +330,17 @@ fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
 
     let page = browser.saved("page", "primary_backup-transfer-once.html");
     browser.open(&format!("file://{}", page.display()));
-    browser.go("End", 8);
+    browser.go("End", 9);
     browser.until(end);
-    browser.go("Backspace", 7);
+    browser.go("Backspace", 8);
     browser.until("!view.steps.at(-1).broken.length");
 
     // A search finds it, too.
     let server = Server::of("primary_backup --scenario reboot --bug transfer-once");
     browser.open(&server.1);
     browser.ask("find('recovers')");
-    browser.until("run.length === 8 && at === 0");
-    browser.go("End", 8);
+    browser.until("run.length === 9 && at === 0");
+    browser.go("End", 9);
     browser.until(end);
     browser.ends_without_errors();
 }
