@@ -35,9 +35,13 @@ fn every_scenario_is_searched_alike_and_holds_without_dead_mail() {
             let full = Limits { full: true, states: Some(most_states()), ..Limits::default() };
             let plain = Limits { plain: true, ..Limits::default() };
             let name = format!("{} {}", model.name(), info.name);
-            let packed = report(model, &request, &full);
-            if !packed.exhausted {
+            let mut packed = report(model, &request, &full);
+            if packed.states >= most_states() {
                 continue;
+            }
+            // The limit also counts the states of the recovery search.
+            if !packed.exhausted {
+                packed = report(model, &request, &Limits { states: None, ..full });
             }
             assert_eq!(packed, report(model, &request, &plain), "{name}");
             let smaller = report(model, &request, &Limits::default());
