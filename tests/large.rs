@@ -405,7 +405,8 @@ fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     }
     let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
     let mut command = std::process::Command::new("sh");
-    command.args(["-c", &format!(r#"ulimit -d 60000; exec "$0" --exact {name}"#)]);
+    // Far more than the program itself takes, so that the search's own count of bytes ends it.
+    command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
     let ran = command.output().expect("it runs");
     let [out, err] = [&ran.stdout, &ran.stderr].map(|it| String::from_utf8_lossy(it));
