@@ -1,4 +1,4 @@
-//! Paxos Commit with nodes and messages, where `gallery/src/paxos_commit.rs` has states and actions: both
+//! Paxos Commit with nodes and messages, where `models/gallery/src/paxos_commit.rs` has states and actions: both
 //! have the same states. A leader acts on all that was sent to it.
 //! `cargo run --release --example commit_by_messages`
 

@@ -38,7 +38,7 @@
 //! [`Transitions`] is a plain transition system, as TLA+ specifies one: first states, and actions that
 //! lead from state to state. It is explored, simulated, shrunk, saved and drawn like any protocol, and
 //! its invariants and goals are said of its states ([`Scenario::always`], [`Scenario::sometimes`],
-//! [`Scenario::never_deadlocks`]). `examples/one_value.rs` and the repository's `gallery/` follow
+//! [`Scenario::never_deadlocks`]). `examples/one_value.rs` and the repository's `models/gallery/` follow
 //! published specifications. [`StateStorage::COMPACT`] and [`SmallSet`] make a large search quick.
 //!
 //! # What a verdict says

@@ -143,8 +143,9 @@ fn builds_verdict(code: &str) -> bool {
 
 #[test]
 fn only_one_function_derives_verdicts() {
-    let all =
-        ["src", "cli/src", "async/src", "drive/src", "hosts/src"].into_iter().flat_map(sources);
+    let all = ["src", "cli/src", "async/src", "crates/drive/src", "crates/hosts/src"]
+        .into_iter()
+        .flat_map(sources);
     let builders: Vec<String> =
         all.filter(|(_, code)| builds_verdict(code)).map(|(path, _)| path).collect();
     assert_eq!(builders, ["src/verdict.rs"]);
@@ -178,12 +179,12 @@ fn no_engine_has_a_word_of_a_protocol() {
 #[test]
 fn no_engine_knows_what_differs_from_run_to_run() {
     let unsteady = ["HashMap", "HashSet", "Instant", "SystemTime", "thread_rng", "OsRng"];
-    for folder in ["invariants/src", "histories/src", "models/src", "databases/src"] {
+    for folder in ["invariants/src", "crates/histories/src", "models/src", "models/databases/src"] {
         assert_eq!(with_words(&sources(folder), &unsteady), [""; 0], "{folder}");
     }
     assert_eq!(with_words(&sources("src"), &unsteady), ["src/testing/watch.rs"]);
     assert_eq!(with_words(&sources("cli/src"), &unsteady), ["cli/src/progress.rs"]);
-    assert_eq!(with_words(&sources("drive/src"), &unsteady), ["drive/src/node.rs"]);
+    assert_eq!(with_words(&sources("crates/drive/src"), &unsteady), ["crates/drive/src/node.rs"]);
 }
 
 #[test]
@@ -191,15 +192,15 @@ fn dependencies_point_one_way() {
     let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
     // Each with how many of them it may depend on.
     let manifests = [
-        ("macros/Cargo.toml", 0),
+        ("crates/macros/Cargo.toml", 0),
         ("invariants/Cargo.toml", 0),
-        ("histories/Cargo.toml", 1),
+        ("crates/histories/Cargo.toml", 1),
         ("Cargo.toml", 1),
-        ("drive/Cargo.toml", 2),
-        ("hosts/Cargo.toml", 2),
+        ("crates/drive/Cargo.toml", 2),
+        ("crates/hosts/Cargo.toml", 2),
         ("async/Cargo.toml", 2),
         ("models/Cargo.toml", 2),
-        ("databases/Cargo.toml", 3),
+        ("models/databases/Cargo.toml", 3),
         ("cli/Cargo.toml", 3),
     ];
     for (manifest, below) in manifests {

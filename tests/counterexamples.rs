@@ -1,5 +1,5 @@
 //! Every saved counterexample: it breaks its invariant as recorded, and no longer does without its bug. That their files
-//! are as the schema says is tested in `workshop/schema/schema.rs`.
+//! are as the schema says is tested in `tests/schema/schema.rs`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -15,6 +15,7 @@ fn files() -> Vec<(PathBuf, String)> {
     let entries = std::fs::read_dir(FOLDER).expect("the folder");
     let mut paths: Vec<PathBuf> =
         entries.map(|entry| entry.expect("an entry of the folder").path()).collect();
+    paths.retain(|path| path.is_file());
     paths.sort();
     paths.into_iter().map(|path| (path.clone(), read(&path).expect("a file"))).collect()
 }

@@ -69,7 +69,7 @@ fn the_files_it_links_are_there() {
         let entries = std::fs::read_dir(Path::new(REPOSITORY).join(folder)).expect("a folder");
         entries.map(|entry| entry.expect("a file").path()).collect::<Vec<_>>()
     };
-    let pages = [".", "docs", "databases/docs", "databases/docs/models"].map(folder).concat();
+    let pages = [".", "docs", "docs/databases", "docs/databases/models"].map(folder).concat();
     for page in pages.iter().filter(|page| page.extension().is_some_and(|end| end == "md")) {
         // What lies in a package has no other file beside it.
         if page.ends_with("package.md") {

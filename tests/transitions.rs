@@ -6,11 +6,11 @@
 mod commit_by_messages;
 #[path = "../examples/die_hard.rs"]
 mod die_hard;
-#[path = "../gallery/src/ewd998.rs"]
+#[path = "../models/gallery/src/ewd998.rs"]
 mod ewd998;
 #[path = "../examples/one_value.rs"]
 mod one_value;
-#[path = "../gallery/src/paxos_commit.rs"]
+#[path = "../models/gallery/src/paxos_commit.rs"]
 mod paxos_commit;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

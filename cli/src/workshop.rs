@@ -15,7 +15,7 @@ pub fn cargo() -> OsString {
 
 /// Runs the workshop with these words, and returns its exit code.
 pub(crate) fn run(words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
-    run_in(&Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("workshop"), words, quiet)
+    run_in(&Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("benches"), words, quiet)
 }
 
 fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
@@ -69,9 +69,9 @@ mod tests {
 
     #[test]
     fn where_the_clone_is_gone_the_remedy_is_told() {
-        let Err(Problem(why)) = run_in(Path::new("no/workshop"), &["bench"], true) else {
+        let Err(Problem(why)) = run_in(Path::new("no/benches"), &["bench"], true) else {
             panic!("there is nothing to run");
         };
-        assert!(why.contains("workshop/Cargo.toml is not there; clone the repository"), "{why}");
+        assert!(why.contains("benches/Cargo.toml is not there; clone the repository"), "{why}");
     }
 }

@@ -1,4 +1,4 @@
-//! The models of `databases/`, held to what all models are held to. They are a program of their own, so
+//! The models of `models/databases/`, held to what all models are held to. They are a program of their own, so
 //! that `cargo test` does not build them: `cargo test --features databases --test databases`.
 
 #[path = "../bugs.rs"]
@@ -27,5 +27,5 @@ use effort::{deep, most_states, thorough};
 use splitbrain_databases::catalog;
 
 /// The page of the bugs of the catalog, and the folder of their files.
-const BUGS: &str = include_str!("../../databases/docs/bugs.md");
-const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../databases/counterexamples");
+const BUGS: &str = include_str!("../../docs/databases/bugs.md");
+const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/databases");

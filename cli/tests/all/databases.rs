@@ -1,8 +1,8 @@
-//! The models of `databases/` are there with their feature. Without it, the program says how to get them.
+//! The models of `models/databases/` are there with their feature. Without it, the program says how to get them.
 
 use std::process::Command;
 
-const CRATE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../databases");
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// What the program says to these words, and its exit code.
 fn answer(words: &[&str]) -> (String, Option<i32>) {
@@ -15,12 +15,13 @@ fn answer(words: &[&str]) -> (String, Option<i32>) {
 fn each_is_there_or_the_line_of_the_readme_is_said() {
     let how = "`cargo install --path cli --features databases`";
     assert!(include_str!("../../../README.md").contains(how));
-    let pages = std::fs::read_dir(format!("{CRATE}/docs/models")).expect("their pages");
+    let pages =
+        std::fs::read_dir(format!("{REPOSITORY}/docs/databases/models")).expect("their pages");
     let pages = pages.map(|page| page.expect("a file").file_name().into_string().expect("a name"));
     let models: Vec<String> =
         pages.filter_map(|page| page.strip_suffix(".md").map(str::to_string)).collect();
     assert_eq!(models.len(), 7);
-    let file = format!("{CRATE}/counterexamples/kafka-end-offset-alone.json");
+    let file = format!("{REPOSITORY}/counterexamples/databases/kafka-end-offset-alone.json");
     let mut asked: Vec<Vec<&str>> = models.iter().map(|model| vec!["show", model]).collect();
     asked.extend([vec!["explain", &file], vec!["check", "three_phase_commit", "--numbered", "1"]]);
     for words in asked {

@@ -1,5 +1,0 @@
-//! Writes the rows of async crates in the table of adapters/README.md.
-
-fn main() {
-    splitbrain_async_adapters::write_rows();
-}

@@ -1,0 +1,44 @@
+//! Writes the pages and counterexamples of `models/databases/`, as `goldens` does for the other models. It is a
+//! program of its own, so that `bench` does not build those models.
+
+use std::error::Error;
+use std::{env, fs, io};
+
+const WRITER: &str = "`cargo run --release -p splitbrain-workshop -- goldens databases`";
+const TESTS: &str = "cargo test --features databases --test databases`";
+
+fn main() -> Result<(), Box<dyn Error>> {
+    env::set_current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))?;
+    let catalog = splitbrain_databases::catalog();
+    for (page, command, more) in [
+        (
+            "docs/databases/bugs.md",
+            "splitbrain bugs --markdown docs/databases/bugs.md --save counterexamples/databases",
+            None,
+        ),
+        (
+            "docs/databases/models.md",
+            "splitbrain list --markdown docs/databases/models.md",
+            Some("--deep"),
+        ),
+    ] {
+        let (words, version) = (command.split(' ').chain(more), env!("CARGO_PKG_VERSION"));
+        let (out, err) = (&mut io::stdout(), &mut io::stderr());
+        if splitbrain_cli::answer("splitbrain", version, &catalog, words, out, err) != 0 {
+            return Err(format!("`{command}` fails").into());
+        }
+        // A page names what writes it and what tests it, and those of the other models would do neither.
+        let text = fs::read_to_string(page)?.replace(&format!("`{command}`"), WRITER);
+        let text = text.replace("cargo test`", TESTS).replace("cargo test --release bugs`", TESTS);
+        fs::write(page, text.replace("](verdicts.md", "](../verdicts.md"))?;
+    }
+    // The pages of the models are one folder deeper than those of the other catalog.
+    for page in fs::read_dir("docs/databases/models")? {
+        let page = page?.path();
+        let text = fs::read_to_string(&page)?;
+        let text =
+            text.replace("](../../counterexamples/", "](../../../counterexamples/databases/");
+        fs::write(&page, text)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,489 @@
+//! Answers to the exercises: right ones, some of them in another way than one would expect, and wrong and
+//! empty ones, each of which is caught. `examples/exercises/` knows nothing of this file, and its students need not.
+
+use std::collections::BTreeSet;
+
+use exercises::lesson_1::{General, Name, Plan};
+use exercises::lesson_2::Fence;
+use exercises::lesson_3::{Server, Voter};
+use exercises::lesson_4::{Paxos, Proposal, Value};
+use exercises::lesson_5::Raft;
+use exercises::lesson_6::{Changes, Members};
+use exercises::lesson_7::{Counter, Known};
+use exercises::lesson_8::Rules;
+use exercises::{
+    grade, lesson_1, lesson_2, lesson_3, lesson_4, lesson_5, lesson_6, lesson_7, lesson_8, table,
+};
+use serde_json::Value as Json;
+use splitbrain::catalog::AnyModel;
+use splitbrain::{NodeId, data};
+
+/// Gives each answer its name and its functions.
+macro_rules! answers {
+    ($exercise:ident: $($name:ident { $($functions:tt)* })*) => {
+        $(
+            #[data]
+            struct $name;
+            impl $exercise for $name { $($functions)* }
+        )*
+    };
+}
+
+/// Says what is wrong with an answer, or that it is right.
+fn says(exercise: impl AnyModel) -> String {
+    grade(&exercise).sentence()
+}
+
+/// What an answer is told begins or ends like this.
+#[track_caller]
+fn holds(exercise: impl AnyModel, told: &str) {
+    let says = says(exercise);
+    assert!(says.contains(told), "{says}");
+}
+
+answers! { Plan:
+    TwoMessengers {
+        fn decides(alice: &mut General) -> usize { alice.attacks = true; 2 }
+        fn hears(general: &mut General) -> usize { general.attacks = true; 0 }
+    }
+    TwoAnswers {
+        fn decides(_: &mut General) -> usize { 1 }
+        fn hears(general: &mut General) -> usize {
+            general.attacks = true;
+            if general.name == Name::Bob { 2 } else { 0 }
+        }
+    }
+    OneAnswer {
+        fn decides(_: &mut General) -> usize { 1 }
+        fn hears(general: &mut General) -> usize {
+            general.attacks = true;
+            if general.name == Name::Bob { 1 } else { 0 }
+        }
+    }
+    AnswerToTheAnswer {
+        fn decides(_: &mut General) -> usize { 1 }
+        fn hears(general: &mut General) -> usize {
+            general.attacks = general.name == Name::Alice || general.heard == 2;
+            if general.heard == 1 { 1 } else { 0 }
+        }
+    }
+    StayAtHome {
+        fn decides(_: &mut General) -> usize { 3 }
+        fn hears(_: &mut General) -> usize { 0 }
+    }
+    NeverQuiet {
+        fn decides(alice: &mut General) -> usize { alice.attacks = true; 2 }
+        fn hears(general: &mut General) -> usize { general.attacks = true; 2 }
+    }
+}
+
+#[test]
+fn two_generals() {
+    holds(lesson_1::exercise::<TwoMessengers>(), "Right");
+    holds(lesson_1::exercise::<TwoAnswers>(), "Right");
+    holds(lesson_1::exercise::<OneAnswer>(), "Bob attacks alone");
+    holds(lesson_1::exercise::<AnswerToTheAnswer>(), "Alice attacks alone");
+    holds(lesson_1::exercise::<StayAtHome>(), "this never happens: Both attack.");
+    holds(lesson_1::exercise::<NeverQuiet>(), "ever come to rest?");
+}
+
+answers! { Fence:
+    Compares {
+        fn takes(memory: &mut u8, token: u8) -> bool {
+            if token < *memory {
+                return false;
+            }
+            *memory = token;
+            true
+        }
+    }
+    TakesTheGreater {
+        fn takes(memory: &mut u8, token: u8) -> bool {
+            *memory = token.max(*memory);
+            *memory == token
+        }
+    }
+    Forgets {
+        fn takes(memory: &mut u8, token: u8) -> bool { token >= *memory }
+    }
+    OneWriteEach {
+        fn takes(memory: &mut u8, token: u8) -> bool {
+            let takes = token > *memory;
+            *memory = token.max(*memory);
+            takes
+        }
+    }
+    TakesNothing {
+        fn takes(_: &mut u8, _: u8) -> bool { false }
+    }
+}
+
+#[test]
+fn fences() {
+    holds(lesson_2::exercise::<Compares>(), "Right");
+    holds(lesson_2::exercise::<TakesTheGreater>(), "Right");
+    holds(lesson_2::exercise::<Forgets>(), "it took one of token 1 after one of token 2");
+    holds(lesson_2::exercise::<OneWriteEach>(), "it refused one of token 1");
+    holds(lesson_2::exercise::<TakesNothing>(), "it refused one of token 1");
+}
+
+/// Once a term, as Raft has it.
+fn once_a_term(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+    if term > server.term {
+        (server.term, server.voted_for) = (term, None);
+    }
+    if term < server.term || server.voted_for.is_some_and(|other| other != candidate) {
+        return false;
+    }
+    server.voted_for = Some(candidate);
+    true
+}
+
+answers! { Voter:
+    OnceATerm {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            once_a_term(server, term, candidate)
+        }
+        fn after_crash(crashed: &Server) -> Server {
+            Server { term: crashed.term, voted_for: crashed.voted_for, ..Server::default() }
+        }
+    }
+    OnlyLaterTerms {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            let votes = term > server.term;
+            if votes {
+                (server.term, server.voted_for) = (term, Some(candidate));
+            }
+            votes
+        }
+        fn after_crash(crashed: &Server) -> Server { crashed.clone() }
+    }
+    ForgetsAll {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            once_a_term(server, term, candidate)
+        }
+        fn after_crash(_: &Server) -> Server { Server::default() }
+    }
+    ForgetsItsVote {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            once_a_term(server, term, candidate)
+        }
+        fn after_crash(crashed: &Server) -> Server {
+            Server { term: crashed.term, ..Server::default() }
+        }
+    }
+    AnyOtherTerm {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            let votes = term != server.term;
+            if votes {
+                (server.term, server.voted_for) = (term, Some(candidate));
+            }
+            votes
+        }
+        fn after_crash(crashed: &Server) -> Server { crashed.clone() }
+    }
+    OnceForAll {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            server.voted_for.is_none() && once_a_term(server, term, candidate)
+        }
+        fn after_crash(crashed: &Server) -> Server { crashed.clone() }
+    }
+    NeverVotes {
+        fn votes(_: &mut Server, _: u8, _: NodeId) -> bool { false }
+        fn after_crash(crashed: &Server) -> Server { crashed.clone() }
+    }
+    HasAFavourite {
+        fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
+            candidate == NodeId(0) && once_a_term(server, term, candidate)
+        }
+        fn after_crash(crashed: &Server) -> Server { crashed.clone() }
+    }
+}
+
+#[test]
+fn voters() {
+    holds(lesson_3::exercise::<OnceATerm>(), "Right");
+    holds(lesson_3::exercise::<OnlyLaterTerms>(), "Right");
+    holds(lesson_3::exercise::<ForgetsAll>(), "has two leaders");
+    holds(lesson_3::exercise::<ForgetsItsVote>(), "has two leaders");
+    holds(lesson_3::exercise::<AnyOtherTerm>(), "has two leaders");
+    holds(lesson_3::exercise::<OnceForAll>(), "in a later term for another one.");
+    holds(lesson_3::exercise::<NeverVotes>(), "this never happens: n0 is elected.");
+    holds(lesson_3::exercise::<HasAFavourite>(), "this never happens: n1 is elected.");
+}
+
+answers! { Paxos:
+    OfTheHighest {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
+        fn proposes(own: Value, accepted: &[Proposal]) -> Value {
+            accepted.iter().max_by_key(|it| it.ballot).map_or(own, |it| it.value)
+        }
+    }
+    OnlyAsPromised {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot == promised }
+        fn proposes(own: Value, accepted: &[Proposal]) -> Value {
+            let mut sorted = accepted.to_vec();
+            sorted.sort();
+            sorted.last().map_or(own, |it| it.value)
+        }
+    }
+    BreaksPromises {
+        fn accepts(_: u8, _: u8) -> bool { true }
+        fn proposes(own: Value, accepted: &[Proposal]) -> Value {
+            OfTheHighest::proposes(own, accepted)
+        }
+    }
+    ItsOwn {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
+        fn proposes(own: Value, _: &[Proposal]) -> Value { own }
+    }
+    TheFirstReported {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
+        fn proposes(own: Value, accepted: &[Proposal]) -> Value {
+            accepted.first().map_or(own, |it| it.value)
+        }
+    }
+    AcceptsOnlyAbove {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot > promised }
+        fn proposes(own: Value, accepted: &[Proposal]) -> Value {
+            OfTheHighest::proposes(own, accepted)
+        }
+    }
+    AcceptsNothing {
+        fn accepts(_: u8, _: u8) -> bool { false }
+        fn proposes(own: Value, _: &[Proposal]) -> Value { own }
+    }
+    AlwaysRed {
+        fn accepts(promised: u8, ballot: u8) -> bool { ballot >= promised }
+        fn proposes(_: Value, _: &[Proposal]) -> Value { Value::Red }
+    }
+}
+
+#[test]
+fn one_value() {
+    holds(lesson_4::exercise::<OfTheHighest>(), "Right");
+    holds(lesson_4::exercise::<OnlyAsPromised>(), "Right");
+    holds(lesson_4::exercise::<BreaksPromises>(), "these are chosen");
+    holds(lesson_4::exercise::<ItsOwn>(), "these are chosen");
+    holds(lesson_4::exercise::<TheFirstReported>(), "these are chosen");
+    holds(lesson_4::exercise::<AcceptsOnlyAbove>(), "this never happens: Red is chosen.");
+    holds(lesson_4::exercise::<AcceptsNothing>(), "this never happens: Red is chosen.");
+    holds(lesson_4::exercise::<AlwaysRed>(), "this never happens: Blue is chosen.");
+}
+
+/// The later end wins, and of equal ends the longer log.
+fn not_behind(mine: &[u8], candidate: &[u8]) -> bool {
+    (candidate.last(), candidate.len()) >= (mine.last(), mine.len())
+}
+
+answers! { Raft:
+    OwnTerm {
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
+            let last = (0..log.len()).rev().find(|&at| log[at] == term && copies[at] >= 2);
+            last.map_or(0, |at| at + 1)
+        }
+    }
+    OrHeldByAll {
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
+            let all = copies.iter().take_while(|&&copies| copies == 3).count();
+            all.max(OwnTerm::commits(log, copies, term))
+        }
+    }
+    CountsCopies {
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn commits(_: &[u8], copies: &[usize], _: u8) -> usize {
+            copies.iter().take_while(|&&copies| copies >= 2).count()
+        }
+    }
+    TheLongerLog {
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { candidate.len() >= mine.len() }
+        fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
+            OwnTerm::commits(log, copies, term)
+        }
+    }
+    TheLaterEnd {
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { candidate.last() >= mine.last() }
+        fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
+            OwnTerm::commits(log, copies, term)
+        }
+    }
+    CommitsNothing {
+        fn votes(_: &[u8], _: &[u8]) -> bool { true }
+        fn commits(_: &[u8], _: &[usize], _: u8) -> usize { 0 }
+    }
+    WaitsForAll {
+        fn votes(_: &[u8], _: &[u8]) -> bool { true }
+        fn commits(_: &[u8], copies: &[usize], _: u8) -> usize {
+            copies.iter().take_while(|&&copies| copies == 3).count()
+        }
+    }
+}
+
+#[test]
+fn many_values() {
+    holds(lesson_5::exercise::<OwnTerm>(), "Right");
+    holds(lesson_5::exercise::<OrHeldByAll>(), "Right");
+    // Figure 8.
+    let figure_8 = grade(&lesson_5::exercise::<CountsCopies>());
+    assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.sentence());
+    holds(lesson_5::exercise::<TheLongerLog>(), "that was committed");
+    holds(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
+    holds(lesson_5::exercise::<CommitsNothing>(), "this never happens: An entry is committed");
+    holds(lesson_5::exercise::<WaitsForAll>(), "that one server lacks");
+}
+
+answers! { Changes:
+    OneAtATime {
+        fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
+            heard && now.symmetric_difference(next).count() == 1
+        }
+    }
+    WhatMeets {
+        fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
+            // The most that a majority of the new can do without meeting the smallest of the old.
+            let majority = |of: &Members| of.len() / 2 + 1;
+            let both: BTreeSet<_> = now.union(next).collect();
+            heard && majority(now) + majority(next) > both.len()
+        }
+    }
+    DoesNotWait {
+        fn may_follow(now: &Members, next: &Members, _: bool) -> bool {
+            now.symmetric_difference(next).count() == 1
+        }
+    }
+    AnyOnceHeard {
+        fn may_follow(_: &Members, _: &Members, heard: bool) -> bool { heard }
+    }
+    NoChange {
+        fn may_follow(_: &Members, _: &Members, _: bool) -> bool { false }
+    }
+    OnlyMore {
+        fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
+            now.is_subset(next) && OneAtATime::may_follow(now, next, heard)
+        }
+    }
+}
+
+#[test]
+fn members() {
+    holds(lesson_6::exercise::<OneAtATime>(), "Right");
+    holds(lesson_6::exercise::<WhatMeets>(), "Right");
+    holds(lesson_6::exercise::<DoesNotWait>(), "can, and so can");
+    holds(lesson_6::exercise::<AnyOnceHeard>(), "can, and so can");
+    holds(lesson_6::exercise::<NoChange>(), "this never happens: Three members become five.");
+    holds(lesson_6::exercise::<OnlyMore>(), "this never happens: Three members become two.");
+}
+
+/// Adds one to a replica's own number.
+fn own(known: &mut Known, me: usize) {
+    known[me] += 1;
+}
+
+fn sum(known: &Known) -> u8 {
+    known.iter().sum()
+}
+
+answers! { Counter:
+    OneNumberEach {
+        fn like(known: &mut Known, me: usize) { own(known, me) }
+        fn merge(known: &mut Known, copy: &Known) {
+            (0..3).for_each(|of| known[of] = known[of].max(copy[of]));
+        }
+        fn total(known: &Known) -> u8 { sum(known) }
+    }
+    InAnotherOrder {
+        fn like(known: &mut Known, me: usize) { known[2 - me] += 1 }
+        fn merge(known: &mut Known, copy: &Known) { OneNumberEach::merge(known, copy) }
+        fn total(known: &Known) -> u8 { sum(known) }
+    }
+    AddsCopies {
+        fn like(known: &mut Known, me: usize) { own(known, me) }
+        fn merge(known: &mut Known, copy: &Known) { (0..3).for_each(|of| known[of] += copy[of]) }
+        fn total(known: &Known) -> u8 { sum(known) }
+    }
+    TakesTheLarger {
+        fn like(known: &mut Known, me: usize) { own(known, me) }
+        fn merge(known: &mut Known, copy: &Known) {
+            if sum(copy) > sum(known) {
+                *known = *copy;
+            }
+        }
+        fn total(known: &Known) -> u8 { sum(known) }
+    }
+    LeavesOneOut {
+        fn like(known: &mut Known, me: usize) { own(known, me) }
+        fn merge(known: &mut Known, copy: &Known) { OneNumberEach::merge(known, copy) }
+        fn total(known: &Known) -> u8 { known[0] + known[1] }
+    }
+    CountsNothing {
+        fn like(_: &mut Known, _: usize) {}
+        fn merge(_: &mut Known, _: &Known) {}
+        fn total(_: &Known) -> u8 { 0 }
+    }
+}
+
+#[test]
+fn counters() {
+    holds(lesson_7::exercise::<OneNumberEach>(), "Right");
+    holds(lesson_7::exercise::<InAnotherOrder>(), "Right");
+    holds(lesson_7::exercise::<AddsCopies>(), "No replica counts more likes than there were.");
+    holds(lesson_7::exercise::<TakesTheLarger>(), "every replica has the right total. But");
+    holds(lesson_7::exercise::<LeavesOneOut>(), "every replica has the right total. But");
+    holds(lesson_7::exercise::<CountsNothing>(), "every replica has the right total. But");
+}
+
+answers! { Rules:
+    NoneMadeNoneLost {
+        fn always(anna: u8, ben: u8) -> bool { anna + ben <= 10 }
+        fn at_rest(anna: u8, ben: u8) -> bool { anna + ben == 10 }
+    }
+    NeverEleven {
+        fn always(anna: u8, ben: u8) -> bool { anna + ben != 11 }
+        fn at_rest(anna: u8, ben: u8) -> bool { anna + ben > 9 }
+    }
+    TenAtAnyTime {
+        fn always(anna: u8, ben: u8) -> bool { anna + ben == 10 }
+        fn at_rest(_: u8, _: u8) -> bool { true }
+    }
+    OnlyAtRest {
+        fn always(_: u8, _: u8) -> bool { true }
+        fn at_rest(anna: u8, ben: u8) -> bool { anna + ben == 10 }
+    }
+    OnlyNoneMade {
+        fn always(anna: u8, ben: u8) -> bool { anna + ben <= 10 }
+        fn at_rest(_: u8, _: u8) -> bool { true }
+    }
+    NothingIsWell {
+        fn always(_: u8, _: u8) -> bool { false }
+        fn at_rest(_: u8, _: u8) -> bool { false }
+    }
+}
+
+#[test]
+fn rules() {
+    holds(lesson_8::exercise::<NoneMadeNoneLost>(), "Right");
+    holds(lesson_8::exercise::<NeverEleven>(), "Right");
+    holds(lesson_8::exercise::<TenAtAnyTime>(), "all is well. But it says no: Anna has");
+    holds(lesson_8::exercise::<OnlyAtRest>(), "pass: A coin leaves its account only when");
+    holds(lesson_8::exercise::<OnlyNoneMade>(), "pass: A coin that was overtaken");
+    holds(lesson_8::exercise::<NothingIsWell>(), "Anna has 5 coins, and Ben 5");
+}
+
+#[test]
+fn the_table_is_json() {
+    let grades =
+        [grade(&lesson_3::exercise::<OnceATerm>()), grade(&lesson_3::exercise::<ForgetsAll>())];
+    let table: Json = serde_json::from_str(&table(&grades)).expect("JSON");
+    assert_eq!((&table[0]["solved"], &table[0]["steps"]), (&true.into(), &0.into()));
+    assert_eq!((&table[1]["solved"], &table[1]["exercise"]), (&false.into(), &"lesson_3".into()));
+    assert_eq!(table[1]["says"], grades[1].sentence());
+}
+
+#[test]
+fn every_exercise_is_unsolved_at_first() {
+    let catalog = exercises::all();
+    let solved = catalog.models().map(grade).filter(|grade| grade.is_right());
+    assert_eq!(solved.map(|grade| grade.exercise).collect::<Vec<_>>(), [""; 0]);
+}

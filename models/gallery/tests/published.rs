@@ -1,0 +1,171 @@
+//! The specifications have as many states as TLC finds, at the same depth. `docs/gallery.md` says
+//! where each count is published. TLC's depth counts the first state.
+
+use splitbrain::Undisturbed;
+use splitbrain::catalog::Request;
+use splitbrain::explore::Limits;
+use splitbrain::report::ExploreReport;
+use splitbrain_gallery::catalog;
+
+const PAGE: &str = include_str!("../../../docs/gallery.md");
+
+/// Explores `SPECIFICATION SCENARIO [PARAMETER=VALUE…] [BUG]`.
+fn explored(what: &str) -> ExploreReport {
+    let words: Vec<&str> = what.split(' ').collect();
+    let mut request = Request { scenario: words[1].to_string(), ..Request::default() };
+    for word in &words[2..] {
+        match word.split_once('=') {
+            Some((name, value)) => {
+                request.parameters.insert(name.to_string(), value.parse().expect("a number"));
+            }
+            None => request.bug = Some(word.to_string()),
+        }
+    }
+    let catalog = catalog();
+    let model = catalog.model(words[0]).expect("a specification");
+    model.explore(&request, &Limits::default(), &mut Undisturbed).expect("it makes sense")
+}
+
+/// Each holds with so many states, and at that depth where one is known. The page says the same.
+fn count(rows: &[(&str, &str, Option<u32>)]) {
+    for &(what, states, depth) in rows {
+        let all = explored(what);
+        assert!(all.verdict.holds() && all.exhausted, "{what}: {}", all.verdict);
+        assert_eq!(all.states.to_string(), states.replace(',', ""), "{what}");
+        assert_eq!(depth.and(Some(all.depth + 1)), depth, "{what}");
+        let ours = format!("| {states} / {} |", all.depth + 1);
+        assert!(PAGE.contains(&ours), "{what}: docs/gallery.md lacks {ours}");
+    }
+}
+
+/// The invariant that breaks, and in how many steps.
+fn broken(what: &str) -> (String, usize) {
+    let found = explored(what).counterexamples.remove(0);
+    (found.invariant, found.steps)
+}
+
+#[test]
+fn the_rings_have_the_published_counts() {
+    count(&[
+        ("chang-roberts small", "137", Some(10)),
+        // Its manifest says 10. The two recorded runs of TLC with one worker say 9.
+        ("ewd840 small", "302", Some(9)),
+        ("ewd998 large", "1,520,618", Some(59)),
+    ]);
+}
+
+#[test]
+fn the_transactions_have_the_published_counts() {
+    count(&[("snapshot-store small", "28,305", Some(17)), ("percolator small", "1,722", Some(22))]);
+    assert_eq!(explored("snapshot-store small").transitions + 1, 314_965, "generated states");
+}
+
+#[test]
+fn the_mutual_exclusion_has_the_published_counts_in_both_forms() {
+    count(&[
+        ("lamport-mutex small", "10,209", Some(31)),
+        ("lamport-mutex large", "724,274", Some(61)),
+        ("lamport-nodes small", "10,209", Some(31)),
+    ]);
+}
+
+#[test]
+fn the_broadcast_has_the_published_counts() {
+    count(&[("byzantine-broadcast small", "14,424", Some(7))]);
+}
+
+#[test]
+fn the_commits_have_the_published_counts() {
+    count(&[
+        ("nonblocking-commit small", "4,284", Some(19)),
+        ("nonblocking-commit blocking", "54,944", Some(21)),
+        ("paxos-commit small", "545", Some(12)),
+        ("paxos-commit large", "1,321,761", Some(28)),
+    ]);
+}
+
+#[test]
+fn mongodb_has_the_published_counts() {
+    count(&[
+        ("commit-point heartbeat", "9,177", None),
+        ("commit-point sync-source", "7,402", None),
+        ("logless-reconfig small", "2,644", Some(11)),
+        ("logless-reconfig three-versions", "17,156", Some(14)),
+    ]);
+}
+
+#[test]
+fn epaxos_has_the_published_counts() {
+    count(&[
+        ("epaxos small", "115", None),
+        ("epaxos two-ballots", "1,135", None),
+        ("epaxos three-replicas", "2,302", None),
+        ("epaxos two-commands", "12,385", None),
+        ("epaxos four-replicas", "45,509", None),
+    ]);
+}
+
+#[test]
+fn zab_has_the_published_counts() {
+    count(&[
+        ("zab small", "15,497", Some(38)),
+        ("zab restarts", "53,666", Some(38)),
+        ("zab large", "251,332", Some(43)),
+    ]);
+}
+
+/// Nobody has published these. They are from TLC 2.18 on the original modules.
+#[test]
+fn other_constants_give_the_counts_of_tlc() {
+    count(&[
+        ("commit-point heartbeat symmetry=0", "52,591", Some(21)),
+        ("logless-reconfig small view=0", "2,844", Some(11)),
+        ("logless-reconfig small symmetry=0", "10,015", Some(11)),
+        ("zab small symmetry=0", "30,993", Some(38)),
+    ]);
+}
+
+/// The first three are published with their specifications. TLC finds the fourth, too, in as many
+/// steps. The last two have more liars than `T`.
+#[test]
+fn what_is_known_to_break_breaks() {
+    for (what, invariant, steps) in [
+        ("commit-point sync-source learns-by-heartbeat", "commit-point-stays", 7),
+        ("commit-point sync-source servers=5", "commit-point-stays", 9),
+        ("nonblocking-commit small simple-broadcast", "ac5", 4),
+        ("percolator small optimistic=0 pessimistic=2", "commit-consistency", 22),
+        ("byzantine-broadcast small faulty=2", "relay", 2),
+        ("byzantine-broadcast small faulty=2 broadcasts=0", "unforgeability", 2),
+    ] {
+        assert_eq!(broken(what), (invariant.to_string(), steps), "{what}");
+    }
+}
+
+/// The exit code of the program, and all that it prints.
+fn gallery(line: &str) -> (Option<i32>, String) {
+    let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_gallery"));
+    let ran = program.args(line.split(' ')).arg("--no-progress").output().expect("it runs");
+    (ran.status.code(), String::from_utf8([ran.stdout, ran.stderr].concat()).expect("text"))
+}
+
+#[test]
+fn the_program_takes_constants_as_flags() {
+    for (line, code, told) in [
+        ("explore zab", 0, "15,497"),
+        ("explore epaxos --replicas 3", 0, "2,302"),
+        ("explore commit-point --bug learns-by-heartbeat --no-save", 1, "commit-point-stays"),
+        ("explore byzantine-broadcast --processes 3", 2, "--processes 4"),
+        ("explore zab --servers 9", 2, "from 2 to 5"),
+    ] {
+        let (ended, printed) = gallery(line);
+        assert!(ended == Some(code) && printed.contains(told), "{line}: {ended:?}\n{printed}");
+    }
+}
+
+#[test]
+fn the_page_links_every_specification() {
+    for model in catalog().models() {
+        let link = format!("](../models/gallery/src/{}.rs)", model.name().replace('-', "_"));
+        assert!(PAGE.contains(&link), "{link}");
+    }
+}

@@ -1,0 +1,118 @@
+//! Every saved counterexample is as the published schema says, and the schema refuses what is wrong.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+/// The counterexamples of a folder, each with its place.
+fn files(folder: &Path) -> Vec<(PathBuf, String)> {
+    let entries = std::fs::read_dir(folder).expect("the folder");
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("a file").path()).collect();
+    paths.retain(|path| path.extension().is_some_and(|kind| kind == "json"));
+    paths.sort();
+    paths
+        .into_iter()
+        .map(|path| (path.clone(), std::fs::read_to_string(&path).expect("text")))
+        .collect()
+}
+
+/// The saved ones.
+fn saved() -> Vec<(PathBuf, String)> {
+    let folders = ["counterexamples", "counterexamples/databases"];
+    folders.iter().flat_map(|folder| files(&Path::new(REPOSITORY).join(folder))).collect()
+}
+
+/// One that is a run, and no list of steps: servers that were removed depose every leader.
+fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(REPOSITORY).args(["run", "--quiet", "--locked", "--"]);
+    cargo.args([
+        "simulate",
+        "raft_membership",
+        "--scenario",
+        "storm",
+        "--loyal",
+        "0",
+        "--seed",
+        "2",
+    ]);
+    cargo.arg("--save").arg(folder);
+    let told = cargo.output().expect("cargo runs");
+    assert_eq!(told.status.code(), Some(1), "{}", String::from_utf8_lossy(&told.stderr));
+    files(folder)
+}
+
+#[test]
+fn each_is_as_the_schema_says() {
+    let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
+    let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
+    let folder = tempfile::tempdir().expect("a folder");
+    let run = of_a_run(folder.path());
+    assert!(run.iter().any(|(_, text)| text.contains("\"run\": {")), "one is a run");
+    for (path, text) in saved().into_iter().chain(run) {
+        let file: Value = serde_json::from_str(&text).expect("JSON");
+        let wrong: Vec<String> = schema.iter_errors(&file).map(|error| error.to_string()).collect();
+        assert!(wrong.is_empty(), "{}: {wrong:?}", path.display());
+    }
+}
+
+#[test]
+fn the_schema_refuses_what_is_wrong() {
+    let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
+    let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
+    let (_, text) = saved().remove(0);
+    let good: Value = serde_json::from_str(&text).expect("JSON");
+    let first = "/steps/0";
+    let table = [
+        ("another version", "/version", json!(2)),
+        ("another format", "/format", json!("trace")),
+        ("a number of nodes in words", "/nodes", json!("three")),
+        ("no nodes", "/nodes", json!(0)),
+        ("links of another kind", "/links", json!("tcp")),
+        ("a negative parameter", "/parameters", json!({"crashes": -1})),
+        ("an engine that is none", "/found_by", json!({"engine": "luck"})),
+        ("a simulated one without its seed", "/found_by", json!({"engine": "simulate"})),
+        ("an unknown minimality", "/minimality", json!("quite short")),
+        ("steps that are no list", "/steps", json!({})),
+        ("a node that is none", first, json!({"node": "x1", "act": "crash"})),
+        ("an act that is none", first, json!({"node": "n1", "act": "explode"})),
+        (
+            "a delivery without its sender",
+            first,
+            json!({"node": "n1", "act": {"deliver": {"message": 1}}}),
+        ),
+        ("a step without its act", first, json!({"node": "n1"})),
+        ("two acts in a step", first, json!({"node": "n1", "act": {"timeout": 1, "input": 2}})),
+        ("an unknown field of a step", first, json!({"node": "n1", "act": "crash", "at": 3})),
+        (
+            "a choice that is no number",
+            first,
+            json!({"node": "n1", "act": "crash", "choices": ["a"]}),
+        ),
+    ];
+    assert!(schema.is_valid(&good));
+    let seeds = [json!(7), json!(u64::MAX), json!(u64::MAX.to_string()), json!("seven"), json!(-7)];
+    let valid = seeds.map(|seed| {
+        let mut drawn = good.clone();
+        drawn["found_by"] = json!({ "engine": "simulate", "seed": seed, "run": 0 });
+        schema.is_valid(&drawn)
+    });
+    assert_eq!(valid, [true, true, true, false, false], "a number, or its digits");
+    for (what, place, value) in table {
+        let mut bad = good.clone();
+        *bad.pointer_mut(place).expect("a place in the file") = value;
+        assert!(!schema.is_valid(&bad), "{what}");
+    }
+    for field in good.as_object().expect("an object").keys() {
+        let mut bad = good.clone();
+        bad.as_object_mut().expect("an object").remove(field);
+        assert!(!schema.is_valid(&bad), "without {field}");
+    }
+    let mut bad = good.clone();
+    bad["comment"] = json!("hello");
+    assert!(!schema.is_valid(&bad), "a field of its own");
+}
