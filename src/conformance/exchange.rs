@@ -1,4 +1,4 @@
-//! What reaches a node and what the node does about it, in JSON: the words of logs and of tests.
+//! Stimuli and responses in JSON, shared by logs and generated tests.
 
 use std::fmt::{self, Write as _};
 
@@ -20,30 +20,30 @@ use crate::system::untyped::{
 
 use super::TestStep;
 
-/// What reaches a node. Messages, timers and inputs are as the model saves them.
+/// An event at a node. Messages, timers and inputs use the model's JSON serialization.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stimulus {
-    /// It starts for the first time.
+    /// The node starts for the first time.
     Start,
     /// A message arrives.
     Receive {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: Json,
     },
-    /// That timer fires.
+    /// A timer fires.
     Timeout(Json),
-    /// A client asks this.
+    /// A client request arrives.
     Input(Json),
-    /// Its clock moves on by one tick.
+    /// The node's clock advances by one tick.
     Tick,
-    /// It stops, and keeps only what is durable.
+    /// The node crashes, keeping only its durable state.
     Crash,
-    /// It starts again from what it kept.
+    /// The node restarts from its durable state.
     Restart,
-    /// It starts again with an empty disk.
+    /// The node restarts with an empty disk.
     Wipe,
 }
 
@@ -67,27 +67,29 @@ impl fmt::Display for Stimulus {
 /// A message that a node sends.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Outgoing {
-    /// To whom.
+    /// The receiver.
     pub to: NodeId,
-    /// What it says.
+    /// The message.
     pub message: Json,
 }
 
-/// What a node does about a [`Stimulus`]. A system leaves `None` what it cannot tell, and leaves out the
-/// fields of a value that it does not have: those are not compared.
+/// A node's response to a [`Stimulus`].
+///
+/// Parts that are `None`, and fields omitted from a value, are not compared. A system reports only
+/// what it can observe.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Response {
     /// The messages that it sends, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sends: Option<Vec<Outgoing>>,
-    /// What it tells the outside, in any order.
+    /// The events that it emits, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<Json>>,
-    /// The timers that it sets, or sets anew.
+    /// The timers that it sets or resets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sets: Option<Vec<Json>>,
-    /// All timers that run afterwards.
+    /// All timers that are set afterwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timers: Option<Vec<Json>>,
     /// Its state afterwards: the model's [summary](Protocol::summarize), or else all of it.
@@ -100,10 +102,11 @@ fn to_json(value: &impl Serialize) -> Json {
 }
 
 impl Response {
-    /// What a node did that was called by hand.
+    /// Builds the response from the effects of a call to a [`RawNode`].
     ///
     /// # Panics
-    /// When a message or a timer cannot be written as JSON.
+    ///
+    /// Panics if a message or timer cannot be serialized as JSON.
     pub fn of<P: Protocol<Message: Serialize, Timer: Serialize>>(
         node: &RawNode<P>,
         did: &Effects<P>,
@@ -119,7 +122,7 @@ impl Response {
         }
     }
 
-    /// What a node of the model did that has just taken a step.
+    /// Builds the response of a model node that has just taken a step.
     fn of_model(protocol: &AnyProtocol, node: &AnyNode, out: &AnyOutbox) -> Response {
         let saved = |role, value| fields::saved(protocol, role, value);
         let sends = out.sends.iter();
@@ -136,8 +139,8 @@ impl Response {
         }
     }
 
-    /// The lines of a [`Log`](super::Log) that tell all of a step: what reached the node, with its clock
-    /// and its state afterwards; then each message and event.
+    /// Returns the [`Log`](super::Log) lines of a step: the stimulus with the clock and the
+    /// resulting state, and then each message and event.
     pub fn to_log(&self, node: NodeId, stimulus: &Stimulus, clock: Option<u64>) -> String {
         let cause = match stimulus {
             Stimulus::Receive { from, message } => {
@@ -145,7 +148,7 @@ impl Response {
             }
             Stimulus::Timeout(timer) => format!(r#""timeout":{timer}"#),
             Stimulus::Input(input) => format!(r#""input":{input}"#),
-            // The next line tells the clock.
+            // The next line carries the clock.
             Stimulus::Tick => return String::new(),
             life => format!(r#""life":"{life}""#),
         };
@@ -178,8 +181,8 @@ fn stimulus(protocol: &AnyProtocol, act: &AnyAct) -> Option<Stimulus> {
     })
 }
 
-/// What reaches each node in a run and what it does, from the start of each on. It ends before a handler
-/// that panics.
+/// Returns the stimuli and responses of a run, beginning with each node's start. Stops before a
+/// handler that panics.
 pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<TestStep>, String> {
     let scenario = unwatched(scenario);
     let (protocol, mut out) = (&scenario.protocol, scenario.outbox());
@@ -211,10 +214,11 @@ pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<T
     Ok(steps)
 }
 
-/// The log that tells all of a run: an example of what a system may write.
+/// Returns the complete log of a run, as an example of what a system may write.
 ///
 /// # Errors
-/// A step cannot happen.
+///
+/// A step of the run is not enabled.
 pub fn log_of<P: Saved>(scenario: &Scenario<P>, run: &[Step<P>]) -> Result<String, String> {
     untyped_log_of(&scenario.saved_system(), &untyped_steps(run))
 }

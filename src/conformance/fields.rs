@@ -1,7 +1,7 @@
-//! A model's values as JSON, and whether what a system says of a value fits it.
+//! Converts a model's values to JSON, and matches a system's values against them.
 //!
-//! A system may say less than the model knows. It may leave out fields and the names around a part of a
-//! value, and give the length of a list for the list. Names fit whatever their case is.
+//! A system's value may be partial. It may omit fields and wrapper names, and give a list's length
+//! in place of the list. Names are compared without regard to case.
 
 use std::borrow::Cow;
 use std::fmt::{self, Debug};
@@ -16,38 +16,38 @@ use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, Value, ValueRole};
 
-/// A value is cut to this many columns where it is shown.
+/// The column limit for displayed values.
 const WIDEST: usize = 160;
 
-/// A message, a timer or an input, as files have it.
+/// Serializes a message, timer or input as in saved files.
 pub(super) fn saved(protocol: &AnyProtocol, role: ValueRole, value: &Value) -> Json {
     let text = protocol.files().write(role, value).ok();
     text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_else(|| printed(value))
 }
 
-/// A value as `Debug` prints it: `Elected { term: Term(2) }` is `{"elected": {"term": 2}}`.
+/// Converts `Debug` output to JSON: `Elected { term: Term(2) }` becomes `{"elected": {"term": 2}}`.
 pub(super) fn printed(value: &impl Debug) -> Json {
     read_printed(&format!("{value:?}"), "")
 }
 
-/// Reads what `Debug` printed of a field of that name.
+/// Parses the `Debug` output of the field `field`.
 pub(super) fn read_printed(text: &str, field: &str) -> Json {
     of_shape(Shape::read(text), field)
 }
 
-/// A whole state, as `Debug` prints it.
+/// Converts a whole state to JSON through `Debug`.
 pub(super) fn whole_state(state: &impl Debug) -> Json {
     read_printed(&format!("{state:?}"), "state")
 }
 
-/// The fields of a state's [summary](Protocol::summarize); none if its protocol makes none.
+/// Returns the fields of a state's [summary](Protocol::summarize), which may be empty.
 pub(super) fn summary<P: Protocol>(protocol: &P, state: &P::State) -> Map<String, Json> {
     let mut summary = Summary::default();
     protocol.summarize(state, &mut summary);
     summary.0
 }
 
-/// A state as logs and tests have it: its summary, or else all of it.
+/// Returns a state's summary, or the whole state if it has none.
 pub(super) fn state<P: Protocol>(protocol: &P, state: &P::State) -> Json {
     let fields = summary(protocol, state);
     if fields.is_empty() { whole_state(state) } else { Json::Object(fields) }
@@ -55,7 +55,7 @@ pub(super) fn state<P: Protocol>(protocol: &P, state: &P::State) -> Json {
 
 fn of_shape(shape: Shape, field: &str) -> Json {
     let all = |items: Vec<Shape>| items.into_iter().map(|item| of_shape(item, "")).collect();
-    // A name that only repeats its field's says nothing.
+    // Drop a type name that only repeats the field's name.
     let named = |name: &str, inner: Json| match plain(field).contains(&plain(name)) {
         true => inner,
         false => Json::Object(Map::from_iter([(snake_case(name), inner)])),
@@ -98,7 +98,7 @@ fn of_atom(text: &str) -> Json {
     }
 }
 
-/// The whole number that a text is.
+/// Parses an integer in canonical form.
 pub(super) fn number(text: &str) -> Option<Json> {
     let number = text.parse::<u64>().map(Json::from).or(text.parse::<i64>().map(Json::from));
     number.ok().filter(|number| scalar(number).is_some_and(|digits| digits == text))
@@ -119,12 +119,12 @@ fn letters(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|it| !matches!(it, '_' | '-')).map(|it| it.to_ascii_lowercase())
 }
 
-/// A name without its case, `_` and `-`.
+/// Normalizes a name: lowercase, without `_` and `-`.
 pub(super) fn plain(name: &str) -> String {
     letters(name).collect()
 }
 
-/// Whether it may be a name. Other texts are equal only letter by letter.
+/// Returns whether `text` may be a name. Other strings are compared exactly.
 fn is_word(text: &str) -> bool {
     text.starts_with(char::is_alphabetic) && letters(text).all(char::is_alphanumeric)
 }
@@ -133,7 +133,7 @@ fn same_word(one: &str, other: &str) -> bool {
     one == other || is_word(one) && is_word(other) && letters(one).eq(letters(other))
 }
 
-/// The name around a value, and the value.
+/// Splits `{"name": inner}` into its name and inner value.
 pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
     let fields = value.as_object().filter(|fields| fields.len() == 1)?;
     fields
@@ -143,7 +143,7 @@ pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
         .map(|(name, inner)| (name.as_str(), inner))
 }
 
-/// Whether it is a key of a map, and no name of a field.
+/// Returns whether `name` is a map key and not a field name.
 fn is_key(name: &str) -> bool {
     name.starts_with(|it: char| it.is_ascii_digit()) || NodeId::printed(name).is_some()
 }
@@ -154,12 +154,12 @@ fn is_empty(value: &Json) -> bool {
         || value.as_object().is_some_and(Map::is_empty)
 }
 
-/// A value without the names around it.
+/// Removes all wrapper names.
 pub(super) fn bare(value: &Json) -> &Json {
     wrapped(value).map_or(value, |(_, inner)| bare(inner))
 }
 
-/// The same, but for the name of an only field.
+/// Removes wrapper names, but keeps the name of a single scalar field.
 pub(super) fn innermost(value: &Json) -> &Json {
     match wrapped(value) {
         Some((_, inner)) if inner.is_object() || inner.is_array() => innermost(inner),
@@ -167,13 +167,13 @@ pub(super) fn innermost(value: &Json) -> &Json {
     }
 }
 
-/// The name of a value's variant; empty if it has none.
+/// Returns the name of a value's variant, or an empty string.
 pub(super) fn kind(value: &Json) -> &str {
     let name = value.as_str().or(wrapped(value).map(|(name, _)| name));
     name.filter(|name| is_word(name)).unwrap_or("")
 }
 
-/// A value without parts, as text.
+/// Returns a scalar as text.
 pub(super) fn scalar(value: &Json) -> Option<Cow<'_, str>> {
     match value {
         Json::String(text) => Some(Cow::Borrowed(text)),
@@ -210,7 +210,7 @@ pub(super) fn reaches_depth(value: &Json, levels: usize) -> bool {
     }
 }
 
-/// A value, short enough for a sentence.
+/// Formats a value, shortened for a message.
 pub(super) fn shown(value: &Json) -> String {
     folded(&value.to_string(), WIDEST)
 }
@@ -219,11 +219,11 @@ pub(super) fn shown(value: &Json) -> String {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Difference {
-    /// The field, with those around it: `append.entries[0].term`.
+    /// The path of the field, such as `append.entries[0].term`.
     pub field: String,
-    /// What the system says, as JSON.
+    /// The system's value, as JSON.
     pub system: String,
-    /// What the model has, as JSON; nothing if it has no such field.
+    /// The model's value as JSON, or `None` if it has no such field.
     pub model: Option<String>,
     /// The fields that the model has there, if it lacks this one.
     pub fields: Vec<String>,
@@ -242,12 +242,12 @@ impl fmt::Display for Difference {
     }
 }
 
-/// What a system calls its nodes. It compares values, since those name nodes, too.
+/// The system's names for its nodes. Comparisons need them, because values contain node names.
 #[derive(Default)]
 pub(super) struct NodeNames(pub(super) Vec<(String, NodeId)>);
 
 impl NodeNames {
-    /// The node of that name.
+    /// Returns the node called `name`.
     pub(super) fn node(&self, name: &str) -> Option<NodeId> {
         self.0.iter().find(|(known, _)| same_word(known, name)).map(|(_, node)| *node)
     }
@@ -259,7 +259,7 @@ impl NodeNames {
         }
     }
 
-    /// A value's field of that name, within any names around it.
+    /// Returns a field of a value, looking through wrappers.
     pub(super) fn field<'v>(&self, value: &'v Json, name: &str) -> Option<&'v Json> {
         let Json::Object(fields) = value else {
             return value.as_str().filter(|it| same_word(name, it)).map(|_| &Json::Null);
@@ -268,20 +268,20 @@ impl NodeNames {
         own.or_else(|| self.field(wrapped(value)?.1, name))
     }
 
-    /// Whether a message, timer, input or event may be of the kind that is said. Ask this beside `fits`, which
-    /// would also take the name for that of a field.
+    /// Returns whether a value may be of the kind `said`. Check this in addition to `fits`, which
+    /// would also match the name against a field.
     pub(super) fn fits_kind(&self, said: &str, value: &Json) -> bool {
         said.is_empty() || kind(value).is_empty() || self.same(said, kind(value))
     }
 
-    /// Whether all that is said of a value is true of it.
+    /// Returns whether the partial value `said` matches `value`.
     pub(super) fn fits(&self, said: &Json, value: &Json) -> bool {
         let is_silent = |said: &Json| said.as_object().is_some_and(Map::is_empty);
         let names_it = |(name, fields)| is_silent(fields) && same_word(name, kind(value));
         is_silent(said) || wrapped(said).is_some_and(names_it) || self.fits_part(said, value)
     }
 
-    /// The same of a part of a value, where `{}` says that it is empty.
+    /// Like `fits`, but for a nested value, where `{}` means empty.
     pub(super) fn fits_part(&self, said: &Json, value: &Json) -> bool {
         if let Some(parsed) = in_text(said, value) {
             return self.fits_part(said, &parsed);
@@ -307,7 +307,7 @@ impl NodeNames {
         }
     }
 
-    /// Whether a value is a map with more keys than are said.
+    /// Returns whether `value` is a map with more keys than `said`.
     fn lacks_keys(&self, said: &Map<String, Json>, value: &Json) -> bool {
         match (wrapped(value), value.as_object()) {
             (Some((name, inner)), _) => {
@@ -318,7 +318,7 @@ impl NodeNames {
         }
     }
 
-    /// The fields in which what is said does not fit a value that is called so.
+    /// Returns the fields in which `said` differs from `value`, whose path is `called`.
     pub(super) fn differences(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
         if self.fits(said, value) { Vec::new() } else { self.in_part(said, value, called) }
     }
@@ -367,15 +367,15 @@ impl NodeNames {
         }
     }
 
-    /// Whether both are of one variant, so that their fields can be compared.
+    /// Returns whether both are the same variant, so that their fields can be compared.
     fn share_a_field(&self, said: &Map<String, Json>, value: &Json) -> bool {
         let shares =
             wrapped(value).is_none() || said.keys().any(|it| self.field(value, it).is_some());
         shares && !said.is_empty() && !self.lacks_keys(said, value)
     }
 
-    /// A number for those fields of a value that `form` has. What is said has the same number as any value
-    /// that it fits. Nothing, if the value lacks such a field.
+    /// Hashes the fields of `value` that `form` has. A partial value has the same key as every
+    /// value that it matches. Returns `None` if a field is missing.
     pub(super) fn key(&self, form: &Json, value: &Json, whose: Side) -> Option<u64> {
         let mut hasher = FxHasher::default();
         hasher.write_u64(form_of(form));
@@ -411,14 +411,14 @@ impl NodeNames {
     }
 }
 
-/// Whose a value is.
+/// Which side a value comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Side {
     System,
     Model,
 }
 
-/// A number for which fields a value has, and which of them are texts or have fields.
+/// Hashes the structure of a value: its field names, and which fields are strings or objects.
 pub(super) fn form_of(value: &Json) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write_u8(1 + u8::from(value.is_string()) + 2 * u8::from(value.is_object()));

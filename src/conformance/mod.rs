@@ -1,11 +1,11 @@
-//! Does a real system do what its model does? There are two ways to ask.
+//! Checks that a real system behaves like its model, in either direction.
 //!
-//! - **From the system to the model.** The system writes a [`Log`], and [`follow`] looks for a run of the
-//!   model that explains it. `docs/logs.md` says what to log.
-//! - **From the model to the system.** [`cover`] makes a [`Suite`] of tests, which feed a [`System`]
-//!   step by step and compare its answers. `docs/cover.md` shows how.
+//! - **Trace validation.** The system writes a [`Log`], and [`follow`] searches for a run of the
+//!   model that explains it. The command is `splitbrain check-log`.
+//! - **Test generation.** [`cover`] generates a [`Suite`] of tests, which drive a [`System`] step
+//!   by step and compare its responses. The command is `splitbrain gen-tests`.
 //!
-//! Both speak of a [`Stimulus`] that reaches a node and of the node's [`Response`], in JSON.
+//! Both describe a step in JSON, as a [`Stimulus`] at a node and the node's [`Response`].
 
 mod cover;
 mod exchange;
@@ -14,7 +14,7 @@ mod follow;
 mod mistyped;
 mod pairing;
 
-// For the values of a stimulus and a response, without a dependency of one's own.
+// Re-exported so that users can build stimuli and responses without their own dependency.
 pub use serde_json;
 
 pub use cover::feeding::{Divergence, Handlers, System};
@@ -30,6 +30,6 @@ pub(crate) use cover::covering;
 pub(crate) use exchange::untyped_log_of;
 pub(crate) use follow::followed;
 
-/// Is told now and then how much of the work is done, and how much there is. A sentence ends the work,
-/// as its reason.
+/// A progress callback. It is called regularly with the work done and the total, and returns a
+/// reason to stop early, or `None` to continue.
 pub type Oversight<'a> = &'a mut dyn FnMut(usize, usize) -> Option<String>;

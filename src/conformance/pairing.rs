@@ -1,15 +1,15 @@
-//! Which of a step's messages and events each line speaks of. A line that says little may fit several.
+//! Matches log lines with a step's messages and events. A partial line may match several.
 
-/// Whether what is said, by its number, fits a value, by its number.
+/// Returns whether a line matches a value, both given by index.
 pub(super) type Fit<'a> = &'a dyn Fn(usize, usize) -> bool;
 
-/// Gives each thing that is said one of several values, a different one each.
+/// A bipartite matching of lines to values.
 #[derive(Clone)]
 pub(super) struct Pairing {
-    /// By value, what is said of it.
+    /// The line matched to each value.
     pub(super) said_of: Vec<Option<usize>>,
-    /// The value that was free and was taken last. Things are mostly said in order, so the next is looked
-    /// for from there.
+    /// The free value that was taken last. Lines are mostly in order, so the next search starts
+    /// here.
     pub(super) taken: usize,
 }
 
@@ -18,8 +18,8 @@ impl Pairing {
         Pairing { said_of: vec![None; values], taken: 0 }
     }
 
-    /// Finds a value for one more. Those before it move on to other values where they must. Of the free
-    /// values, it takes only one that is `wanted`.
+    /// Matches one more line along an augmenting path that ends at a free value that is `wanted`.
+    /// Returns whether there is one.
     pub(super) fn add(
         &mut self,
         said: usize,
@@ -55,7 +55,7 @@ impl Pairing {
         self.said_of[value].is_none()
     }
 
-    /// This pairing, and those that leave other values free. It stops at `most`.
+    /// Returns up to `most` matchings, including this one, that leave different values free.
     pub(super) fn alternatives(&self, fits: Fit<'_>, most: usize) -> Vec<Pairing> {
         let (mut all, mut next, values) = (vec![self.clone()], 0, 0..self.said_of.len());
         while let Some(known) = all.get(next).cloned() {
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn each_set_of_values_that_may_be_meant_comes_once() {
-        // One thing fits the first four values, one the first two, and nothing the last.
+        // One line matches the first four values, one the first two, and none the last.
         let fits = |said: usize, value: usize| value < [4, 2][said];
         let mut pairing = Pairing::of(5);
         assert!((0..2).all(|said| pairing.add(said, &fits, &|_| true)));

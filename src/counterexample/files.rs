@@ -10,26 +10,28 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::FileError;
 use crate::folder::{create_folder, folder_of, sync_folder};
 
-/// Reads a file's text: UTF-8, or UTF-16 with the mark that says so.
+/// Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
 ///
 /// # Errors
-/// It cannot be read.
+///
+/// The file cannot be read or decoded.
 pub fn read(path: &Path) -> std::result::Result<String, FileError> {
     fs::read(path)
         .and_then(decoded)
         .map_err(|source| FileError::Unreadable { path: path.to_path_buf(), source })
 }
 
-/// The text that these bytes are, without a byte order mark.
+/// Decodes `bytes` as text and removes the byte order mark.
 ///
 /// # Errors
-/// They are no text, or none that says how it is written.
+///
+/// The bytes are neither UTF-8 nor UTF-16 with a byte order mark.
 pub fn decoded(bytes: Vec<u8>) -> Result<String> {
     let wrong = |what: String| Error::new(ErrorKind::InvalidData, what);
     let utf_16 = |unit: fn([u8; 2]) -> u16| {
         let units = bytes[2..].chunks(2).map(|pair| match pair {
             [one, other] => unit([*one, *other]),
-            // Half a sign is none.
+            // An odd trailing byte becomes a lone surrogate, which fails to decode.
             _ => 0xD800,
         });
         char::decode_utf16(units).collect::<std::result::Result<String, _>>().map_err(|_| {
@@ -50,7 +52,7 @@ pub fn decoded(bytes: Vec<u8>) -> Result<String> {
     }
 }
 
-/// What to do about a file that cannot be read, where the reason does not say it.
+/// Returns advice for a read error whose message has none.
 pub(super) fn remedy(source: &Error) -> &'static str {
     match source.kind() {
         ErrorKind::InvalidData => "",
@@ -232,7 +234,7 @@ impl RegularFile {
     }
 }
 
-/// A file beside another one. It is gone with this value, unless it has taken the other's place.
+/// A temporary file that is removed on drop, unless it was renamed.
 struct Draft {
     path: PathBuf,
     file: File,
@@ -240,13 +242,13 @@ struct Draft {
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        // Nobody is helped by the news that something is left over.
+        // A leftover file is not worth an error.
         drop(fs::remove_file(&self.path));
     }
 }
 
 impl Draft {
-    /// A new file in that folder, under a name that nobody uses.
+    /// Creates a file with an unused name in `folder`.
     fn new_in(folder: &Path) -> Result<Draft> {
         static MADE: AtomicU64 = AtomicU64::new(0);
         loop {
@@ -254,7 +256,7 @@ impl Draft {
             let path = folder.join(format!(".splitbrain-{}-{number}", process::id()));
             match File::create_new(&path) {
                 Ok(file) => return Ok(Draft { path, file }),
-                // One of a process that was killed.
+                // Left by a process that was killed.
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
                 Err(error) => return Err(error),
             }

@@ -1,4 +1,4 @@
-//! The text of a counterexample: how it is read, and how it is written.
+//! Parses and writes counterexample files.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyStep, Files, SavedValue, Value, ValueRole};
 
-/// The fields of a file, of which only the protocol can read some.
+/// The fields of a file. Values of the protocol's own types are still raw JSON.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Fields {
@@ -37,10 +37,12 @@ struct Fields {
     steps: Vec<AnyStep>,
 }
 
-/// Reads the text of a file of the protocol whose values these are; `place` names it in errors.
+/// Parses a counterexample, decoding the protocol's values with `files`. `place` names the file in
+/// errors.
 ///
 /// # Errors
-/// It is no sound counterexample of that protocol.
+///
+/// The text is not a valid counterexample of that protocol.
 pub(crate) fn parse(
     text: &str,
     place: &str,
@@ -90,7 +92,7 @@ pub(crate) fn parse(
     Ok(file)
 }
 
-/// What an act carries, and the way to it in the act's JSON.
+/// Returns the value in an action, with its JSON path and role.
 fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut Value)> {
     Some(match act {
         AnyAct::Deliver { message, .. } => (&["deliver", "message"], ValueRole::Message, message),
@@ -104,12 +106,12 @@ fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut
     })
 }
 
-/// The error of a piece of JSON, with its place in the whole text.
+/// Converts an error in the JSON fragment at `path` to one with a position in the whole text.
 fn malformed(text: &str, place: &str, way: &[&str], error: &serde_json::Error) -> FileError {
     let begins = place_of(text, way).unwrap_or(0);
     let line_begins = text[..begins].rfind('\n').map_or(0, |end| end + 1);
     let lines_before = text[..begins].matches('\n').count();
-    // An error of the whole piece has no place in it.
+    // An error about the whole fragment has line 0.
     let (line, column) = (error.line().max(1), error.column());
     let before = if line == 1 { begins - line_begins } else { 0 };
     FileError::Malformed {
@@ -120,7 +122,7 @@ fn malformed(text: &str, place: &str, way: &[&str], error: &serde_json::Error) -
     }
 }
 
-/// Where the piece of JSON begins that is reached by these fields and places.
+/// Returns the byte offset of the JSON fragment at `path`.
 fn place_of(text: &str, way: &[&str]) -> Option<usize> {
     let mut piece: &str = text;
     for step in way {
@@ -136,7 +138,7 @@ fn place_of(text: &str, way: &[&str]) -> Option<usize> {
 }
 
 impl Counterexample {
-    /// The text of its file: a field a line, a step a line.
+    /// Returns the file's text, with one line per field and per step.
     pub(crate) fn text(&self) -> String {
         let files = self.protocol.files();
         let written = |mut step: AnyStep| {
@@ -171,7 +173,7 @@ impl Counterexample {
     }
 }
 
-/// Who found it, in full: a report has numbers here, whatever their size.
+/// Serializes `by` without loss of precision. Reports use plain JSON numbers here instead.
 fn found_by(by: &FoundBy) -> String {
     match by {
         FoundBy::Simulate { seed, run } => {
@@ -182,7 +184,7 @@ fn found_by(by: &FoundBy) -> String {
     }
 }
 
-/// What is expected of what is saved.
+/// The panic message for a value that cannot be serialized.
 const JSON: &str = "a protocol whose parts are JSON";
 
 fn json<T: Serialize>(value: &T) -> String {

@@ -31,7 +31,7 @@ use crate::words::many;
 pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub(crate) use format::parse;
 
-/// What the `format` field of every counterexample says.
+/// The value of the `format` field in every counterexample.
 pub const FORMAT: &str = "splitbrain-counterexample";
 
 /// The version of the format written, and the only one read.
@@ -40,7 +40,7 @@ pub const VERSION: u32 = 1;
 /// The JSON Schema of the format.
 pub const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
 
-/// A scenario, a trace, the invariant it breaks and why.
+/// A trace, its scenario, and the invariant that it violates.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(bound(serialize = "P: Saved", deserialize = "P: Saved"), deny_unknown_fields)]
 pub struct Counterexample<P: Protocol = AnyProtocol> {
@@ -52,31 +52,31 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     pub model: String,
     /// The scenario, by name.
     pub scenario: String,
-    /// The deliberate mistake it runs with, if any.
+    /// The injected bug, if any.
     pub bug: Option<String>,
-    /// The numbers the scenario was built from.
+    /// The scenario's parameters.
     pub parameters: BTreeMap<String, u64>,
     /// How many nodes there are: 1 to 255.
     #[serde(deserialize_with = "cluster")]
     pub nodes: usize,
-    /// What the links promise.
+    /// The delivery guarantees of the links.
     pub links: Links,
     /// The protocol's configuration.
     pub protocol: P,
-    /// The invariant that breaks at the last step; of a run, the goal that is not met in time. It is
-    /// empty where nothing breaks.
+    /// The invariant violated at the last step or, for a run, the progress goal that it misses.
+    /// Empty if there is no violation.
     pub invariant: String,
-    /// Why it does not hold there.
+    /// Why the invariant does not hold.
     pub reason: String,
-    /// Who found it.
+    /// The engine that found it.
     pub found_by: FoundBy,
     /// How short it is known to be.
     pub minimality: Minimality,
-    /// The run it is, where no step breaks anything: a run that failed to make progress in its time.
-    /// Time is nothing that steps have, so it is made again.
+    /// The simulated run, if the failure is a lack of progress. Steps do not record time, so such a
+    /// failure is replayed by repeating the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<Rerun>,
-    /// The steps; none where it is a run.
+    /// The steps. Empty if `run` is set.
     pub steps: Vec<Step<P>>,
 }
 
@@ -95,7 +95,7 @@ pub enum FoundBy {
         #[serde(deserialize_with = "exact::deserialize")]
         run: u64,
     },
-    /// Somebody wrote or edited it.
+    /// It was written or edited by hand.
     Hand,
 }
 
@@ -109,26 +109,26 @@ impl fmt::Display for FoundBy {
     }
 }
 
-/// What is wrong with a counterexample file: the place, what was expected and what to do.
+/// An error in reading or writing a counterexample file.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error("cannot read {}: {source}{}", path.display(), files::remedy(source))]
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
-    /// It cannot be written.
+    /// The file cannot be written.
     #[error("cannot write {}: {source}; nothing was written", path.display())]
     Unwritable {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
-    /// It is no JSON, or lacks a field, or a field has the wrong type.
+    /// The file is not JSON, or a field is missing or has the wrong type.
     #[error(
         "{place}, line {line}, column {column}: {what}; expected a counterexample as described by \
          docs/counterexample.schema.json: mend that place, or save the counterexample again"
@@ -143,7 +143,7 @@ pub enum FileError {
         /// What is wrong there.
         what: String,
     },
-    /// It is JSON of another kind.
+    /// The file is JSON in another format.
     #[error(
         "{place} is no counterexample: its field `format` says `{found}`, expected `{FORMAT}`; \
          name a file saved by splitbrain"
@@ -151,10 +151,10 @@ pub enum FileError {
     OtherFormat {
         /// The file.
         place: String,
-        /// What `format` says.
+        /// The value of `format`.
         found: String,
     },
-    /// It is of another version of the format.
+    /// The file has another version of the format.
     #[error(
         "{place} is of version {found} of the format, and this splitbrain reads version \
          {VERSION}; find the counterexample again, or use the splitbrain that wrote the file"
@@ -162,32 +162,32 @@ pub enum FileError {
     OtherVersion {
         /// The file.
         place: String,
-        /// What `version` says.
+        /// The value of `version`.
         found: u64,
     },
-    /// A step that can never be, whatever the protocol does.
+    /// A step is impossible regardless of the protocol's behaviour.
     #[error("{place}, step {step} ({text}) can never be: {why}; mend or remove that step")]
     ImpossibleStep {
         /// The file.
         place: String,
         /// The step, from 1.
         step: usize,
-        /// The step in words.
+        /// A description of the step.
         text: String,
-        /// Why it can never be.
+        /// Why it is impossible.
         why: String,
     },
-    /// It names something that does not exist.
+    /// Any other error, such as an unknown name.
     #[error("{place}: {why}")]
     Unknown {
         /// The file.
         place: String,
-        /// What does not exist, and what does.
+        /// The error message.
         why: String,
     },
 }
 
-/// The fields that say what a file is, before its protocol is known.
+/// The fields of a counterexample that can be read without knowing its protocol.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub struct Header {
     /// The model, by name.
@@ -197,16 +197,17 @@ pub struct Header {
     /// The bug, by name.
     #[serde(default)]
     pub bug: Option<String>,
-    /// The numbers the scenario was built from.
+    /// The scenario's parameters.
     #[serde(default)]
     pub parameters: BTreeMap<String, u64>,
 }
 
 impl Header {
-    /// What the text says it is. `place` names it in errors.
+    /// Parses the header. `place` names the file in errors.
     ///
     /// # Errors
-    /// It is no counterexample, or of another version.
+    ///
+    /// The text is not a counterexample, or has another version.
     pub fn parse(text: &str, place: &str) -> Result<Header, FileError> {
         #[derive(Deserialize)]
         struct Kind {
@@ -224,7 +225,7 @@ impl Header {
     }
 }
 
-/// What an error of JSON says, without its place.
+/// Returns the message of a JSON error without its position.
 pub fn what_is_wrong(error: &serde_json::Error) -> String {
     let said = error.to_string();
     let said = said.split(" at line ").next().unwrap_or_default();
@@ -261,7 +262,7 @@ fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, place: &str) -> Result<T, Fil
 }
 
 impl<P: Protocol> Counterexample<P> {
-    /// The counterexample of a trace that breaks an invariant of a scenario.
+    /// Creates a counterexample from a trace that violates an invariant.
     pub fn new(
         scenario: &Scenario<P>,
         steps: Vec<Step<P>>,
@@ -288,7 +289,7 @@ impl<P: Protocol> Counterexample<P> {
         }
     }
 
-    /// The counterexample of a run that fails to make progress in a scenario.
+    /// Creates a counterexample from a run that fails to make progress.
     pub fn of_run(
         scenario: &Scenario<P>,
         run: Rerun,
@@ -300,11 +301,11 @@ impl<P: Protocol> Counterexample<P> {
         Counterexample { run: Some(run), ..file }
     }
 
-    /// Whether every step can ever be in a scenario, whatever the protocol does; of a run, whether
-    /// its plan fits.
+    /// Checks that the scenario permits every step or, for a run, its plan.
     ///
     /// # Errors
-    /// A clock ticks that is not there, a node crashes that may not, or a plan does not fit.
+    ///
+    /// A node without a clock ticks, a node crashes that may not, or the plan is invalid.
     pub(crate) fn can_be_in(&self, scenario: &Scenario<P>, place: &str) -> Result<(), FileError> {
         let unfit = |why: String| FileError::Unknown { place: place.to_string(), why };
         let of_progress = scenario.progress_named(&self.invariant).is_some();
@@ -376,7 +377,7 @@ impl<P: Protocol> Counterexample<P> {
         }
     }
 
-    /// The scenario it runs in: `scenario`, with the configuration, cluster and links of the file.
+    /// Returns `scenario` with the file's configuration, cluster size and links.
     pub fn restore(&self, scenario: Scenario<P>) -> Scenario<P> {
         let smaller = scenario.with_nodes(self.nodes);
         let mut restored = smaller.configured(&self.protocol);
@@ -402,8 +403,7 @@ impl<P: Protocol> Counterexample<P> {
         scenario
     }
 
-    /// Replays it in a scenario, each step exactly as it says, until its invariant breaks. A run is
-    /// made again.
+    /// Replays the steps exactly until the invariant is violated, or repeats the run.
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
         match &self.run {
             Some(run) => run.replay(&scenario.system(), &self.invariant).typed(),
@@ -411,22 +411,22 @@ impl<P: Protocol> Counterexample<P> {
         }
     }
 
-    /// Whether it is a run that somebody kept, and no counterexample.
+    /// Returns whether this is a saved trace without a violation.
     pub fn breaks_nothing(&self) -> bool {
         self.invariant.is_empty()
     }
 
-    /// The invariant to watch for; any, where none broke.
+    /// Returns the invariant to check, or `None` to check all.
     fn sought(&self) -> Option<&str> {
         (!self.breaks_nothing()).then_some(&self.invariant)
     }
 
-    /// How many steps it takes.
+    /// Returns the number of steps.
     pub fn length(&self) -> usize {
         self.run.as_ref().map_or(self.steps.len(), |run| run.steps as usize)
     }
 
-    /// The run that it is part of, where the system does not recover behind its steps.
+    /// Returns the continuation in which the system fails to recover after these steps, if any.
     pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
         let scenario = self.with_its_losses(scenario);
         let (system, steps) = (scenario.system(), untyped_steps(&self.steps));
@@ -434,12 +434,12 @@ impl<P: Protocol> Counterexample<P> {
         Unrecovered::behind(&system, &steps, &there, self.sought())
     }
 
-    /// How many steps it takes, without what only says how nodes start.
+    /// Returns the number of steps, excluding those that only record choices at startup.
     pub(crate) fn steps_taken(&self) -> usize {
         self.length() - starts_in(&self.steps)
     }
 
-    /// What to think of, before its protocol is blamed.
+    /// Returns a hint if the scenario, and not the protocol, may be the cause.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
         let hint = self.asks_again(scenario).or_else(|| self.waits_for_timers(scenario));
         hint.or_else(|| self.discards_messages(scenario))
@@ -461,7 +461,7 @@ impl<P: Protocol> Counterexample<P> {
         })
     }
 
-    /// Where a world is taken for quiet, though timers are set.
+    /// Returns a hint if a state counts as quiescent although timers are set.
     fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
         let held = scenario.find_invariant(&self.invariant)?;
         if held.looks_at() != "quiet" || scenario.protocol.as_transitions().is_some() {
@@ -481,7 +481,7 @@ impl<P: Protocol> Counterexample<P> {
         ))
     }
 
-    /// Where a client asks more than the scenario says, since runs repeat that.
+    /// Returns a hint if a client repeats its script, as it does in simulation.
     fn asks_again(&self, scenario: &Scenario<P>) -> Option<String> {
         let asked = |client: ClientId| {
             let asks =
@@ -497,9 +497,9 @@ impl<P: Protocol> Counterexample<P> {
         ))
     }
 
-    /// Whether its violation breaks behind its last step, for its reason.
+    /// Returns whether a violation after `steps` steps matches the recorded length and reason.
     pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
-        // What a handler that is no function answers is another matter each time.
+        // A nondeterministic handler gives a different reason each time.
         let is_impure = |invariant: &str| invariant == DETERMINISTIC;
         steps == self.length()
             && (violation.reason == self.reason
@@ -507,7 +507,7 @@ impl<P: Protocol> Counterexample<P> {
                 || asked_otherwise(&self.reason, &violation.reason))
     }
 
-    /// What happens in it. Of a run only the end is told, and what there is before it.
+    /// Renders the trace. For a run, only the end is shown in full.
     pub fn story(&self, scenario: &Scenario<P>) -> Story {
         match &self.run {
             Some(run) => tell_run(scenario, run, &self.invariant),
@@ -529,40 +529,44 @@ impl<P: Protocol> Counterexample<P> {
 }
 
 impl<P: Saved> Counterexample<P> {
-    /// Loads a file.
+    /// Loads a counterexample from a file.
     ///
     /// # Errors
-    /// It cannot be read, or is no sound counterexample of this protocol.
+    ///
+    /// The file cannot be read, or is not a valid counterexample of this protocol.
     pub fn load(path: &Path) -> Result<Counterexample<P>, FileError> {
         Self::parse(&read(path)?, &path.display().to_string())
     }
 
-    /// Reads the text of a file; `place` names it in errors.
+    /// Parses a counterexample. `place` names the file in errors.
     ///
     /// # Errors
-    /// It is no sound counterexample of this protocol.
+    ///
+    /// The text is not a valid counterexample of this protocol.
     pub fn parse(text: &str, place: &str) -> Result<Counterexample<P>, FileError> {
         Ok(parse(text, place, &Of::<P>::new())?.typed())
     }
 
-    /// The text of its file: a field a line, a step a line.
+    /// Returns the JSON text, with one line per field and per step.
     ///
     /// # Panics
-    /// When a part of the protocol cannot be written as JSON (a map whose keys are no strings).
+    ///
+    /// Panics if a value cannot be serialized as JSON, such as a map whose keys are not strings.
     pub fn to_json(&self) -> String {
         self.untyped().text()
     }
 
-    /// Saves it: the file is there whole, or as it was before. Missing folders are made.
+    /// Saves the counterexample with [`write_whole`], creating missing folders.
     ///
     /// # Errors
-    /// It cannot be written.
+    ///
+    /// The file cannot be written.
     pub fn save(&self, path: &Path) -> Result<(), FileError> {
         write_whole(path, &self.to_json())
     }
 }
 
-/// The size of a cluster, from a file that anyone may have edited.
+/// Deserializes and validates a cluster size.
 fn cluster<'de, D: serde::Deserializer<'de>>(from: D) -> Result<usize, D::Error> {
     let nodes = usize::deserialize(from)?;
     match nodes {
@@ -589,8 +593,8 @@ impl<P: Saved> Counterexample<P> {
     }
 }
 
-/// Whether both say the same of the world, though the file's model asked for it by [`Invariant::settles`]
-/// or [`Invariant::quiet`], and asks by [`Invariant::recovers`] today.
+/// Returns whether two reasons describe the same state, when the file was recorded with
+/// [`Invariant::settles`] or [`Invariant::quiet`] and the model now uses [`Invariant::recovers`].
 ///
 /// [`Invariant::settles`]: crate::Invariant::settles
 /// [`Invariant::quiet`]: crate::Invariant::quiet
@@ -605,7 +609,7 @@ fn asked_otherwise(recorded: &str, reason: &str) -> bool {
     recorded.starts_with("once calm, ") || wrong == settled.unwrap_or(recorded)
 }
 
-/// The same counterexample, its protocol and its steps told otherwise.
+/// Returns the counterexample with its protocol and steps replaced by those of another type.
 fn in_words_of<P: Protocol, Q: Protocol>(
     file: Counterexample<P>,
     protocol: Q,

@@ -1,8 +1,8 @@
-//! Stepping through a scenario by hand: what has happened, and everything that can happen next.
+//! Interactive stepping through a scenario.
 //!
-//! A [`Play`] keeps no place of its own. Each look names the way there: a code for each step, with
-//! dots between them, such as `0c.4k`. A code is the step's place among those that are possible, and a
-//! letter that tells whether it is still the same step.
+//! A [`Play`] has no current position. Each call takes a path (`way`): one code per step, joined by
+//! dots, such as `0c.4k`. A code is the step's index among the enabled steps, followed by a
+//! checksum letter that detects stale paths.
 
 use std::collections::BTreeSet;
 
@@ -30,174 +30,173 @@ use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyNode, AnyScenario, AnyStep, untyped_steps};
 
 pub use crate::explain::Highlights;
-// Their names in the first releases.
+// Old names, kept for compatibility.
 #[doc(hidden)]
 pub use self::{PossibleStep as Choice, WayFound as Found};
 
-/// The page that shows it, whole: its style and its script are in it. Without a run it asks a server.
+/// The self-contained HTML page. Without an embedded recording, it queries a server.
 #[doc(hidden)]
 pub const PAGE: &str = include_str!("page.html");
 
-/// A scenario to step through, and perhaps a recorded run of it.
+/// A scenario to step through, with an optional recorded trace.
 #[derive(Clone)]
 pub struct Play {
     scenario: AnyScenario,
-    /// The same without invariants and goals, for telling.
+    /// The scenario without invariants and goals, for rendering.
     bare: AnyScenario,
-    /// The same without its deliberate mistake.
+    /// The scenario without its injected bug.
     correct: Option<AnyScenario>,
-    /// How nodes chose to start in the recorded run, where they had a choice.
+    /// The choices that nodes made at startup in the recorded trace.
     started: Vec<AnyStep>,
     recorded: Vec<AnyStep>,
-    /// What the recorded run is, where it does not recover.
+    /// The full recorded run, if it fails to recover.
     unrecovered: Option<Unrecovered>,
     highlights: Highlights,
 }
 
-/// What has happened, and what can happen next.
+/// The steps taken so far and the steps enabled next.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct View {
     /// The model.
     pub model: String,
     /// The scenario's name within the model.
     pub scenario: String,
-    /// The deliberate mistake the protocol carries, if any.
+    /// The injected bug, if any.
     pub bug: Option<String>,
     /// Which fields are shown first.
     pub highlights: Highlights,
-    /// What the nodes are called, in order.
+    /// The node names, in order.
     pub nodes: Vec<String>,
-    /// Each invariant: its name and what it says.
+    /// The name and description of each invariant.
     pub invariants: Vec<(String, String)>,
-    /// Those of them that no single step breaks: they are asked of what follows once it is calm.
+    /// The invariants about recovery after faults stop, which no single step violates.
     pub once_calm: Vec<String>,
-    /// Each goal: its name and what it says.
+    /// The name and description of each goal.
     pub goals: Vec<(String, String)>,
     /// The codes of the recorded run, if there is one.
     pub recorded: Vec<String>,
-    /// The codes of the steps that happened: fewer than were asked for, where one does not fit.
+    /// The codes of the steps taken. The requested path is truncated at its first invalid code.
     pub way: Vec<String>,
-    /// Each node as it started.
+    /// The initial state of each node.
     pub cards: Vec<Card>,
-    /// What each node sent as it started.
+    /// The messages that each node sent at startup.
     pub greetings: Vec<Vec<Sent>>,
-    /// What does not hold before the first step, by name, and why.
+    /// The name and reason of each invariant that the initial state violates.
     pub broken: Vec<(String, String)>,
     /// The steps that happened.
     pub steps: Vec<Effect>,
-    /// Where the recorded run does not recover: from where on it is calm, which steps repeat for ever, and
-    /// how it ends. Each stands behind the step of that number; behind 0 before the first.
+    /// Notes on a recorded run that fails to recover: where faults stop, which steps loop, and how
+    /// it ends. Each follows the step with its number, or precedes the first step if that is 0.
     pub remarks: Vec<(usize, String)>,
     /// What can happen next.
     #[serde(flatten)]
     pub menu: Menu,
-    /// For each step the ones that it follows from, by their numbers.
+    /// For each step, the numbers of its causal predecessors.
     pub causes: Vec<Vec<usize>>,
-    /// The steps that contradict each other where an invariant is first broken.
+    /// The conflicting steps of the first violation.
     pub proof: Vec<usize>,
-    /// Where the deliberate mistake first shows, if it has.
+    /// The first step at which the injected bug has an effect, if any.
     pub mistake: Option<Mistake>,
 }
 
-/// A way on that was sought.
+/// A path found by [`Play::find`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct WayFound {
     /// Its codes, from the first step on.
     pub way: Vec<String>,
-    /// The same as a file, where the run goes on behind it in calm and does not recover. Opened, it is shown
-    /// to its end.
+    /// The path as a counterexample file, if the violation is a failure to recover. Opening the
+    /// file also shows the steps after faults stop.
     pub file: Option<String>,
 }
 
-/// A run with all that could have happened on its way: what a page needs to step through it by itself.
+/// A trace with the alternatives at each step, from which a page can work without a server.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Recording {
     /// The whole run.
     #[serde(flatten)]
     pub view: View,
-    /// What could have happened before each of its steps.
+    /// The enabled steps before each step of the trace.
     pub menus: Vec<Menu>,
-    /// The run as a file, if its protocol has files.
+    /// The trace as a counterexample file, if the protocol is serializable.
     pub file: Option<String>,
 }
 
 /// What can happen next.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Menu {
-    /// Everything that can, whether the bounds allow it or not.
+    /// All enabled steps, including those outside the bounds.
     pub next: Vec<PossibleStep>,
-    /// The messages on their way that cannot arrive now.
+    /// The messages in flight that cannot be delivered now.
     pub held: Vec<Held>,
 }
 
 /// A message that cannot arrive now.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 pub struct Held {
-    /// Where it goes.
+    /// The receiver.
     pub node: usize,
     /// Why it cannot arrive: `n1 defers for now`.
     pub why: String,
-    /// Who sent it.
+    /// The sender.
     pub from: usize,
-    /// What it says.
+    /// The formatted message.
     pub message: String,
 }
 
-/// A node as it is at one moment.
+/// A snapshot of a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Card {
     /// The name of its state's type or variant.
     pub name: String,
-    /// The fields of its state, as they print themselves.
+    /// The names and formatted values of its state's fields.
     pub fields: Vec<(String, String)>,
     /// The timers that are set.
     pub timers: Vec<String>,
-    /// What its clock says, if it has one.
+    /// Its clock reading, if it has a clock.
     pub clock: Option<u64>,
-    /// Whether it runs.
+    /// Whether the node is up.
     pub up: bool,
 }
 
-/// A step, and what it came to.
+/// A step and its effects.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Effect {
-    /// The step, as stories tell it.
+    /// The step as it appears in a rendered trace.
     #[serde(flatten)]
     pub moment: Moment,
-    /// Its node behind it.
+    /// The node after the step.
     pub card: Card,
-    /// What does not hold behind it, by name, and why.
+    /// The name and reason of each invariant violated after the step.
     pub broken: Vec<(String, String)>,
     /// The goals that are reached there, by name.
     pub reached: Vec<String>,
 }
 
-/// Something that can happen next.
+/// An enabled step.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct PossibleStep {
-    /// The code that takes it.
+    /// The code that selects the step.
     pub code: String,
-    /// The bound that forbids it to an exploration, in words.
+    /// The bound that excludes the step from exploration, if any.
     pub beyond: Option<String>,
-    /// What it would come to.
+    /// The effects that the step would have.
     #[serde(flatten)]
     pub effect: Effect,
 }
 
-/// The first step that the protocol without its deliberate mistake takes otherwise.
+/// The first step that behaves differently without the injected bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Mistake {
     /// The number of the step, from 1.
     pub step: usize,
-    /// What it does and would not do without the mistake, a line each.
+    /// The effects that occur only with the bug, one per line.
     pub does: Vec<String>,
-    /// What it would do instead.
+    /// The effects that occur only without it.
     pub should: Vec<String>,
 }
 
 impl Play {
-    /// A scenario to step through. A recorded run of it may be empty; then the scenario's prefix, if it
-    /// has one, stands for it.
+    /// Creates a `Play`. If `recorded` is empty, the scenario's prefix is the recorded trace.
     pub fn new<P: Protocol>(scenario: &Scenario<P>, recorded: &[Step<P>]) -> Play {
         let scenario = scenario.system().into_owned();
         let mut recorded = untyped_steps(recorded);
@@ -216,7 +215,7 @@ impl Play {
         }
     }
 
-    /// Goes on behind the recorded steps as that run does, if there is one.
+    /// Extends the recorded trace with a run that fails to recover, if one is given.
     pub(crate) fn going_on(mut self, unrecovered: Option<Unrecovered>) -> Play {
         if let Some(whole) = &unrecovered {
             self.recorded = whole.steps[self.started.len()..].to_vec();
@@ -224,34 +223,34 @@ impl Play {
         Play { unrecovered, ..self }
     }
 
-    /// Compares with the same scenario without its deliberate mistake, to show where that is made.
+    /// Sets the scenario without the injected bug, so that views show where the bug takes effect.
     #[must_use]
     pub fn beside<P: Protocol>(self, correct: &Scenario<P>) -> Play {
         Play { correct: Some(unwatched(&correct.system())), ..self }
     }
 
-    /// Shows these fields of its states and messages first.
+    /// Sets the fields of states and messages to show first.
     #[must_use]
     pub fn highlighting(self, highlights: Highlights) -> Play {
         Play { highlights, ..self }
     }
 
-    /// What has happened behind these steps, and what can happen next.
+    /// Returns the view after the steps of `way`.
     pub fn look(&self, way: &str) -> View {
         self.walk(way, &mut |_, _| {})
     }
 
-    /// The run of these steps, with all that could have happened on its way.
+    /// Returns the trace of `way` with the alternatives at each step.
     pub fn record(&self, way: &str) -> Recording {
         let mut menus = Vec::new();
         let view = self.walk(way, &mut |stand, taken| menus.push(self.menu(stand, taken)));
         Recording { view, menus, file: self.save(way) }
     }
 
-    /// A page that steps through the run of these steps by itself, in any browser.
+    /// Returns a self-contained HTML page that steps through `way`.
     pub fn page(&self, way: &str) -> String {
         let run = serde_json::to_string(&self.record(way)).expect("it is text and numbers");
-        // No text of the run ends the element it stands in.
+        // Escape `<`, so that the data cannot close its script element.
         let run = run.replace('<', "\\u003c");
         let script = "<script>\n";
         let recording =
@@ -259,8 +258,8 @@ impl Play {
         PAGE.replacen(script, &recording, 1)
     }
 
-    /// The run of these steps as a file that replays, if its protocol has files. Where invariants break,
-    /// it ends with the step that breaks the last of them.
+    /// Returns the steps of `way` as a counterexample file, if the protocol is serializable. If
+    /// invariants are violated, the file ends at the step that first violates the last of them.
     pub fn save(&self, way: &str) -> Option<String> {
         let (_, mut steps) = self.steps(way);
         let (mut here, mut out) = (self.first(&self.scenario), self.scenario.outbox());
@@ -286,7 +285,7 @@ impl Play {
         self.file([&self.started[..], &steps].concat(), violation)
     }
 
-    /// A file of these steps, if the protocol has files.
+    /// Serializes the steps as a counterexample file, if the protocol is serializable.
     fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
         // A run that does not recover shows its losses. On set links they change nothing, and files have none.
         if self.scenario.links == Links::Set {
@@ -297,13 +296,13 @@ impl Play {
         self.scenario.protocol.has_files().then(|| file.text())
     }
 
-    /// What is broken if it is calm from here on.
+    /// Returns the violation that follows if faults stop in this state.
     fn lost(&self, here: &Situation) -> Option<Violation> {
         let names = self.scenario.invariants.iter().map(|invariant| invariant.name);
         names.filter_map(|name| here.lost(&self.scenario, Some(name))).map(|(it, _)| it).next()
     }
 
-    /// Takes these steps, and shows where one stands before each of them.
+    /// Takes the steps of `way`, calling `watch` before each.
     fn walk(&self, way: &str, watch: &mut dyn FnMut(&Stand<'_>, &[AnyStep])) -> View {
         let (way, steps) = self.steps(way);
         let mut stand = Stand::first(self);
@@ -315,7 +314,7 @@ impl Play {
             effects.extend(stand.take(self, step));
         }
         let menu = self.menu(&stand, &steps);
-        // Only now is it known where their messages arrived.
+        // Where messages were delivered is known only after all steps.
         let told = stand.teller.steps.iter().skip(self.started.len());
         for (effect, moment) in effects.iter_mut().zip(told) {
             effect.moment = self.numbered(moment);
@@ -368,25 +367,25 @@ impl Play {
         self.unrecovered.as_ref().filter(|_| steps.starts_with(&self.recorded))
     }
 
-    /// What is to be said of these steps, as far as they are the recorded run.
+    /// Returns the notes for the prefix that `steps` shares with the recorded run.
     fn remarks(&self, steps: &[AnyStep]) -> Vec<(usize, String)> {
         let Some(whole) = &self.unrecovered else { return Vec::new() };
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
-        // Where one goes another way, nothing is known of what is behind.
+        // The notes say nothing about a path that diverges.
         let goes_on = same == steps.len() || same == self.recorded.len();
         let remarks = whole.remarks.iter().map(|(behind, it)| (behind - self.started.len(), it));
         let remarks = remarks.filter(|(behind, _)| *behind < same || *behind == same && goes_on);
         remarks.map(|(behind, it)| (behind, it.clone())).collect()
     }
 
-    /// A step, numbered from the first that is shown. Those before it say how nodes started.
+    /// Renumbers a step to exclude the hidden startup steps.
     fn numbered(&self, moment: &Moment) -> Moment {
         let shown = |number: usize| number.saturating_sub(self.started.len());
         let (number, sent_at) = (shown(moment.number), moment.sent_at.map(shown));
         Moment { number, sent_at, sends: self.ending(&moment.sends), ..moment.clone() }
     }
 
-    /// Messages, and where they arrived in the same numbers.
+    /// Renumbers the delivery steps of messages likewise.
     fn ending(&self, sends: &[Sent]) -> Vec<Sent> {
         let mut sends = sends.to_vec();
         let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
@@ -394,7 +393,7 @@ impl Play {
         sends
     }
 
-    /// Everything that can happen where one stands, behind these steps.
+    /// Returns the menu after the steps `taken`.
     fn menu(&self, stand: &Stand<'_>, taken: &[AnyStep]) -> Menu {
         let possible = self.possible(&stand.here, taken).into_iter().enumerate();
         let choices = possible.filter_map(|(place, step)| {
@@ -406,7 +405,7 @@ impl Play {
         Menu { next: choices.collect(), held: self.held(stand) }
     }
 
-    /// The messages on their way that cannot arrive now.
+    /// Returns the messages in flight that cannot be delivered now.
     fn held(&self, stand: &Stand<'_>) -> Vec<Held> {
         let Scenario { links, protocol, .. } = &self.scenario;
         let world = &stand.here.world;
@@ -427,11 +426,12 @@ impl Play {
         held.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// The way on from there to a goal of that name, or to where the invariant of that name breaks. It is
-    /// the shortest within the scenario's bounds.
+    /// Extends `way` by a shortest path, within the scenario's bounds, to the goal `sought` or to a
+    /// violation of the invariant `sought`.
     ///
     /// # Errors
-    /// Why there is none, or none was found.
+    ///
+    /// Returns the reason if no path is found.
     pub fn find(
         &self,
         way: &str,
@@ -449,7 +449,7 @@ impl Play {
             return Ok(WayFound { way: way(&steps), file: None });
         }
         from.promised(sought)?;
-        // Others may be broken already, and a search begins only where nothing is.
+        // Other invariants may already be violated, and a search cannot start in such a state.
         from.invariants.retain(|invariant| invariant.name == sought);
         let limits = Limits { only: Some(sought.to_string()), ..limits.clone() };
         let explored = explore(&from, &limits, observer)?;
@@ -464,12 +464,12 @@ impl Play {
         Ok(WayFound { way, file: file.flatten() })
     }
 
-    /// Where a run begins.
+    /// Returns the initial state.
     fn first(&self, scenario: &AnyScenario) -> Situation {
         Start::of_trace(scenario, &self.started).here
     }
 
-    /// The steps that these codes stand for, as far as they fit.
+    /// Decodes the longest valid prefix of `way`.
     fn steps(&self, way: &str) -> (Vec<String>, Vec<AnyStep>) {
         let (mut codes, mut steps) = (Vec::new(), Vec::new());
         let (mut here, mut out) = (self.first(&self.bare), self.bare.outbox());
@@ -487,7 +487,7 @@ impl Play {
         (codes, steps)
     }
 
-    /// The codes of these steps, as far as they can happen.
+    /// Encodes the longest prefix of `steps` that can be replayed.
     fn codes(&self, steps: &[AnyStep]) -> Vec<String> {
         let (mut here, mut out) = (self.first(&self.bare), self.bare.outbox());
         let coded = steps.iter().enumerate().map_while(|(taken, step)| {
@@ -499,15 +499,15 @@ impl Play {
         coded.collect()
     }
 
-    /// Everything that can happen behind these steps, paid for or not: one step for each answer to what
-    /// its handler chooses.
+    /// Returns the enabled steps regardless of budgets, one for each outcome of a handler's
+    /// choices.
     fn possible(&self, here: &Situation, taken: &[AnyStep]) -> Vec<AnyStep> {
         let mut out = self.bare.outbox();
         let mut steps = Vec::new();
         for act in possible_acts(&self.bare, here) {
             here.outcomes(&self.bare, &act, &mut out, |step, _, _| steps.push(step));
         }
-        // Simulated runs do more than explorations, such as ask again what a lane says once.
+        // A simulation takes steps that exploration does not, such as repeating a client script.
         let recorded = self.recorded.strip_prefix(taken).and_then(<[_]>::first);
         let missing = recorded.filter(|step| {
             !steps.contains(step) && follow(&self.bare, &mut here.clone(), step, &mut out).is_ok()
@@ -517,7 +517,7 @@ impl Play {
         steps
     }
 
-    /// Takes the same steps without the deliberate mistake, up to the first that comes to something else.
+    /// Replays the steps without the injected bug, and returns the first that differs.
     fn mistake(&self, steps: &[AnyStep], effects: &[Effect]) -> Option<Mistake> {
         let mut teller = Teller::new(self.correct.as_ref()?, &self.started);
         for (step, effect) in steps.iter().zip(effects) {
@@ -538,21 +538,21 @@ impl Play {
     }
 }
 
-/// What a step came to, a line each.
+/// Describes the effects of a step, one per line.
 fn lines(moment: &Moment) -> Vec<String> {
     let told = moment.events.iter().map(|event| format!("tells {event}"));
     let sent = moment.sends.iter().map(|sent| format!("sends {}", sent.message));
     moment.changes.iter().cloned().chain(told).chain(sent).collect()
 }
 
-/// A step's place, and a letter of its text.
+/// Returns a step's code: its index and a checksum letter.
 fn code(place: usize, step: &AnyStep) -> String {
     let add = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(byte.into());
     let letter = step.to_string().bytes().fold(0, add) % 26;
     format!("{place}{}", char::from(b'a' + letter as u8))
 }
 
-/// Where one stands: the story so far, and the situation with its budgets and monitors.
+/// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
 #[derive(Clone)]
 struct Stand<'a> {
     teller: Teller<'a>,
@@ -565,7 +565,7 @@ impl<'a> Stand<'a> {
         Stand { teller, here: play.first(&play.scenario) }
     }
 
-    /// Takes a step that is possible.
+    /// Takes an enabled step.
     fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
         self.teller.take(step).ok()?;
         let shown = self.here.take(&play.scenario, step, &mut play.scenario.outbox());

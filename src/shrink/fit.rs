@@ -1,8 +1,8 @@
-//! Replaying a trace whose steps may no longer fit.
+//! Replays a trace whose steps may no longer be enabled.
 //!
-//! When steps are left out, terms and indices inside later messages shift. A step whose exact
-//! content is gone is matched by its link and the kind of its message, and rewritten; a step that
-//! fits nothing is left out.
+//! Removing steps shifts the terms and indices in later messages. A step whose exact message is
+//! gone is rewritten to a message of the same kind on the same link. A step that matches nothing is
+//! skipped.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -15,10 +15,10 @@ use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
 
-/// Which message a step is rewritten to, where several of its kind are on the same link.
+/// Which message to rewrite a step to when several match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Rewriting {
-    /// The one whose content is most like the step's.
+    /// The one most similar to the original.
     MostAlike,
     /// The first, by content.
     First,
@@ -27,7 +27,7 @@ pub(super) enum Rewriting {
 }
 
 impl Rewriting {
-    /// All of them, the most promising first.
+    /// All strategies, the most promising first.
     pub(super) const ALL: [Rewriting; 3] =
         [Rewriting::MostAlike, Rewriting::First, Rewriting::Last];
 
@@ -49,7 +49,7 @@ impl Rewriting {
     }
 }
 
-/// How many bytes two texts have in common at their beginning and their end.
+/// Returns the length of the common prefix plus that of the common suffix.
 fn common(one: &str, other: &str) -> usize {
     let (one, other) = (one.as_bytes(), other.as_bytes());
     let same = |(a, b): &(&u8, &u8)| a == b;
@@ -57,12 +57,12 @@ fn common(one: &str, other: &str) -> usize {
         + one.iter().rev().zip(other.iter().rev()).take_while(same).count()
 }
 
-/// What messages print. The same few are compared over and over while a trace shrinks, and printing
-/// them took most of the time.
+/// A cache of the `Debug` output of messages. Shrinking compares the same few repeatedly, and
+/// formatting would dominate its time.
 pub(super) struct Texts<M>(BTreeMap<M, Rc<str>>);
 
 impl<M: Data> Texts<M> {
-    /// They are printed again when they are forgotten, so some will do.
+    /// The cache is cleared at this size.
     const MOST: usize = 1 << 14;
 
     pub(super) fn new() -> Texts<M> {
@@ -82,12 +82,12 @@ impl<M: Data> Texts<M> {
     }
 }
 
-/// What following a trace takes: how steps are rewritten, and what is used again.
+/// The rewriting strategy and reusable buffers of a replay.
 pub(super) struct Following<'t> {
     rewriting: Rewriting,
     texts: &'t mut Texts<Value>,
     pub(super) out: AnyOutbox,
-    /// Whether a step could be rewritten to several messages.
+    /// Whether any step matched several messages.
     pub(super) has_picked: bool,
 }
 
@@ -101,8 +101,8 @@ impl<'t> Following<'t> {
     }
 }
 
-/// The steps that happen when this trace is followed as well as it goes, up to where the same
-/// invariant breaks for the same kind of reason; nothing if it does not.
+/// Replays `steps` leniently. Returns the steps taken up to a violation of the same kind as `like`,
+/// if there is one.
 pub(super) fn fails(
     scenario: &AnyScenario,
     steps: &[AnyStep],
@@ -114,7 +114,7 @@ pub(super) fn fails(
     fails_from(scenario, (start.here, start.steps), rest, like, following)
 }
 
-/// As [`fails`], from a situation that these steps have led to.
+/// Like [`fails`], but starts from a state and the steps that led to it.
 pub(super) fn fails_from(
     scenario: &AnyScenario,
     (mut here, mut taken): (Situation, Vec<AnyStep>),
@@ -144,7 +144,7 @@ pub(super) fn fails_from(
     None
 }
 
-/// The violation here that is of the same invariant and the same kind of reason.
+/// Returns the violation in this state that is of the same kind as `like`.
 pub(super) fn same_failure(
     scenario: &AnyScenario,
     here: &Situation,
@@ -157,14 +157,15 @@ pub(super) fn same_failure(
     found.filter(|violation| same_kind(scenario, violation, like))
 }
 
-/// Whether two violations are of one invariant and one kind of reason.
+/// Returns whether two violations have the same invariant and kind of reason.
 pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violation) -> bool {
     let kind = |violation: &Violation| kind_of(&violation.reason, scenario);
-    // What a handler that is no function answers is another matter each time.
+    // A nondeterministic handler gives a different reason each time.
     one.invariant == other.invariant && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
 }
 
-/// The step itself if it can happen here; else the same kind of thing on the same link; else none.
+/// Returns the step if it is enabled, or else a step with the same kind of message on the same
+/// link, if there is one.
 pub(super) fn fitting(
     scenario: &AnyScenario,
     here: &Situation,

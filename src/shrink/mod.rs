@@ -1,19 +1,18 @@
-//! Making a failing trace short.
+//! Shrinks counterexamples.
 //!
-//! In this order: the scenario (fewer nodes), the fault plan of the run it came from, single steps
-//! and chunks of them, what did not lead to the failure, pairs of steps, short windows replaced by
-//! shorter ones, and at last a bounded exhaustive search for anything shorter, with no more budget than
-//! the trace itself spent. What is left is put into its steadiest order.
+//! The stages, in order:
 //!
-//! Throughout, the same invariant must break for the same kind of reason, so that a shrinker never
-//! slides to another bug.
+//! - Remove nodes.
+//! - Simplify the fault plan of the run that the trace came from.
+//! - Remove chunks of steps, single steps, and steps that did not cause the failure.
+//! - Remove pairs of steps.
+//! - Replace short windows of steps with shorter ones.
+//! - Search exhaustively for a shorter trace, within the budget that the trace itself spent.
 //!
-//! - `fit` replays a trace whose steps may no longer fit, and rewrites them;
-//! - `steps` leaves steps out; `windows` replaces a few by fewer;
-//! - `system` makes the cluster and the fault plan smaller;
-//! - `search` looks for anything shorter, exhaustively;
-//! - `run` is for runs that fail to make progress, of which no step is to blame;
-//! - `standing` says which schedules to search for a violation that a saved trace no longer shows.
+//! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
+//! invariant for the same kind of reason, so shrinking does not drift to another bug.
+//!
+//! Use [`shrink`] for a trace, and [`shrink_run`] for a run that fails to make progress.
 
 mod fit;
 mod run;
@@ -49,21 +48,21 @@ use crate::system::untyped::{
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Minimality {
-    /// No shorter trace breaks the invariant within these bounds.
+    /// No shorter trace violates the invariant within these bounds.
     Shortest {
-        /// The bounds in words.
+        /// A description of the bounds.
         within: Vec<String>,
     },
-    /// Steps, pairs (of traces up to 120 steps) and short windows were left out or shortened as far
-    /// as the effort went; a shorter trace may exist. Of a run, its plan was made simpler as far as
-    /// the effort went; a simpler one may exist.
+    /// Single steps, pairs (in traces of up to 120 steps) and short windows were removed as far as
+    /// the [`Effort`] allowed. For a run, the plan was simplified. A smaller counterexample may
+    /// exist.
     LocallyMinimal,
     /// Nothing is known: it was not shrunk, or shrinking was interrupted.
     AsFound,
 }
 
 impl Minimality {
-    /// In a word or two: `shortest`, `locally minimal`, `as found`.
+    /// Returns `shortest`, `locally minimal` or `as found`.
     pub fn in_words(&self) -> &'static str {
         match self {
             Minimality::Shortest { .. } => "shortest",
@@ -76,23 +75,22 @@ impl Minimality {
 /// The simulated run a trace came from.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Origin {
-    /// The seed of its campaign.
+    /// The campaign's seed.
     pub seed: u64,
-    /// Its number in it.
+    /// The run number.
     pub run: u64,
-    /// What it drew.
+    /// The run's plan.
     pub plan: Plan,
 }
 
-/// How hard to try.
+/// Limits on the work that shrinking does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Effort {
-    /// The most traces replayed and runs made; of a run that makes no progress, a hundred times the
-    /// most runs made ([`shrink_run`]).
+    /// The maximum number of replays and runs. [`shrink_run`] uses a hundredth of it.
     pub tries: u64,
-    /// The most states of the exhaustive search at the end.
+    /// The state limit of the final exhaustive search.
     pub states: usize,
-    /// The most runs made to find the failure again with fewer nodes.
+    /// The maximum number of runs to reproduce the failure with fewer nodes.
     pub runs: u64,
 }
 
@@ -102,32 +100,34 @@ impl Default for Effort {
     }
 }
 
-/// What a stage of shrinking left: its name, nodes and steps.
+/// The name of a shrinking stage, and the numbers of nodes and steps after it.
 pub type Stage = (&'static str, usize, usize);
 
-/// A trace made short, and how.
+/// A shrunk trace, with statistics.
 #[derive(Clone, Debug)]
 pub struct Shrunk<P: Protocol = AnyProtocol> {
-    /// The scenario it runs in: the one given, perhaps with fewer nodes.
+    /// The given scenario, possibly with fewer nodes.
     pub scenario: Scenario<P>,
     /// The steps.
     pub trace: Vec<Step<P>>,
-    /// The invariant that breaks at the last of them, and why.
+    /// The violation after the last step.
     pub violation: Violation,
     /// How short it is known to be.
     pub minimality: Minimality,
-    /// How many steps it had.
+    /// The number of steps before shrinking.
     pub before: usize,
-    /// How many traces were replayed and runs made.
+    /// The number of replays and runs.
     pub tries: u64,
-    /// What each stage left: its name, nodes and steps.
+    /// The result of each stage.
     pub stages: Vec<Stage>,
 }
 
-/// Makes a failing trace short.
+/// Shrinks a trace that violates `invariant`.
 ///
 /// # Errors
-/// A sentence when the trace does not break the invariant to begin with.
+///
+/// Returns an error if the trace does not violate the invariant, or its first replay is
+/// interrupted.
 pub fn shrink<P: Protocol>(
     scenario: &Scenario<P>,
     trace: &[Step<P>],
@@ -141,11 +141,14 @@ pub fn shrink<P: Protocol>(
     Ok(shrunk.typed(scenario))
 }
 
-/// Makes a run that fails to make progress simple. A run costs as much as many replays: of
-/// `effort.tries` a hundredth is made, and before it at most as many to do without nodes.
+/// Simplifies a run that fails to make progress.
+///
+/// A run costs far more than a replay, so this executes at most `effort.tries / 100` runs to remove
+/// nodes, and as many again to simplify the plan.
 ///
 /// # Errors
-/// A sentence when the run makes progress to begin with.
+///
+/// Returns an error if the run does make progress, or its first execution is interrupted.
 pub fn shrink_run<P: Protocol>(
     scenario: &Scenario<P>,
     origin: &Origin,
@@ -197,7 +200,7 @@ fn shrink_trace(
     });
     let trace_before = trace.len();
     Ok(Shrunk {
-        // What it was restricted to on the way is taken back.
+        // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(work.scenario.nodes),
         trace: work.failing,
         violation: work.violation,
@@ -208,24 +211,25 @@ fn shrink_trace(
     })
 }
 
-/// What fails: a trace, or a run.
+/// Something that can be shrunk: a trace or a run.
 trait Failing: Sized {
-    /// How many steps it takes.
+    /// Returns the number of steps.
     fn steps(&self) -> usize;
 
-    /// Whether the failure stays without some of the nodes. What is left is then what is shrunk.
+    /// Tries to reproduce the failure in `smaller` by removing nodes. On success, keeps the result
+    /// and returns true.
     fn fails_without(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool;
 
-    /// Whether a run of a smaller cluster fails in the same way. It is then what is shrunk.
+    /// Keeps `run`, from a smaller cluster, if it fails in the same way. Returns whether it does.
     fn take(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool;
 }
 
-/// Something that fails, being shrunk.
+/// The state of shrinking.
 struct Shrinker<'a, F> {
     scenario: AnyScenario,
     failing: F,
     violation: Violation,
-    /// What the messages of traces print.
+    /// Cached `Debug` output of messages.
     texts: Texts<Value>,
     tries: u64,
     effort: Effort,
@@ -264,7 +268,7 @@ impl<'a, F: Failing> Shrinker<'a, F> {
         }
     }
 
-    /// Whether the effort is spent or the observer has ended it.
+    /// Returns whether the effort is spent or the observer has stopped shrinking.
     fn spent(&mut self) -> bool {
         let progress = Progress::Shrinking { tries: self.tries, steps: self.failing.steps() };
         self.stopped = self.stopped || self.observer.look(&progress).is_some();
@@ -279,7 +283,7 @@ impl<'a, F: Failing> Shrinker<'a, F> {
 }
 
 impl TraceShrinker<'_> {
-    /// Steps, pairs, windows, and the search; again while that helps.
+    /// Repeats the step, pair, window and search stages while they make progress.
     fn shorten(&mut self) -> Minimality {
         loop {
             steps::leave_out_chunks(self);
@@ -299,8 +303,9 @@ impl TraceShrinker<'_> {
         }
     }
 
-    /// Whether a trace that fails within its own budget fails in the scenario, too. What happens once the
-    /// faults are over depends on whether there are restarts at all, and on what clients may say.
+    /// Returns whether a trace that fails within its own budget also fails in the full scenario.
+    /// Behaviour after faults stop depends on whether restarts are allowed and on the client
+    /// scripts.
     fn breaks(&self, trace: &[AnyStep]) -> bool {
         match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
             Replay::Breaks { steps, violation } => {
@@ -310,7 +315,7 @@ impl TraceShrinker<'_> {
         }
     }
 
-    /// Puts the steps into the steadiest order that fails in the same way, and spends no more.
+    /// Reorders the steps for readability, keeping the same failure and budget.
     fn put_in_order(&mut self) {
         let bounded = shorter::within_budget_of(&self.scenario, &self.failing);
         let fixed = starts_in(&self.failing);
@@ -325,14 +330,15 @@ impl TraceShrinker<'_> {
         }
     }
 
-    /// Replays a trace whose steps may not fit, and keeps what comes of it if it still fails and
-    /// is shorter. Says whether it was kept.
+    /// Replays a candidate leniently and keeps it if it still fails and is shorter. Returns whether
+    /// it was kept.
     fn attempt(&mut self, scenario: &AnyScenario, steps: &[AnyStep]) -> bool {
         let mut has_picked = true;
         for &rewriting in self.rewritings() {
             self.tries += 1;
             if !has_picked {
-                // Another rewriting comes to the same. It counts, so that the effort reaches equally far.
+                // Another strategy would give the same result. Count the try anyway, so that this
+                // shortcut does not change how far the effort reaches.
                 continue;
             }
             let mut following = Following::new(scenario, rewriting, &mut self.texts);
@@ -347,14 +353,13 @@ impl TraceShrinker<'_> {
         false
     }
 
-    /// The ways of rewriting that are worth their time: all of them once the trace is short.
+    /// Returns the rewriting strategies to try: all of them once the trace is short.
     fn rewritings(&self) -> &'static [Rewriting] {
         let many = if self.failing.len() <= 200 { 3 } else { 1 };
         &Rewriting::ALL[..many]
     }
 
-    /// Cuts off what comes after the failure, and every invariant but the one that fails: the
-    /// others are not looked at while shrinking.
+    /// Truncates the trace at the failure, and removes all other invariants from the scenario.
     fn keep_first_failure(&mut self) {
         let sought = &self.violation.invariant;
         self.scenario.invariants.retain(|invariant| invariant.name == *sought);
@@ -367,14 +372,14 @@ impl TraceShrinker<'_> {
 }
 
 impl Origin {
-    /// The run of that number of a campaign from that seed, with the plan it draws.
+    /// Returns the origin of run `run` of a campaign with `seed`, with its sampled plan.
     pub fn drawn<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Origin {
         Origin { seed, run, plan: crate::simulate::plan_of(scenario, seed, run) }
     }
 }
 
 impl Shrunk {
-    /// The scenario is the one that was given, with as many nodes as are left.
+    /// Converts to the protocol of `given`, with the reduced number of nodes.
     pub(crate) fn typed<P: Protocol>(self, given: &Scenario<P>) -> Shrunk<P> {
         Shrunk {
             scenario: given.with_nodes(self.scenario.nodes),
@@ -389,7 +394,7 @@ impl Shrunk {
 }
 
 impl ShrunkRun {
-    /// The scenario is the one that was given, with as many nodes as are left.
+    /// Converts to the protocol of `given`, with the reduced number of nodes.
     pub(crate) fn typed<P: Protocol>(self, given: &Scenario<P>) -> ShrunkRun<P> {
         ShrunkRun {
             scenario: given.with_nodes(self.scenario.nodes),

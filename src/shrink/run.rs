@@ -1,9 +1,8 @@
-//! Making a run that fails to make progress simple: fewer nodes, and a plan with less in it.
+//! Shrinks a run that fails to make progress: fewer nodes and a simpler plan.
 //!
-//! What fails there is time that passes, which no list of steps has. So it is not its steps that
-//! are left out, but what its plan has in store; and a simpler plan is kept where the run with it
-//! fails, too, whether it takes fewer steps then or more. As in all shrinking, nothing but what failed
-//! is looked at: other invariants may break on the way.
+//! Such a failure depends on elapsed time, which a list of steps does not record. So the plan is
+//! shrunk instead, and a simpler plan is kept if its run also fails, even in more steps. Other
+//! invariants are not checked.
 
 use proptest::strategy::ValueTree;
 
@@ -16,26 +15,26 @@ use crate::shrink::{Effort, Failing, Minimality, Origin, Shrinker, Stage};
 use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
-/// A run made simple, and how.
+/// A shrunk run, with statistics.
 #[derive(Clone, Debug)]
 pub struct ShrunkRun<P: Protocol = AnyProtocol> {
-    /// The scenario it is of: the one given, perhaps with fewer nodes.
+    /// The given scenario, possibly with fewer nodes.
     pub scenario: Scenario<P>,
     /// The run.
     pub run: Rerun,
-    /// What does not come about in it.
+    /// The progress goal that the run misses.
     pub violation: Violation,
     /// How simple it is known to be.
     pub minimality: Minimality,
-    /// How many steps it took at first.
+    /// The number of steps before shrinking.
     pub before: usize,
-    /// How many runs were made.
+    /// The number of runs executed.
     pub tries: u64,
-    /// What each stage left: its name, nodes and steps.
+    /// The result of each stage.
     pub stages: Vec<Stage>,
 }
 
-/// Makes a run simple; see [`shrink_run`](super::shrink_run).
+/// Implements [`shrink_run`](super::shrink_run).
 pub(super) fn shrink(
     scenario: &AnyScenario,
     origin: &Origin,
@@ -80,7 +79,7 @@ pub(super) fn shrink(
     })
 }
 
-/// How many other draws a plan is tried with.
+/// The number of other random streams with which each plan is tried.
 const REDRAWS: u64 = 10;
 
 impl Failing for Rerun {
@@ -101,7 +100,7 @@ impl Failing for Rerun {
 }
 
 impl Shrinker<'_, Rerun> {
-    /// Makes the plan simpler, until nothing that is tried makes it simpler still.
+    /// Simplifies the plan until no simplification still fails.
     fn simplify(&mut self) {
         let scenario = self.scenario.clone();
         loop {
@@ -121,8 +120,7 @@ impl Shrinker<'_, Rerun> {
         }
     }
 
-    /// Lets the faults begin earlier and the storm end with the last of them; or sooner still, where
-    /// there is none.
+    /// Moves the faults earlier, and ends the fault phase as soon after the last one as possible.
     fn shorten_the_storm(&mut self, scenario: &AnyScenario) {
         for by in [1, 2, 4] {
             let first = self.failing.plan.faults.iter().map(|timed| timed.at).min();
@@ -134,7 +132,7 @@ impl Shrinker<'_, Rerun> {
         }
         let ends = self.failing.plan.faults.iter().map(|timed| timed.at + timed.lasts).max();
         let mut least = ends.unwrap_or(Span::millis(1)).as_micros();
-        // Between what may be too short and what is known to fail, halfway, to a millisecond.
+        // Bisect between a length that may be too short and one known to fail, to a millisecond.
         while least < self.failing.plan.stormy.as_micros() && !self.spent() {
             let shorter = Plan { stormy: Span::micros(least), ..self.failing.plan.clone() };
             if self.attempt(scenario, shorter) {
@@ -144,10 +142,10 @@ impl Shrinker<'_, Rerun> {
         }
     }
 
-    /// Whether a run with that plan fails: with the draws of the one there is, or with a few others,
-    /// for when a message comes decides as much as what befalls it. It is then the one that is kept.
+    /// Keeps `plan` if it fails with the current random stream or one of a few others: message
+    /// timing matters as much as the faults. Returns whether it was kept.
     fn attempt(&mut self, scenario: &AnyScenario, plan: Plan) -> bool {
-        // What befalls a node for less than a millisecond hangs on a hair, and nobody believes it.
+        // A fault shorter than a millisecond makes a fragile, unconvincing counterexample.
         let is_thin = |plan: &Plan| plan.faults.iter().any(|timed| timed.lasts < Span::millis(1));
         if plan.fits(scenario).is_err() || is_thin(&plan) && !is_thin(&self.failing.plan) {
             return false;
@@ -167,7 +165,7 @@ impl Shrinker<'_, Rerun> {
         false
     }
 
-    /// Keeps a run that fails; where the one there is is stuck, only one that is stuck, too.
+    /// Keeps a failing run. If the current run is stuck, the new one must be stuck too.
     fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Violation)) -> bool {
         let is_stuck = self.failing.later == Later::Stuck;
         if is_stuck && run.later(scenario, &self.violation.invariant) != Later::Stuck {

@@ -1,4 +1,4 @@
-//! Looking for anything shorter, exhaustively, with the budget the trace itself spent.
+//! Searches exhaustively for a shorter trace, within the budget that the trace spent.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyTimers, Value,
 };
 
-/// The most states of the search for a trace without samples.
+/// The state limit of the search for a trace without samples.
 const UNSAMPLED_STATES: usize = 20_000;
 
 /// Replaces a shortest trace that has samples with one that a search finds, if there is one. That one
@@ -38,8 +38,8 @@ pub(super) fn without_samples(work: &mut TraceShrinker<'_>) {
     }
 }
 
-/// Explores the scenario with no more budget than the trace spent, to one step less than its
-/// length. What it finds is the shortest there is; if it finds nothing, the trace is.
+/// Explores within the trace's budget to one step less than its length. A trace that is found is
+/// the shortest. If the search completes without one, the current trace is.
 pub(super) fn shorter(work: &mut TraceShrinker<'_>) -> Minimality {
     let mut bounded = within_budget_of(&work.scenario, &work.failing);
     if !starts_in_at_most(&bounded, work.effort.states) {
@@ -75,7 +75,7 @@ pub(super) fn shorter(work: &mut TraceShrinker<'_>) -> Minimality {
     }
 }
 
-/// The scenario with the budget that the trace spent: its inputs, timeouts, faults and ticks.
+/// Returns the scenario limited to the inputs, timeouts, faults and ticks that the trace spent.
 pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
     let mut bounded = scenario.clone();
     bounded.prefix = None;
@@ -87,7 +87,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let mut lanes: Vec<Lane<AnyProtocol>> = Vec::new();
     let targets = Targets::of(scenario, trace);
     let mut ticks = vec![0_u64; scenario.nodes];
-    // A trace may be longer than a budget can count: then that budget is as large as it gets.
+    // A long trace may overflow a budget, so saturate.
     let count = |spent: &mut u16| *spent = spent.saturating_add(1);
     for step in &trace[starts_in(trace)..] {
         match &step.act {

@@ -16,7 +16,7 @@ use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
-/// What came of looking again for the violation of a saved counterexample. See
+/// The result of searching again for the violation of a saved counterexample. See
 /// [`Recheck`](crate::report::Recheck).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,4 +1,4 @@
-//! Leaving steps out: in chunks, one by one, all that did not lead to the violation, in pairs.
+//! Removes steps: in chunks, singly, by causality, and in pairs.
 
 use crate::explain::Moment;
 use crate::explain::causes::{causes, contradicting, led_to};
@@ -7,15 +7,15 @@ use crate::shrink::TraceShrinker;
 use crate::system::replay::unwatched;
 use crate::system::starts::starts_in;
 
-/// Keeps what led to the contradiction; or where that is too little, what led to anything that monitors
-/// heard. Before chunks are left out this would hardly help: where nodes answer each other, nearly
-/// everything led to what comes later.
+/// Keeps only the causal past of the conflicting steps or, failing that, of all steps that emitted
+/// events. This helps little before chunks are removed, because in a long exchange nearly every
+/// step precedes the later ones causally.
 pub(super) fn keep_what_led_there(work: &mut TraceShrinker<'_>) {
     let scenario = work.scenario.clone();
     let bare = unwatched(&scenario);
     let begun = starts_in(&work.failing);
     let mut teller = Teller::new(&bare, &work.failing).wordless();
-    // The last step may panic, and is told all the same.
+    // The last step may panic, but is still recorded.
     let _ = work.failing[begun..].iter().try_for_each(|step| teller.take(step));
     let moments: Vec<&Moment> = teller.steps.iter().collect();
     let nodes: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
@@ -32,8 +32,8 @@ pub(super) fn keep_what_led_there(work: &mut TraceShrinker<'_>) {
     }
 }
 
-/// Delta debugging (Zeller & Hildebrandt, TSE 2002): leaves out ever smaller chunks, from the end
-/// towards the beginning, until no single step can be left out.
+/// Delta debugging (Zeller & Hildebrandt, TSE 2002): removes ever smaller chunks, from the end
+/// backwards, until no single step can be removed.
 pub(super) fn leave_out_chunks(work: &mut TraceShrinker<'_>) {
     let scenario = work.scenario.clone();
     let mut chunk = (work.failing.len() / 2).max(1);
@@ -60,10 +60,10 @@ pub(super) fn leave_out_chunks(work: &mut TraceShrinker<'_>) {
     }
 }
 
-/// The longest trace whose pairs are tried: their number grows with the square.
+/// The longest trace in which pairs are tried, since their number is quadratic.
 const PAIRS_UP_TO: usize = 120;
 
-/// Leaves out any two steps at once, until no two can be left out.
+/// Removes pairs of steps until no pair can be removed.
 pub(super) fn leave_out_pairs(work: &mut TraceShrinker<'_>) {
     let scenario = work.scenario.clone();
     'again: while work.failing.len() <= PAIRS_UP_TO {

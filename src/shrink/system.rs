@@ -1,4 +1,4 @@
-//! Making the system smaller: fewer nodes, a simpler fault plan.
+//! Shrinks the system: fewer nodes and a simpler fault plan.
 
 use proptest::strategy::ValueTree;
 
@@ -11,8 +11,8 @@ use crate::simulate::{Campaign, Failure, PlanTree, record, simulate};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
 impl<F: Failing> Shrinker<'_, F> {
-    /// Takes nodes away, as long as the failure stays: without what happens to them, or found again
-    /// among new runs of the smaller cluster.
+    /// Finds the smallest cluster that still fails, by removing nodes from the counterexample or by
+    /// simulating the smaller cluster.
     pub(super) fn fewer_nodes(&mut self) {
         for nodes in self.scenario.least_nodes..self.scenario.nodes {
             let smaller = self.scenario.with_nodes(nodes);
@@ -26,8 +26,8 @@ impl<F: Failing> Shrinker<'_, F> {
         }
     }
 
-    /// Whether new runs of the smaller cluster fail in the same way; the first that does is then what is
-    /// made simple.
+    /// Simulates the smaller cluster, and keeps its first failing run if that fails in the same
+    /// way.
     fn found_again(&mut self, smaller: &AnyScenario) -> bool {
         let only = Some(self.violation.invariant.clone());
         let runs = self.effort.runs.min(self.effort.tries - self.tries);
@@ -43,7 +43,7 @@ impl Failing for Vec<AnyStep> {
         self.len()
     }
 
-    /// Tries every choice of nodes that stay, in order.
+    /// Tries every subset of nodes of the right size.
     fn fails_without(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool {
         let all = work.scenario.nodes;
         if all > 12 {
@@ -66,7 +66,7 @@ impl Failing for Vec<AnyStep> {
     }
 }
 
-/// The steps at the nodes in the set and between them, with the nodes numbered anew.
+/// Returns the steps that involve only nodes in `set`, with the nodes renumbered.
 fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
     let stays = |node: NodeId| set & (1 << node.0) != 0;
     let anew = |node: NodeId| NodeId((set & ((1 << node.0) - 1)).count_ones() as u8);
@@ -100,7 +100,7 @@ fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
     kept
 }
 
-/// Makes the run's plan simpler, as long as the run still fails in the same way and gets shorter.
+/// Simplifies the run's plan while it fails in the same way, and keeps the shortest trace.
 pub(super) fn simpler_plan(work: &mut TraceShrinker<'_>, origin: &Origin) {
     let scenario = work.scenario.clone();
     let streams = (origin.seed, origin.run);

@@ -1,4 +1,4 @@
-//! Replacing a few steps by fewer that a search finds.
+//! Replaces short windows of steps with shorter sequences found by search.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::system::untyped::{AnyScenario, AnyStep, Value};
 /// The longest window that is replaced.
 const WIDEST: usize = 4;
 
-/// The most situations searched for a replacement of one window.
+/// The state limit of the search for one window's replacement.
 const MOST_SITUATIONS: usize = 1_500;
 
 /// Replaces windows of two to four steps by fewer, as long as that helps.
@@ -27,7 +27,7 @@ pub(super) fn replace(work: &mut TraceShrinker<'_>) {
     }
 }
 
-/// Replaces the first window of that width that can be. Says whether one was.
+/// Replaces the first window of `width` steps that can be shortened. Returns whether there was one.
 fn replace_some(work: &mut TraceShrinker<'_>, width: usize) -> bool {
     let mut texts = std::mem::replace(&mut work.texts, Texts::new());
     let replaced = replace_one(work, width, &mut texts);
@@ -64,7 +64,7 @@ fn replace_one(work: &mut TraceShrinker<'_>, width: usize, texts: &mut Texts<Val
     false
 }
 
-/// Every situation within that many steps of this one, each by a shortest way, nearest first.
+/// Returns the states within `most` steps of `here`, nearest first, each with a shortest path.
 fn detours(
     scenario: &AnyScenario,
     here: &Situation,

@@ -1,13 +1,13 @@
-//! Long randomized simulation with faults, in virtual time.
+//! Randomized simulation with fault injection, in virtual time.
 //!
-//! One run is a discrete-event simulation: messages arrive after drawn delays, timers fire on their
-//! node's own clock, faults begin and end as the run's [`Plan`] says. Each run draws its plan
-//! (swarm testing: which kinds of fault are on, how hard, and which workload), goes through a
-//! stormy phase and then a healed one, in which the scenario's progress goal must be met.
+//! A run is a discrete-event simulation: messages arrive after random delays, timers fire on their
+//! node's own clock, and faults begin and end according to the run's [`Plan`]. Each run samples its
+//! own plan, including which kinds of fault are enabled, their rates and the workload (swarm
+//! testing). A run has a fault phase (`stormy`), followed by a healed phase in which the scenario's
+//! progress goal must be reached.
 //!
-//! - `plan` is what a run has in store: its network, faults, clocks and workload, drawn or by hand;
-//! - `run` is one run;
-//! - `campaign` is many runs on all cores, and what they come to.
+//! [`simulate`] executes a [`Campaign`] of many runs. [`run()`] and [`record`] execute one. Unlike
+//! exploration, simulation cannot prove that a bug is absent.
 
 pub(crate) mod campaign;
 pub(crate) mod plan;
@@ -41,10 +41,12 @@ pub use run::measured::{Availability, Measured, Percentiles, Requests};
 pub use run::measures::{Measures, SLICE, Slice};
 pub use run::outcome::{Outcome, Tally};
 
-/// Makes many runs of a scenario.
+/// Executes a campaign of runs.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, or a plan that is given does not fit it.
+///
+/// Returns an error if the scenario is invalid, or the campaign's plan or saved state does not
+/// match it.
 pub fn simulate<P: Protocol>(
     scenario: &Scenario<P>,
     campaign: &Campaign,
@@ -53,12 +55,13 @@ pub fn simulate<P: Protocol>(
     Ok(campaign::simulate(&scenario.system(), campaign, observer)?.map_steps(typed_steps))
 }
 
-/// One run of a scenario under a plan; the seed decides everything the plan leaves open.
+/// Executes one run of `plan`. `seed` determines all random choices outside the plan.
 pub fn run<P: Protocol>(scenario: &Scenario<P>, plan: &Plan, seed: u64) -> Outcome {
     campaign::run(&scenario.system(), plan, seed)
 }
 
-/// One run of a scenario under a plan, with every step it took.
+/// Executes one run of `plan` and returns its steps. If `only` is set, only that invariant is
+/// checked.
 pub fn record<P: Protocol>(
     scenario: &Scenario<P>,
     plan: &Plan,

@@ -1,5 +1,5 @@
-//! What there is to cover. An *arm* is a kind of thing that reaches a node in one role. A *case* is an arm, a
-//! way in which it goes, and one fact about the node before.
+//! The coverage criterion. An *arm* is a kind of stimulus at a node in one role. A *case* is an
+//! arm, one outcome of it, and one fact about the node's prior state.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -20,15 +20,15 @@ use crate::system::untyped::{
     AnyNode, AnyOutbox, AnyProtocol, AnyState, AnyStep, Value, ValueRole,
 };
 
-/// Something to cover.
+/// A coverage target.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum Case {
     Step {
-        /// What reaches the node: `receive vote`.
+        /// The stimulus, such as `receive vote`.
         what: String,
         /// The variants in the node's state, each with the field that has it.
         variants: Rc<Vec<(String, String)>>,
-        /// How it goes, and the fact.
+        /// The outcome and the fact.
         way: String,
     },
     /// A message that arrives late or again.
@@ -57,20 +57,20 @@ pub(super) struct DeliveryEffect {
     way: String,
 }
 
-/// A state, taken apart.
+/// The fields and variants of a state.
 struct StateParts {
     fields: Vec<(String, Json)>,
     variants: Rc<Vec<(String, String)>>,
 }
 
-/// Gives cases their numbers, and remembers which a step has.
+/// Numbers the cases, and caches those of each step.
 #[derive(Default)]
 pub(super) struct Cases {
     pub(super) all: IndexSet<Case, FxBuildHasher>,
     calls: IndexMap<(AnyNode, AnyStep), Rc<Vec<usize>>, FxBuildHasher>,
     states: IndexMap<AnyState, Rc<StateParts>, FxBuildHasher>,
     deliveries: IndexMap<(AnyNode, AnyStep), Option<Rc<DeliveryEffect>>, FxBuildHasher>,
-    /// How each node starts.
+    /// The initial state of each node.
     first: IndexMap<NodeId, Rc<StateParts>, FxBuildHasher>,
 }
 
@@ -79,7 +79,7 @@ impl Cases {
         self.all.insert_full(case).0
     }
 
-    /// Takes a situation for the one in which the nodes start, unless one is known.
+    /// Records `here` as the initial state, unless one is already known.
     pub(super) fn begin(&mut self, protocol: &AnyProtocol, here: &Situation) {
         for (node, at) in here.world.nodes.iter().zip(0..) {
             let parts = self.parts(protocol, &node.state);
@@ -147,7 +147,7 @@ impl Cases {
         effect
     }
 
-    /// The cases of a step between two nodes, and a number for that step at that node.
+    /// Returns the cases of a step from `before` to `after`, and an id for this step in this state.
     pub(super) fn of(
         &mut self,
         protocol: &AnyProtocol,
@@ -201,7 +201,7 @@ fn fields_of(value: &Json) -> Vec<(String, Json)> {
     }
 }
 
-/// What reaches the node, as a line of a log would begin, and its value.
+/// Returns the stimulus of a step, named as in a log, and its value.
 fn reaching(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
     let (verb, role, value) = match &step.act {
         Act::Deliver { message, .. } => ("receive", ValueRole::Message, message),
@@ -216,8 +216,9 @@ fn reaching(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
     (format!("{verb} {}", kind(&value)).trim_end().to_string(), value)
 }
 
-/// What a handler may look at in a value: what is true in it, which of its lists are empty, and whether its
-/// numbers are below or above the state's of the same name, or else 0.
+/// Returns the properties of a value that a handler may branch on: its booleans, the sizes of its
+/// lists (0, 1 or more), and how each number compares with the state's field of the same name, or
+/// else with 0.
 fn relations(value: &Json, state: &StateParts) -> Vec<String> {
     let relation = |(name, field): (String, Json)| {
         let own = state.fields.iter().find(|(own, _)| *own == name).map(|(_, it)| bare(it));
@@ -232,7 +233,7 @@ fn relations(value: &Json, state: &StateParts) -> Vec<String> {
     fields_of(value).into_iter().filter_map(relation).collect()
 }
 
-/// What comes of a step: which fields change, what is sent, told, set and marked.
+/// Returns the outcome of a step: changed fields, messages, events, timers and marks.
 fn outcome(
     protocol: &AnyProtocol,
     [old, new]: [&StateParts; 2],

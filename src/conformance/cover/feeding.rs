@@ -1,4 +1,4 @@
-//! The loop that feeds a test to a real system, and says where its answers part from the model's.
+//! Runs generated tests against a real system, and reports where it diverges from the model.
 
 use std::fmt;
 
@@ -16,13 +16,14 @@ use crate::protocol::{NodeId, Protocol};
 use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
-/// The nodes of a real system, as a test sees them. A closure is one, too.
+/// The system under test. Closures implement this trait.
 pub trait System {
-    /// Lets `step.feed` reach `step.node`, waits until the node is idle, and returns what it did. What it
-    /// sends goes nowhere: the test feeds each message itself.
+    /// Applies `step.feed` to `step.node`, waits until the node is idle, and returns its response.
+    /// Do not deliver the messages that it sends: the test feeds each one itself.
     ///
     /// # Errors
-    /// A sentence where the step cannot be taken, such as a timeout whose timer is not set.
+    ///
+    /// Returns an error if the step cannot be taken, such as a timeout of a timer that is not set.
     fn step(&mut self, step: &TestStep) -> Result<Response, String>;
 }
 
@@ -32,23 +33,24 @@ impl<F: FnMut(&TestStep) -> Result<Response, String>> System for F {
     }
 }
 
-/// A [`System`] of nodes that are a [`Protocol`]: an adapter of a crate, or an async service. Its messages,
-/// timers and inputs are read from the model's JSON.
+/// A [`System`] whose nodes implement [`Protocol`], such as an adapter for a crate or an async
+/// service. Messages, timers and inputs are deserialized from the model's JSON.
 #[derive(Debug)]
 pub struct Handlers<P: Protocol>(Vec<RawNode<P>>);
 
 impl<P: Protocol> Handlers<P> {
-    /// So many nodes of that protocol.
+    /// Creates a cluster of `nodes` nodes.
     pub fn new(protocol: P, nodes: usize) -> Handlers<P> {
         Handlers(
             (0..nodes).map(|at| RawNode::new(protocol.clone(), NodeId::at(at), nodes)).collect(),
         )
     }
 
-    /// One of the nodes.
+    /// Returns a node.
     ///
     /// # Panics
-    /// When there is no such node.
+    ///
+    /// Panics if there is no such node.
     pub fn node(&mut self, node: NodeId) -> &mut RawNode<P> {
         &mut self.0[node.index()]
     }
@@ -94,7 +96,7 @@ where
     }
 }
 
-/// The step at which a system parts from its model.
+/// The step at which a system diverges from its model.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Divergence {
@@ -104,13 +106,14 @@ pub struct Divergence {
     pub step: usize,
     /// Its node.
     pub node: NodeId,
-    /// What was fed.
+    /// The stimulus.
     pub feed: Stimulus,
-    /// The fields that differ. What only one of the two sends, tells or sets is `nothing` in the other.
+    /// The fields that differ. A message, event or timer that only one side has is `nothing` on the
+    /// other.
     pub differences: Vec<Difference>,
     /// Why the system did not take the step, if it did not.
     pub refused: Option<String>,
-    /// What this node was fed before, in words.
+    /// Descriptions of this node's earlier stimuli.
     pub before: Vec<String>,
 }
 
@@ -128,11 +131,13 @@ impl fmt::Display for Divergence {
 }
 
 impl Test {
-    /// Feeds its steps to a system that has not started, and returns how many parts of its answers were
+    /// Runs the test against a fresh system, and returns how many parts of its responses were
     /// compared.
     ///
     /// # Errors
-    /// The first step at which the system answers otherwise than the model, refuses or panics.
+    ///
+    /// Returns the first step at which the system differs from the model, returns an error or
+    /// panics.
     pub fn replay(&self, system: &mut dyn System) -> Result<usize, Box<Divergence>> {
         self.compare(system).map(|parts| parts.iter().sum())
     }
@@ -141,7 +146,7 @@ impl Test {
     fn compare(&self, system: &mut dyn System) -> Result<Vec<usize>, Box<Divergence>> {
         let mut compared = Vec::new();
         for (at, step) in self.steps.iter().enumerate() {
-            // A system that is shown the answer cannot be wrong.
+            // Hide the expected response, so that the system cannot copy it.
             let blind = TestStep { expect: Response::default(), ..step.clone() };
             let panics = |Panicked(why)| Err(format!("the system panics: {why}"));
             let answer = asked(|| system.step(&blind)).unwrap_or_else(panics);
@@ -166,10 +171,12 @@ impl Test {
 }
 
 impl Suite {
-    /// Replays each test on a new system. Returns where they part from the model, the earliest step first.
+    /// Runs each test against a new system. Returns the divergences, sorted by step number.
     ///
     /// # Panics
-    /// When nothing was compared: there is no test, or the system's answers say nothing after its start.
+    ///
+    /// Panics if nothing was compared: there are no tests, or all responses after startup are
+    /// empty.
     #[track_caller]
     pub fn replay<S: System>(&self, mut new: impl FnMut(&Test) -> S) -> Vec<Divergence> {
         let (mut found, mut compared) = (Vec::new(), 0);
@@ -191,11 +198,12 @@ impl Suite {
         found
     }
 
-    /// Asserts that a new system answers each test as the model does.
+    /// Asserts that a new system passes each test.
     ///
     /// # Panics
-    /// When one does not; with the step and the fields. Also when nothing was compared, or when generating the
-    /// tests was stopped early.
+    ///
+    /// Panics with the step and the differing fields if a test fails. Also panics if nothing was
+    /// compared, or if generating the tests was stopped early.
     #[track_caller]
     pub fn assert_passes<S: System>(&self, new: impl FnMut(&Test) -> S) {
         let found = self.replay(new);
@@ -213,7 +221,7 @@ impl Suite {
 /// A message with its receiver, or something else that a response lists.
 type ListItem<'a> = (Option<NodeId>, &'a Json);
 
-/// The differences in each part that both have.
+/// Returns the differences in each part that both responses have.
 fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
     let lists = ["sends", "events", "sets", "timers"]
         .into_iter()
@@ -236,7 +244,7 @@ fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
     [sends, events, sets, timers]
 }
 
-/// How two lists differ whose order does not matter. Values of one kind and receiver are compared by field.
+/// Compares two unordered lists. Values with the same kind and receiver are compared by field.
 fn unpaired(part: &str, said: &[ListItem<'_>], known: &[ListItem<'_>]) -> Vec<Difference> {
     let (names, mut pairing) = (NodeNames::default(), Pairing::of(known.len()));
     let fits = |one: usize, other: usize| {

@@ -1,8 +1,8 @@
-//! Tests for a real system, made from its model: few runs that together go through all that the model does.
+//! Model-based test generation: a few runs that together cover the model's behaviour.
 //!
-//! - `cases` says what there is to cover, and `survey` searches a scenario for it;
-//! - `redelivery` adds runs in which messages arrive late or again;
-//! - `suite` is the tests and their files, and `feeding` the loop that replays them.
+//! - `cases` defines the coverage criterion, and `survey` searches a scenario for cases.
+//! - `redelivery` adds runs in which messages arrive late or again.
+//! - `suite` holds the tests and their files, and `feeding` runs them.
 
 mod cases;
 pub(super) mod feeding;
@@ -27,23 +27,24 @@ use crate::system::situation::Situation;
 use crate::system::starts::can_try_all;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
-/// From the end of a run, so many states are searched for one more case.
+/// The number of states searched from the end of a run for one more case.
 const NEARBY: usize = 60;
 
-/// A run gets no more cases once it has so many steps.
+/// A run is not extended beyond this number of steps.
 const LONGEST: usize = 100;
 
-/// Tests, and how much they cover.
+/// Generated tests and their coverage.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Covering {
     /// The tests.
     #[serde(skip)]
     pub suite: Suite,
-    /// How many cases were found; the tests have each. A case is an arm, a way in which it goes (what is
-    /// sent, told, set and changed), and whether one field of the node is still as it began.
+    /// The number of cases found, all of which the tests cover. A case is an [arm](ArmCover), one
+    /// outcome of it (messages, events, timers and changed fields), and whether one field of the
+    /// node still has its initial value.
     pub cases: usize,
-    /// Each kind of thing that reaches a node in each role.
+    /// The coverage of each kind of stimulus in each role.
     pub arms: Vec<ArmCover>,
     /// For each kind of message, the cases in which it arrives late or again. They count towards `cases`.
     pub late: Vec<LateCover>,
@@ -54,20 +55,20 @@ pub struct Covering {
     pub goals: Vec<(String, bool)>,
     /// How far each scenario was searched.
     pub scenarios: Vec<ScenarioCover>,
-    /// Why the work ended early, if it did. Then the tests are only some.
+    /// Why generation stopped early, if it did. The suite is then incomplete.
     pub stopped: Option<String>,
 }
 
 impl Covering {
-    /// How many states of each scenario are visited, where nobody says otherwise.
+    /// The default number of states visited per scenario.
     pub const STATES: usize = 10_000;
 }
 
-/// A kind of thing that reaches a node in one role.
+/// The coverage of an arm: one kind of stimulus at a node in one role.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
 pub struct ArmCover {
-    /// What reaches it: `receive vote`, `timeout election`, `crash`.
+    /// The stimulus, such as `receive vote`, `timeout election` or `crash`.
     pub what: String,
     /// The variant of the node's state, or of its first field that has several; empty if there is none.
     pub role: String,
@@ -98,13 +99,13 @@ pub struct ScenarioCover {
     pub name: String,
     /// How many states were visited.
     pub states: usize,
-    /// Whether those are all. If not, it may have more cases.
+    /// Whether the search was exhaustive. If not, there may be more cases.
     pub complete: bool,
-    /// How many cases it has that no scenario before it has.
+    /// The number of cases that no earlier scenario has.
     pub new_cases: usize,
     /// How many states had been visited when the last of them was found.
     pub last_new_at: usize,
-    /// In how many steps the model panics. No test has those.
+    /// The number of steps in which the model panics. Tests exclude them.
     pub panics: usize,
 }
 
@@ -115,11 +116,12 @@ struct Proposal {
     cases: BTreeSet<usize>,
 }
 
-/// Makes tests from scenarios of one protocol and one size of cluster. So many states of each are visited at
-/// most. In a test, [`Scenario::cover`] is shorter.
+/// Generates tests from scenarios with the same protocol and cluster size, visiting at most
+/// `states` states of each. [`Scenario::cover`] is a shorthand for use in tests.
 ///
 /// # Errors
-/// A sentence when a scenario makes no sense, or they are not of one system.
+///
+/// Returns an error if a scenario is invalid, or the scenarios differ in protocol or size.
 pub fn cover<P: Saved>(
     scenarios: &[Scenario<P>],
     states: usize,
@@ -199,7 +201,7 @@ pub(crate) fn covering(
     };
     let mut chosen = chosen(&scenarios, &mut cases, (proposals, found), &mut goes_on);
     chosen.extend(late_runs(&given, &chosen, &mut cases, states, &mut goes_on));
-    // The short ones first: a fault is easier to read in them.
+    // Short tests come first, because their failures are easier to read.
     chosen.sort_by_key(|run| run.steps.len());
     let covered: BTreeSet<usize> =
         chosen.iter().flat_map(|run| run.cases.iter().copied()).collect();
@@ -225,12 +227,13 @@ pub(crate) fn covering(
     })
 }
 
-/// How many of these cases are no goals.
+/// Counts the step cases among `numbers`.
 fn steps_among(cases: &Cases, numbers: &BTreeSet<usize>) -> usize {
     numbers.iter().filter(|case| matches!(cases.all[**case], Case::Step { .. })).count()
 }
 
-/// Few runs that have all open cases: the one with most of them, made longer while more are near; and so on.
+/// Covers the open cases greedily: takes the run with the most, extends it while more are nearby,
+/// and repeats.
 fn chosen(
     scenarios: &[AnyScenario],
     cases: &mut Cases,
@@ -284,7 +287,7 @@ fn late(covered: &[&Case]) -> Vec<LateCover> {
     kinds.into_values().collect()
 }
 
-/// The cases by what reaches a node, and by the first field that has several variants.
+/// Groups the cases by stimulus, and by the first field that has several variants.
 fn arms(covered: &[&Case]) -> Vec<ArmCover> {
     let steps = || {
         covered.iter().filter_map(|case| match case {

@@ -146,7 +146,7 @@ impl<'a> LateWalk<'a> {
             if is_taken && step.act == Act::Crash {
                 self.take(&Step::new(step.node, Act::Restart));
             }
-            // A node may get a message again at once, and a restart need not change it.
+            // A message may be redelivered at once, and a restart need not change the node.
             let is_news = matches!(step.act, Act::Deliver { .. } | Act::Crash)
                 || before != self.here.world.nodes[step.node.index()];
             changed = (is_taken && is_news).then_some(step.node);

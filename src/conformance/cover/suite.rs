@@ -13,27 +13,27 @@ use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
-/// What the field `format` of every test says.
+/// The value of the `format` field in every test.
 const FORMAT: &str = "splitbrain-test";
 
 /// The version of the format that is written, and the only one that is read.
 const VERSION: u32 = 1;
 
-/// The folders of a suite: its tests, and the same runs as files that can be played.
+/// The folders of a suite: its tests, and the same runs as replayable traces.
 const TESTS: &str = "tests";
 const RUNS: &str = "runs";
 
-/// Tests that were made from a model.
+/// A suite of tests generated from a model.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Suite {
-    /// The tests, the short ones first.
+    /// The tests, shortest first.
     pub tests: Vec<Test>,
     /// Why generating the tests ended early, if it did. Such a suite cannot pass or be saved.
     pub(super) stopped: Option<String>,
 }
 
-/// One run of the model, as what to feed to which node and what it must answer.
+/// One run of the model, as a sequence of stimuli and expected responses.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -52,7 +52,7 @@ pub struct Test {
     pub protocol: Json,
     /// The steps. Each node starts before anything else happens.
     pub steps: Vec<TestStep>,
-    /// The text of the run's own file; empty where the test was loaded.
+    /// The run as a trace file. Empty if the test was loaded.
     #[serde(skip)]
     run: String,
 }
@@ -64,15 +64,15 @@ pub struct Test {
 pub struct TestStep {
     /// The node.
     pub node: NodeId,
-    /// What reaches it.
+    /// The stimulus.
     pub feed: Stimulus,
-    /// What its clock reads, if it has one.
+    /// The node's clock reading, if it has a clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<u64>,
     /// The alternatives that its handler takes, where it [chooses](crate::Outbox::choose).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<u32>,
-    /// What it must answer.
+    /// The expected response.
     pub expect: Response,
 }
 
@@ -99,7 +99,7 @@ impl Test {
         })
     }
 
-    /// The text of its file: a step a line.
+    /// Returns the JSON text, with one line per step.
     pub fn to_json(&self) -> String {
         let text = |value: serde_json::Result<String>| value.expect("JSON can be written as JSON");
         let head = text(serde_json::to_string(&Test { steps: Vec::new(), ..self.clone() }));
@@ -142,10 +142,11 @@ impl Test {
 }
 
 impl Suite {
-    /// The tests that were [saved](Suite::save) in a folder.
+    /// Loads the tests that were [saved](Suite::save) in a folder.
     ///
     /// # Errors
-    /// It has none, or a file is no sound test.
+    ///
+    /// The folder has no tests, or a file is not a valid test.
     pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
         let folder = folder.as_ref().join(TESTS);
         let files = numbered(&folder)
@@ -158,11 +159,13 @@ impl Suite {
         Ok(Suite { tests, stopped: None })
     }
 
-    /// Writes `tests/001.json` and so on into a folder, and each run as `runs/001.json`. Tests of an earlier
-    /// suite there are removed, with their runs.
+    /// Writes each test as `tests/001.json` and so on, and its trace as `runs/001.json`. An earlier
+    /// suite in the folder is removed.
     ///
     /// # Errors
-    /// A file cannot be written, the folder has other files of such names, or generating the tests was stopped.
+    ///
+    /// A file cannot be written, the folder has unrelated files with such names, or generating the
+    /// tests was stopped.
     pub fn save(&self, folder: impl AsRef<Path>) -> Result<(), FileError> {
         if let Some(why) = &self.stopped {
             let why = format!("the suite is incomplete, and is not saved: {why}");
@@ -196,13 +199,13 @@ impl Suite {
         Ok(())
     }
 
-    /// How many steps all tests have.
+    /// Returns the total number of steps.
     pub fn steps(&self) -> usize {
         self.tests.iter().map(|test| test.steps.len()).sum()
     }
 }
 
-/// The files in a folder that are named as tests are, in order.
+/// Returns the numbered JSON files in a folder, in order.
 fn numbered(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {

@@ -1,5 +1,5 @@
-//! A search of one scenario for steps with cases: from its start for all of them, or from the end of a run for
-//! the nearest that is still open.
+//! Searches a scenario for cases: all of them from the initial state, or the nearest uncovered one
+//! from the end of a run.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -14,8 +14,8 @@ use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep};
 
-/// A scenario as it is searched: without invariants, whose monitors cost states, and with one firing of the
-/// timers that it never lets fire.
+/// Returns the scenario to search. It has no invariants, whose monitors add states, and timers that
+/// it never fires may fire once.
 pub(super) fn widened(scenario: &AnyScenario) -> AnyScenario {
     let mut wide = scenario.clone();
     wide.invariants.clear();
@@ -25,22 +25,22 @@ pub(super) fn widened(scenario: &AnyScenario) -> AnyScenario {
     wide
 }
 
-/// A search whose states are visited first where a node has just done something new.
+/// A search that prefers states in which a node has just done something new.
 pub(super) struct Survey<'a> {
     scenario: &'a AnyScenario,
     states: IndexSet<Situation, FxBuildHasher>,
-    /// The steps to each state from the one before it, and that one.
+    /// For each state, the steps from its parent, and the parent.
     ways: Vec<(Vec<AnyStep>, Option<usize>)>,
-    /// Behind something new, and all others.
+    /// The unvisited states: those after a new step, and all others.
     waiting: [VecDeque<usize>; 2],
-    /// The steps that nodes have taken, by their numbers.
+    /// The ids of the steps seen so far.
     calls: IndexSet<usize, FxBuildHasher>,
-    /// How many steps it has left out, since the model panics in them.
+    /// The number of steps skipped because the model panics.
     pub(super) panics: usize,
 }
 
 impl<'a> Survey<'a> {
-    /// One that begins behind these steps; wherever the system may start, if there are none.
+    /// Starts a search after the steps `path`, or in every initial state if it is empty.
     pub(super) fn behind(scenario: &'a AnyScenario, way: &[AnyStep]) -> Survey<'a> {
         let (states, ways, waiting, calls) = Default::default();
         let mut survey = Survey { scenario, states, ways, waiting, calls, panics: 0 };
@@ -57,7 +57,7 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// How many states it has visited.
+    /// Returns the number of states visited.
     pub(super) fn visited(&self) -> usize {
         self.states.len() - self.waiting.iter().map(VecDeque::len).sum::<usize>()
     }
@@ -84,7 +84,7 @@ impl<'a> Survey<'a> {
         out: &mut AnyOutbox,
         wanted: &mut dyn FnMut(&[usize]) -> bool,
     ) -> Vec<Vec<AnyStep>> {
-        // States far from the start have more mail, and so more that a node has not met.
+        // Deep states have more messages in flight, and so more that a node has not yet received.
         let (is_deep, [new, others]) = (self.visited() % 2 == 1, &mut self.waiting);
         let other = || if is_deep { others.pop_back() } else { others.pop_front() };
         let Some(state) = new.pop_front().or_else(other) else { return Vec::new() };
@@ -109,7 +109,7 @@ impl<'a> Survey<'a> {
     }
 }
 
-/// The cases of a step, goals included, and a number for that step at that node.
+/// Returns the cases of a step, including goals, and an id for this step in this state.
 fn cases_of(
     scenario: &AnyScenario,
     cases: &mut Cases,
@@ -128,7 +128,7 @@ fn cases_of(
     (own, call)
 }
 
-/// The cases of a whole run.
+/// Returns the cases of a whole run.
 pub(super) fn cases_in(
     scenario: &AnyScenario,
     cases: &mut Cases,

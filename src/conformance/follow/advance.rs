@@ -1,7 +1,8 @@
-//! How one node gets over its next line.
+//! Advances one node over its next log line.
 //!
-//! Steps without a line are taken as late as they can be: at the node itself, or at another one that must
-//! send it a message. Nodes meet only through messages, so every run can be put into that order.
+//! Unlogged steps are taken as late as possible, either at the node itself or at another node that
+//! must send it a message. Nodes interact only through messages, so every run can be reordered into
+//! this form.
 
 use std::rc::Rc;
 
@@ -16,17 +17,17 @@ use crate::protocol::NodeId;
 use crate::protocol::step::Act;
 use crate::system::untyped::AnyAct;
 
-/// Where a node dies in a step, so many sets of its messages are tried as those that have left.
+/// The number of subsets of a step's messages that are tried as sent when a node crashes during it.
 const DEPARTURES: usize = 64;
 
-/// Something that may reach a node, in a run that took so many unlogged steps for it.
+/// A run, the number of unlogged steps that it took, and a stimulus that it enables.
 type Offer = (Rc<Explanation>, u32, StepCause);
 
 /// Runs in which a node has taken unlogged steps, the fewest first.
 struct Detours<'a> {
     by_steps: Vec<Vec<Explanation>>,
     seen: DistinctRuns<'a>,
-    /// The runs with so many steps come next.
+    /// The step count of the next batch.
     steps: usize,
 }
 
@@ -51,7 +52,8 @@ impl<'a> Follower<'a> {
         Detours { by_steps: vec![vec![run.clone()]], seen, steps: 0 }
     }
 
-    /// All runs in which the node has explained its next line, behind so many unlogged steps at most.
+    /// Returns all runs in which the node explains its next line after at most `most` unlogged
+    /// steps.
     pub(super) fn advance(&mut self, run: &Explanation, me: NodeId, most: u32) -> Vec<Explanation> {
         let (line, mut found) = (self.next_line(run, me), Vec::new());
         if run.of(me).phase == NodePhase::Unstarted {
@@ -92,8 +94,8 @@ impl<'a> Follower<'a> {
         found
     }
 
-    /// A run behind an unlogged step; and where that is a timeout, those in which it comes again and again. A
-    /// node that is cut off has many in a row.
+    /// Returns the run after an unlogged step and, for a timeout, after its repetitions. A
+    /// partitioned node has many timeouts in a row.
     fn repeated(
         &mut self,
         run: Option<Explanation>,
@@ -130,7 +132,7 @@ impl<'a> Follower<'a> {
         })
     }
 
-    /// Passes a line that tells only the state, if that is so.
+    /// Consumes a line that gives only the state, if the state matches.
     fn look(
         &mut self,
         run: &Explanation,
@@ -148,7 +150,8 @@ impl<'a> Follower<'a> {
         fits
     }
 
-    /// What a line names, with what other nodes must do unlogged to send it.
+    /// Returns the stimuli that match a line, each after the unlogged steps that other nodes need
+    /// to send it.
     fn logged_offers(
         &mut self,
         run: &Rc<Explanation>,
@@ -189,8 +192,8 @@ impl<'a> Follower<'a> {
         offers
     }
 
-    /// What may reach a node without a line, with what other nodes must do unlogged to send it. Those that
-    /// `wait` do nothing: what they do later cannot come before it.
+    /// Returns the stimuli that need no line, each after the unlogged steps that other nodes need
+    /// to send it. Nodes in `wait` take no step, since theirs must come later.
     fn unlogged_offers(
         &mut self,
         run: &Rc<Explanation>,
@@ -214,8 +217,8 @@ impl<'a> Follower<'a> {
         offers
     }
 
-    /// The runs whose last unlogged step sends something from one node to the other: each with its number of
-    /// steps, and the last stamp on that link before.
+    /// Returns the runs whose last unlogged step sends on the link, each with its step count and
+    /// the link's previous stamp.
     fn senders(
         &mut self,
         run: &Explanation,
@@ -256,7 +259,7 @@ impl<'a> Follower<'a> {
         found
     }
 
-    /// Finds out whether any node but those that wait could take an unlogged step.
+    /// Records in `cuts` whether any node outside `wait` could take an unlogged step.
     pub(super) fn probe(&mut self, run: &Explanation, wait: &[NodeId]) {
         for me in self.scenario.node_ids().filter(|node| !wait.contains(node)) {
             if self.cuts.has_postponed() {
@@ -272,7 +275,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// The run behind a step without any line, if it may have none, changes something and is `affordable`.
+    /// Returns the run after an unlogged step, if the step needs no line, has an effect and is
+    /// `affordable`.
     pub(super) fn take_unlogged(
         &mut self,
         run: &Explanation,
@@ -281,14 +285,14 @@ impl<'a> Follower<'a> {
     ) -> Option<Explanation> {
         let (me, act) = (reaction.step.node, &reaction.step.act);
         let (own, line) = (run.of(me), self.next_line(run, me));
-        // It may have happened at any moment before that line's, and gone otherwise then.
+        // The step may have happened at any earlier clock reading, with another result.
         let clocks = own.node.clock.zip(line.as_ref().and_then(|it| it.clock));
         self.cuts.cut_if(clocks.is_some_and(|(now, then)| now < then), SearchCut::EarlierClock);
         let shows = self.needs_lines(reaction);
         if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
             return None;
         }
-        // It may make way for the next message, or for its client's next request.
+        // The step may unblock the next message, or its client's next request.
         let makes_way = !self.faults.loses && matches!(act, Act::Deliver { .. })
             || reaction.cause.asker.is_some();
         let sends = reaction.effects.iter().any(|(to, _)| to.is_some());
@@ -314,7 +318,7 @@ impl<'a> Follower<'a> {
         self.speaks(reaction.step.node) && reaction.effects.iter().any(|(_, effect)| effect.logged)
     }
 
-    /// An act as its line would begin: `timeout election`.
+    /// Names an action as a log line would, such as `timeout election`.
     pub(super) fn named(&mut self, act: &AnyAct) -> String {
         let (verb, value) = match act {
             Act::Deliver { message, .. } => (Verb::Receive, message),
@@ -349,8 +353,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Holds a step to its node's next lines: to the one that names its cause, if there is one, and to those
-    /// that tell what it sent and told, in any order.
+    /// Matches a step against its node's next lines: the line for its cause, if any, and those for
+    /// its messages and events, in any order.
     fn explain(
         &mut self,
         run: &Explanation,
@@ -379,7 +383,7 @@ impl<'a> Follower<'a> {
                 continue;
             }
             let dies = next.as_ref().is_none_or(|line| line.ends_a_life());
-            // Where every step begins with a line, what it sends and tells cannot begin the next one.
+            // If every step starts with a logged cause, an effect cannot start the next step.
             let is_effect =
                 next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
             let goes_on =
@@ -426,7 +430,7 @@ impl<'a> Follower<'a> {
             let fits = |line: usize, effect: usize| tells(names, &said[line], &effects[effect]);
             let mut add =
                 |wanted: &dyn Fn(usize) -> bool| pairing.add(said.len() - 1, &fits, wanted);
-            // What must have a line gets one first.
+            // Prefer the effects that must have a line.
             let is_paired = is_effect && (add(&|it| effects[it].1.logged) || add(&|_| true));
             if is_paired && !state.fits(names, &next) || next.verb.is_none() && at == first {
                 return self.miss_state(run, (me, at), Some(reaction), &state);
@@ -443,14 +447,14 @@ impl<'a> Follower<'a> {
     }
 }
 
-/// Whether a line may tell of that message or event.
+/// Returns whether a line may describe this message or event.
 fn tells(names: &NodeNames, line: &LogLine, (to, effect): &(Option<NodeId>, Rc<Viewed>)) -> bool {
     line.verb == Some(if to.is_some() { Verb::Send } else { Verb::Event })
         && line.peer.is_none_or(|peer| Some(peer) == *to)
         && effect.fits(names, line)
 }
 
-/// The run in which a node has passed lines without a step.
+/// Returns the run with a node moved to line `at` without a step.
 fn passing(run: &Explanation, me: NodeId, (at, phase): (usize, NodePhase)) -> Explanation {
     let mut next = run.clone();
     next.nodes[me.index()] = NodeSoFar::new(run.of(me).node.clone(), at, phase);

@@ -1,8 +1,8 @@
-//! The search over the whole log. In each round, every run that is kept explains one more step.
+//! A beam search over the whole log. In each round, every kept run explains one more step.
 //!
-//! As long as nothing is left out, the runs are all there are, and a line that none explains does not fit.
-//! Where the log says too little for that, only the likeliest runs are kept. When those end, the search goes
-//! back some rounds, and tries again with more runs and more unlogged steps.
+//! While nothing has been discarded, the search is exhaustive, and a line that no run explains
+//! refutes the log. If the log is too sparse for that, only the likeliest runs are kept. When those
+//! get stuck, the search backtracks and retries with more runs and more unlogged steps.
 
 use super::cuts::SearchCut;
 use super::explanation::{DistinctRuns, Explanation, NodePhase};
@@ -10,16 +10,16 @@ use super::follower::{Follower, cost};
 use super::line::Verb;
 use crate::protocol::NodeId;
 
-/// So many runs are kept while they are all there are.
+/// The beam width while the search is still exhaustive.
 const ALL: usize = 64;
 
-/// The line that was written first gets so many unlogged steps before a later one is tried.
+/// The number of unlogged steps tried for the earliest line before a later line is tried.
 const PATIENCE: u32 = 3;
 
 /// A message with more JSON values than this slows the search down.
 const LARGE: usize = 256;
 
-/// How hard the search tries: at first, and each time that it has gone back in vain.
+/// The level of effort, which rises each time the search backtracks.
 #[derive(Clone, Copy)]
 struct Breadth(u32);
 
@@ -43,7 +43,7 @@ impl Breadth {
         5_000 * self.scale() as u64
     }
 
-    /// How many rounds it goes back; and for four times as many, a line may be put off.
+    /// How many rounds to backtrack. A line may be postponed for four times as many.
     fn rounds(self) -> usize {
         4 * self.scale()
     }
@@ -60,13 +60,14 @@ pub(super) enum SearchEnd {
     Fits,
     /// No run gets further, and none was discarded.
     Exhausted,
-    /// Runs were left out, and the effort is spent.
+    /// Runs were discarded, and the effort is spent.
     Uncertain,
-    /// It was told to end, for that reason; and whether it had come to a line that it could not explain.
+    /// The observer stopped the search. Holds the reason, and whether the search was stuck at a
+    /// line.
     Stopped(String, bool),
 }
 
-/// The runs of earlier rounds: all of the last ones, and fewer the older they are.
+/// Checkpoints of earlier rounds, spaced exponentially by age.
 struct EarlierRounds(Vec<(usize, Vec<Explanation>)>);
 
 impl EarlierRounds {
@@ -75,7 +76,7 @@ impl EarlierRounds {
         self.0.push((round, runs.to_vec()));
     }
 
-    /// The last round that is kept, of those up to that one. All behind it are forgotten.
+    /// Returns the last checkpoint up to `round`, and discards the later ones.
     fn back_to(&mut self, round: usize) -> (usize, Vec<Explanation>) {
         self.0.retain(|(kept, _)| *kept <= round);
         self.0.pop().expect("the first round is kept")
@@ -84,7 +85,7 @@ impl EarlierRounds {
 
 pub(super) struct Beam<'a> {
     pub(super) follower: Follower<'a>,
-    /// The most unlogged steps before a line, if that is known.
+    /// The maximum number of unlogged steps before a line, if known.
     bound: Option<u32>,
     breadth: Breadth,
     /// The runs that got furthest, and in which round.
@@ -96,12 +97,12 @@ impl<'a> Beam<'a> {
         Beam { follower, bound, breadth: Breadth(0), furthest: (0, Vec::new()) }
     }
 
-    /// Whether nothing was left out since the first round.
+    /// Returns whether nothing was discarded since the first round.
     fn is_complete(&self) -> bool {
         self.follower.cuts.is_exhaustive()
     }
 
-    /// Searches until so many handlers were called without getting further.
+    /// Searches until `effort` handler calls have brought no progress.
     pub(super) fn search(&mut self, effort: u64) -> Result<SearchEnd, String> {
         let (mut round, mut runs) = (0, vec![self.follower.beginning()?]);
         let (mut earlier, total) = (EarlierRounds(Vec::new()), self.follower.lines.total());
@@ -128,7 +129,7 @@ impl<'a> Beam<'a> {
             if runs.is_empty() && self.is_complete() {
                 return Ok(SearchEnd::Exhausted);
             }
-            // To go through the log once more is no effort.
+            // One more pass over the explained lines does not count as effort.
             let end = tries_then.saturating_add(effort).saturating_add(4 * explained as u64);
             let is_spent = self.follower.work() >= end || runs.is_empty() && self.breadth.0 == 14;
             if self.follower.cuts.cut_if(is_spent, SearchCut::Effort) {
@@ -159,7 +160,7 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// Lets overdue messages arrive. Going back undoes that.
+    /// Delivers overdue messages. Backtracking undoes this.
     fn catch_up(&mut self, run: &mut Explanation) {
         for me in self.follower.scenario.node_ids() {
             if let Some(next) = self.follower.caught_up(run, me) {
@@ -168,7 +169,7 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// The round since which the furthest run has put off a line.
+    /// Returns the round since which the furthest run has postponed a line.
     fn waits_since(&self) -> usize {
         self.furthest.0.saturating_sub(self.furthest.1[0].lag as usize)
     }
@@ -194,7 +195,7 @@ impl<'a> Beam<'a> {
             if !found.is_empty() {
                 enough = enough.min(most + self.breadth.slack());
             }
-            // Only unlogged steps are rationed: what the lines name is always tried.
+            // Only unlogged steps are limited. Logged steps are always tried.
             self.follower.cuts.set_deadline(end.min(usual_end));
             if !cut
                 || self.follower.is_spent()
@@ -206,7 +207,7 @@ impl<'a> Beam<'a> {
         self.likeliest(found)
     }
 
-    /// The nodes that have something to explain, by when that was written.
+    /// Returns the nodes with unexplained lines, ordered by when their next line was written.
     pub(super) fn in_order(follower: &Follower<'_>, run: &Explanation) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> = follower.scenario.node_ids().collect();
         if let Some(first) = nodes.iter().find(|me| run.of(**me).phase == NodePhase::Unstarted) {
@@ -218,7 +219,8 @@ impl<'a> Beam<'a> {
         nodes
     }
 
-    /// Adds the runs that explain one step more, and says whether more unlogged steps might give others.
+    /// Adds the runs that explain one more step. Returns whether more unlogged steps might give
+    /// others.
     fn successors(&mut self, run: &Explanation, most: u32, found: &mut Vec<Explanation>) -> bool {
         let (all_orders, before) = (self.breadth.all_orders(), found.len());
         let (mut most, mut put_off, mut cut, mut stuck) = (most, false, false, false);
@@ -231,7 +233,7 @@ impl<'a> Beam<'a> {
             );
             let (lag, more) =
                 if put_off { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
-            // To wait for a message is usual.
+            // Waiting for a message is normal, and costs nothing.
             let verb = self.follower.next_line(run, me).and_then(|line| line.verb);
             stuck |= !advances && verb != Some(Verb::Receive);
             found.extend(next.into_iter().map(|it| Explanation {
@@ -251,7 +253,7 @@ impl<'a> Beam<'a> {
                 (most, put_off) = (most - patience, true);
             }
         }
-        // A node that has no more lines was never asked what it may do without.
+        // Nodes without remaining lines have not been checked for unlogged steps yet.
         if found.len() == before {
             self.follower.probe(run, &[]);
             // Such a step explains no line. It only shows that the order of the lines matters.
@@ -260,7 +262,7 @@ impl<'a> Beam<'a> {
         cut
     }
 
-    /// Those that are kept: the cheapest, and before a second one with the same nodes rather another.
+    /// Keeps the cheapest runs, preferring those whose node states differ.
     fn likeliest(&mut self, mut found: Vec<Explanation>) -> Vec<Explanation> {
         if found.len() < 2 {
             return found;

@@ -1,4 +1,4 @@
-//! A list that grows at its head, and whose copies share all that they had in common.
+//! A persistent linked list whose clones share their tails.
 
 use std::rc::Rc;
 
@@ -20,7 +20,7 @@ impl<T> Chain<T> {
         self.0 = Some(Rc::new(ChainCell { item, length, rest }));
     }
 
-    /// Its items, the newest first.
+    /// Returns the items, newest first.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
         self.tails().filter_map(|tail| Some(&tail.0.as_ref()?.item))
     }
@@ -29,7 +29,8 @@ impl<T> Chain<T> {
         std::iter::successors(Some(self), |tail| Some(&tail.0.as_ref()?.rest))
     }
 
-    /// The items that each has before all that they share; nothing if those are more than `most`.
+    /// Returns the items of each list before their shared tail, or `None` if either has more than
+    /// `most`.
     pub(super) fn apart<'a>(&'a self, other: &'a Self, most: usize) -> Option<[Vec<&'a T>; 2]> {
         let (mut tails, mut own) = ([self, other], [Vec::new(), Vec::new()]);
         let address = |chain: &Self| chain.0.as_ref().map(Rc::as_ptr);
@@ -44,7 +45,7 @@ impl<T> Chain<T> {
 }
 
 impl<T: Clone> Chain<T> {
-    /// Keeps so many of the newest items, and of the others all but the first `lost`.
+    /// Removes `lost` items after the newest `kept`.
     pub(super) fn splice(&mut self, kept: usize, lost: usize) {
         let newest: Vec<T> = self.iter().take(kept).cloned().collect();
         let rest = self.tails().nth(kept.saturating_add(lost)).cloned();
@@ -65,7 +66,7 @@ impl<T> Clone for Chain<T> {
     }
 }
 
-/// Cell by cell: a million cells that drop each other would overflow the stack.
+/// Drops iteratively, because recursion would overflow the stack on a long list.
 impl<T> Drop for Chain<T> {
     fn drop(&mut self) {
         let mut next = self.0.take();

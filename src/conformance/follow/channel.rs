@@ -1,7 +1,7 @@
-//! The messages on their way from one node to another, in a run that may be a million steps long.
+//! The messages in flight on one link, in a run that may have a million steps.
 //!
-//! It means what `Mailbox` means, with two differences. Copies share what they have in common. And a message
-//! is lost or doubled only once a delivery needs that: `witness` puts those steps in.
+//! The semantics are those of `Mailbox`, with two differences. Clones share structure. And a
+//! message is lost or duplicated only when a delivery requires it; `witness` inserts those steps.
 
 use std::rc::Rc;
 
@@ -9,11 +9,11 @@ use super::chain::Chain;
 use crate::protocol::mail::Links;
 use crate::system::untyped::{AnyScenario, Value};
 
-/// Two links are compared up to so many messages that they do not share. Beyond that they count as
-/// different, which costs time and no answer.
+/// Links that differ in more messages than this count as different. That costs time, but does not
+/// affect the result.
 const COMPARED: usize = 256;
 
-/// What links may do in a scenario, be it explored or simulated.
+/// The link faults that a scenario allows in exploration or simulation.
 #[derive(Clone, Copy)]
 pub(in crate::conformance) struct LinkFaults {
     pub(super) in_order: bool,
@@ -43,13 +43,13 @@ impl LinkFaults {
     }
 }
 
-/// A message, with what is asked of it while it is on its way.
+/// A message in flight, with cached properties.
 pub(super) struct Parcel {
     pub(super) message: Value,
     pub(super) digest: u64,
-    /// Its key for each form of line that may fit it.
+    /// Its key for each form of line that may match it.
     pub(super) keys: Vec<u64>,
-    /// Whether its arrival has a line each time.
+    /// Whether its delivery always has a line.
     pub(super) logged: bool,
 }
 
@@ -59,7 +59,7 @@ impl Parcel {
     }
 }
 
-/// A message on a link, and which one it was there, from 1.
+/// A message with its sequence number on the link, from 1.
 #[derive(Clone)]
 pub(super) struct Posted {
     pub(super) parcel: Rc<Parcel>,
@@ -68,7 +68,8 @@ pub(super) struct Posted {
 
 #[derive(Clone, Default)]
 pub(super) struct Channel {
-    /// What may arrive without a line, and what may not. Where order is kept, all is in the first.
+    /// The messages that may arrive unlogged, and those that may not. FIFO links use only the
+    /// first.
     pub(super) lanes: [Chain<Posted>; 2],
     /// How many were sent.
     pub(super) sent: u32,
@@ -77,7 +78,7 @@ pub(super) struct Channel {
 }
 
 impl Channel {
-    /// Sends a message. None that equals it has a stamp before `earliest`.
+    /// Sends a message. No equal message has a stamp below `earliest`.
     pub(super) fn put(
         &mut self,
         faults: LinkFaults,
@@ -96,12 +97,12 @@ impl Channel {
         lane.push(Posted { parcel, stamp: self.sent });
     }
 
-    /// Whether the message with that stamp can be the next to arrive.
+    /// Returns whether the message with `stamp` can arrive next.
     pub(super) fn is_ready(&self, faults: LinkFaults, stamp: u32) -> bool {
         faults.loses || stamp <= self.heard + 1
     }
 
-    /// Lets the message with that stamp arrive.
+    /// Delivers the message with `stamp`.
     pub(super) fn take(&mut self, faults: LinkFaults, lane: usize, stamp: u32) {
         self.heard = self.heard.max(stamp);
         let lane = &mut self.lanes[lane];
@@ -115,7 +116,7 @@ impl Channel {
         }
     }
 
-    /// Whether all that can arrive over the other link can over this one.
+    /// Returns whether this link can deliver everything that `other` can.
     pub(super) fn covers(&self, other: &Channel, faults: LinkFaults) -> bool {
         if faults.in_order {
             let [own, others] = [self, other].map(|link| &link.lanes[0]);

@@ -1,8 +1,8 @@
 //! Everything that a search leaves untried.
 //!
-//! "The log does not fit" claims that every run was tried. [`SearchCuts`] owns that claim. The search's limits
-//! are private to it, the methods that apply them record what they discard, and only
-//! [`refutation`](SearchCuts::refutation) turns the end of a search into a violation.
+//! "The log does not conform" claims that every run was tried. [`SearchCuts`] owns that claim. The
+//! search's limits are private to it, the methods that apply them record what they discard, and
+//! only [`refutation`](SearchCuts::refutation) turns the end of a search into a violation.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! A run of the model that explains the lines so far, and a set of such runs in which none is needless.
+//! A run of the model that explains the lines so far, and a set of such runs without redundant
+//! ones.
 
 use std::cell::OnceCell;
 use std::hash::BuildHasher;
@@ -13,7 +14,7 @@ use crate::conformance::fields;
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyProtocol, AnyStep};
 
-/// A run is compared with so many others that have the same nodes.
+/// The maximum number of runs with the same node states that a new run is compared with.
 const RIVALS: usize = 64;
 
 #[derive(Clone)]
@@ -24,9 +25,9 @@ pub(super) struct Explanation {
     /// How many requests each of the scenario's clients has made.
     pub(super) asked: Rc<Vec<u32>>,
     pub(super) moves: Chain<Move>,
-    /// How far-fetched it is. That decides which runs are followed first, and never what fits.
+    /// How unlikely the run is. This orders the search, and never decides whether a log conforms.
     pub(super) cost: u64,
-    /// For how many steps a line has been put off that was written earlier.
+    /// For how many steps an earlier line has been postponed.
     pub(super) lag: u32,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct NodeSoFar {
 pub(super) enum NodePhase {
     Unstarted,
     Started,
-    /// Lines of its last step are missing, so it has died in that step.
+    /// Lines of its last step are missing, so it crashed during that step.
     Dying,
 }
 
@@ -53,7 +54,7 @@ impl NodeSoFar {
         Rc::new(NodeSoFar { node, at, phase, digest: OnceCell::new() })
     }
 
-    /// A summary is hashed in place of its state, which may grow for as long as the log does.
+    /// Hashes the summary if there is one, because the state may grow with the log.
     fn digest(&self, protocol: &AnyProtocol) -> u64 {
         *self.digest.get_or_init(|| {
             let AnyNode { state, timers, up, clock } = &self.node;
@@ -73,29 +74,29 @@ impl NodeSoFar {
 #[derive(Clone)]
 pub(super) struct Move {
     pub(super) step: AnyStep,
-    /// Of a delivery, the message's stamp on its link.
+    /// For a delivery, the message's stamp on its link.
     pub(super) stamp: u32,
     /// What its node's clock read.
     pub(super) clock: Option<u64>,
     pub(super) evidence: Basis,
-    /// The node's next line before it.
+    /// The index of the node's next line before the step.
     pub(super) at: u32,
-    /// Whether its node dies in it.
+    /// Whether the node crashes during the step.
     pub(super) dies: bool,
 }
 
-/// What the log has of a step.
+/// The evidence for a step in the log.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Basis {
     /// It is the node's first start.
     Start,
-    /// A line says what reached the node.
+    /// A line names its cause.
     Cause,
-    /// Lines say only what came of it.
+    /// Lines name only its effects.
     Effects,
     /// No line at all.
     Nothing,
-    /// It has lines, and did not happen: the node died before it kept or sent anything.
+    /// It was logged but undone: the node crashed before it persisted or sent anything.
     Undone,
 }
 
@@ -112,12 +113,12 @@ impl Explanation {
         &mut Rc::make_mut(&mut self.links[to.index()])[from.index()]
     }
 
-    /// How many lines it explains.
+    /// Returns the number of lines explained.
     pub(super) fn explained(&self) -> usize {
         self.nodes.iter().map(|node| node.at).sum()
     }
 
-    /// Whether it can go on in every way that the other can.
+    /// Returns whether this run has every continuation that `other` has.
     fn covers(&self, other: &Explanation, faults: LinkFaults) -> bool {
         let covers = |(own, others): (&Rc<Vec<Channel>>, &Rc<Vec<Channel>>)| {
             Rc::ptr_eq(own, others)
@@ -129,12 +130,12 @@ impl Explanation {
     }
 }
 
-/// Runs, of which none is covered by one that came before it.
+/// A set of runs in which none is subsumed by an earlier one.
 pub(super) struct DistinctRuns<'a> {
     protocol: &'a AnyProtocol,
     faults: LinkFaults,
     runs: Vec<Explanation>,
-    /// Those that seem to have the same nodes. A run that is alone is not hashed.
+    /// Run indices by the hash of their nodes. A single run is not hashed.
     alike: IndexMap<u64, Vec<usize>, FxBuildHasher>,
 }
 
@@ -150,8 +151,9 @@ impl<'a> DistinctRuns<'a> {
         run.nodes.iter().fold(FxBuildHasher.hash_one(&run.asked), add)
     }
 
-    /// Adds a run unless one covers it, and says how many with its nodes came before it. Where it
-    /// `replaces`, it takes the place and the cost of one that it covers, and counts as not added.
+    /// Adds a run unless another subsumes it, and returns the number of earlier runs with the same
+    /// nodes. With `replaces`, it takes the place and cost of a run that it subsumes, and counts as
+    /// not added.
     pub(super) fn insert(&mut self, run: &Explanation, replaces: bool) -> Option<usize> {
         let mut before = 0;
         if let Some(first) = self.runs.first() {

@@ -1,4 +1,4 @@
-//! What came of following a log, as plain data and in words.
+//! The report of trace validation.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use crate::protocol::NodeId;
 use crate::verdict::Verdict;
 use crate::words::many;
 
-/// What came of following a log.
+/// The result of checking a log against a model.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 #[must_use = "a check that is not asserted shows nothing"]
@@ -19,17 +19,17 @@ pub struct Followed {
     /// the same invariant. Otherwise inconclusive.
     #[serde(flatten)]
     pub verdict: Verdict,
-    /// How many lines say something of the model.
+    /// The number of lines that are relevant to the model.
     pub lines: usize,
     /// How many of them the run explains.
     pub explained: usize,
     /// How many steps the run has.
     pub steps: usize,
-    /// Its steps whose cause has no line, by kind.
+    /// The number of steps whose cause has no line, by kind.
     pub guessed: Vec<(String, usize)>,
-    /// What is taken to have a line each time.
+    /// The kinds that are assumed to be logged every time.
     pub logged: Vec<String>,
-    /// What the model has shown, and is not compared, since it has no lines or only sometimes.
+    /// The kinds that the model produced but the log never or only sometimes records.
     pub unlogged: Vec<String>,
     /// The fields of the log that were not compared.
     pub ignored: Vec<String>,
@@ -38,19 +38,19 @@ pub struct Followed {
     pub unchecked: Vec<String>,
     /// The kinds of run that were not tried, if no run was found.
     pub untried: Vec<String>,
-    /// What the search has taken for granted.
+    /// The assumptions of the search.
     pub assumed: Vec<String>,
-    /// What the log calls the nodes, if it has names of its own.
+    /// The log's own names for the nodes, if it has any.
     pub names: Option<String>,
-    /// Where the run gets no further.
+    /// The first line that the run cannot explain.
     pub mismatch: Option<Mismatch>,
-    /// What the log should say more of, where it is inconclusive; what helps most comes first.
+    /// What to add to the log if the result is inconclusive, most useful first.
     pub advice: Vec<String>,
-    /// What else a reader should know.
+    /// Further notes.
     pub notes: Vec<String>,
-    /// The last steps of the run, in words; where there is a mismatch, those of its node.
+    /// Descriptions of the run's last steps. If there is a mismatch, only those of its node.
     pub last_steps: Vec<String>,
-    /// The run as a file that can be replayed and played; of a long one, its beginning.
+    /// The run as a replayable trace file. A long run is truncated.
     #[serde(skip)]
     pub run: String,
 }
@@ -61,27 +61,27 @@ pub struct Followed {
 pub struct Mismatch {
     /// Its file.
     pub file: String,
-    /// Its number there, from 1.
+    /// Its line number, from 1.
     pub line: u32,
     /// The line itself.
     pub text: String,
     /// Its node.
     pub node: NodeId,
-    /// What the model could do there, the nearest first.
+    /// What the model could do instead, closest first.
     pub could: Vec<Alternative>,
-    /// What else than the system may be at fault.
+    /// Possible causes other than a bug in the system.
     pub hints: Vec<String>,
-    /// The lines at which other nodes get no further, perhaps since they wait for this one.
+    /// The lines at which other nodes are stuck, perhaps waiting for this one.
     pub others: Vec<String>,
 }
 
-/// Something that the model could do in place of what a line says.
+/// Something that the model could do instead of what a line says.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Alternative {
-    /// The step, if it comes to one.
+    /// The step, if there is one.
     pub step: Option<String>,
-    /// What keeps it from explaining the line.
+    /// Why it does not explain the line.
     pub why: String,
     /// The fields in which it differs from the line.
     pub differences: Vec<Difference>,
@@ -97,10 +97,10 @@ impl fmt::Display for Alternative {
 }
 
 impl Followed {
-    /// What is violated where no run of the model explains a log.
+    /// The invariant name that is reported when no run of the model explains a log.
     pub const NO_RUN: &str = "log-fits";
 
-    /// The verdict in a few words.
+    /// Returns the verdict in a few words.
     pub fn headline(&self) -> String {
         match &self.verdict {
             Verdict::Holds { .. } => "the log fits".to_string(),
@@ -115,7 +115,7 @@ impl Followed {
         }
     }
 
-    /// All that is to be said of it, in rows with labels. A row without a label goes on with the one before.
+    /// Returns the report as labelled rows. A row with an empty label continues the previous one.
     pub fn rows(&self) -> Vec<(&'static str, String)> {
         let mut rows = Vec::new();
         let mut row = |label, texts: &[String]| {
@@ -172,19 +172,22 @@ impl Followed {
         rows
     }
 
-    /// Asserts that a run of the model explains the log, and satisfies every safety invariant to its end.
+    /// Asserts that the log conforms: a run of the model explains it and satisfies every safety
+    /// invariant.
     ///
     /// # Panics
-    /// When it does not, or nobody knows; with all that is to be said of it.
+    ///
+    /// Panics with the full report unless the verdict is that it holds.
     #[track_caller]
     pub fn assert_fits(&self) {
         assert!(self.verdict.holds(), "{self}");
     }
 
-    /// Asserts that no run of the model explains the log, and returns where that shows.
+    /// Asserts that no run of the model explains the log, and returns the mismatch.
     ///
     /// # Panics
-    /// When one does, or nobody knows.
+    ///
+    /// Panics if a run explains the log, or the result is inconclusive.
     #[track_caller]
     pub fn assert_does_not_fit(&self) -> &Mismatch {
         let is_refuted = matches!(&self.verdict, Verdict::Violated { invariant, .. } if invariant == Followed::NO_RUN);

@@ -1,4 +1,4 @@
-//! All that a search for a run shares: the model, the log, and what it has left untried.
+//! The shared state of a search: the model, the log, and what was left untried.
 
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -24,13 +24,13 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, V
 
 /// What a step adds to the cost of its run.
 pub(super) mod cost {
-    /// A message arrives behind a later one, or again.
+    /// A message is reordered or duplicated.
     pub(in super::super) const LATE: u64 = 1;
-    /// A client asks again; a line is explained before an earlier one.
+    /// A client retries, or a line is explained before an earlier one.
     pub(in super::super) const UNUSUAL: u64 = 2;
     /// A step leaves no line.
     pub(in super::super) const UNLOGGED: u64 = 4;
-    /// A crash undoes a step, or swallows its lines.
+    /// A crash undoes a step or loses its lines.
     pub(in super::super) const DYING: u64 = 8;
 }
 
@@ -44,11 +44,12 @@ pub(super) struct Follower<'a> {
     pub(super) sent: IndexMap<u64, SentAlike, FxBuildHasher>,
     /// How many handlers were called.
     tries: u64,
-    /// Who is told how many lines are explained; and why the search ends, once it has said so.
+    /// The progress callback, the number of lines explained, and the reason if it has stopped the
+    /// search.
     pub(super) watch: Oversight<'a>,
     pub(super) explained: usize,
     pub(super) stopped: Option<String>,
-    /// To say why a search ended takes a moment more.
+    /// Whether to obey a stop. It is cleared to describe the mismatch afterwards.
     pub(super) heeds_watch: bool,
     /// How often a timer may fire again at once, as a part of the same unlogged step.
     pub(super) repeats: usize,
@@ -56,31 +57,31 @@ pub(super) struct Follower<'a> {
     pub(super) cuts: SearchCuts,
     /// The steps of which a crash may have persisted only a part.
     pub(super) torn: Vec<TornStep>,
-    /// Whether a client may ask one node unlogged, and then another. Nodes then meet otherwise than by
-    /// messages, and the search does not try every order of that.
+    /// Whether a client may send unlogged requests to one node and then another. Nodes then
+    /// interact without messages, and the search does not try every order of that.
     pub(super) clients_tie_nodes: bool,
-    /// How often something had to be guessed, by what the log would have to say of it.
+    /// The number of guesses, keyed by what the log would need in order to avoid them.
     pub(super) guesses: BTreeMap<(bool, String), u64>,
-    /// Why steps do not explain lines, while somebody wants to know.
+    /// Why steps fail to explain lines. Collected only while a mismatch is being described.
     pub(super) misses: Option<Vec<NearMiss>>,
 }
 
 /// The messages on one link that have one key.
 pub(super) struct SentAlike {
-    /// None has an earlier stamp.
+    /// A lower bound on their stamps.
     pub(super) earliest: u32,
     first: Rc<Parcel>,
     /// Whether they are not all equal.
     pub(super) mixed: bool,
-    /// Whether a line that does not tell all of its message was held to them.
+    /// Whether a partial line was matched against them.
     pub(super) guessed: bool,
 }
 
-/// What may reach a node.
+/// A stimulus that may cause a step.
 #[derive(Clone)]
 pub(super) struct StepCause {
     pub(super) act: AnyAct,
-    /// Of a delivery, the message's lane and stamp.
+    /// For a delivery, the message's lane and stamp.
     pub(super) posted: (usize, u32),
     /// The scenario's client whose next request it is.
     pub(super) asker: Option<usize>,
@@ -93,16 +94,16 @@ impl StepCause {
     }
 }
 
-/// What a handler made of it.
+/// The result of calling a handler.
 pub(super) struct Reaction {
     pub(super) cause: StepCause,
     pub(super) step: AnyStep,
     pub(super) node: AnyNode,
-    /// What it sent, and to whom; then what it told.
+    /// Its messages with their receivers, and then its events.
     pub(super) effects: Vec<(Option<NodeId>, Rc<Viewed>)>,
 }
 
-/// The key of a message on the link between these nodes.
+/// Combines a message's key with its link.
 pub(super) fn on_link(key: u64, from: NodeId, to: NodeId) -> u64 {
     FxBuildHasher.hash_one((key, from, to))
 }
@@ -136,7 +137,7 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// The run in which no node has started.
+    /// Returns the run in which no node has started.
     pub(super) fn beginning(&mut self) -> Result<Explanation, String> {
         let scenario = self.scenario;
         self.clients_tie_nodes = self.has_unlogged_series();
@@ -164,7 +165,7 @@ impl<'a> Follower<'a> {
         self.views.of((&self.scenario.protocol, &self.lines), verb, value)
     }
 
-    /// Whether the node has lines. One that has none may do anything unlogged.
+    /// Returns whether the node has any lines. A node without lines may take any step unlogged.
     pub(super) fn speaks(&self, node: NodeId) -> bool {
         self.lines.count(node.index()) > 0
     }
@@ -175,17 +176,17 @@ impl<'a> Follower<'a> {
         self.cuts.cut_if(is_stopped, SearchCut::Effort) || self.cuts.stops_at(self.work())
     }
 
-    /// How much it has done, in calls of handlers.
+    /// Returns the work done, measured in handler calls.
     pub(super) fn work(&self) -> u64 {
         self.tries + self.views.work
     }
 
-    /// Notes a guess, and whether it is of something that comes by itself, as timeouts and inputs do.
+    /// Records a guess. `by_itself` marks spontaneous events, such as timeouts and inputs.
     pub(super) fn guess(&mut self, by_itself: bool, what: String) {
         *self.guesses.entry((by_itself, what)).or_default() += 1;
     }
 
-    /// Lets it reach the node, once for each way in which the handler may choose.
+    /// Calls the handler for `cause`, once for each combination of its choices.
     pub(super) fn react(
         &mut self,
         run: &Explanation,
@@ -231,8 +232,8 @@ impl<'a> Follower<'a> {
         reactions
     }
 
-    /// The run behind a step, which has explained its node's lines before `at`. `said_of` has the line of each
-    /// effect that has one.
+    /// Returns the run after a step that explains its node's lines before `at`. `said_of` holds the
+    /// line of each effect that has one.
     pub(super) fn after(
         &mut self,
         run: &Explanation,
@@ -284,7 +285,7 @@ impl<'a> Follower<'a> {
             let alike = self.sent.entry(on_link(*key, from, to)).or_insert_with(new);
             alike.earliest = alike.earliest.min(stamp);
             alike.mixed |= !alike.first.is(parcel);
-            // A line that was explained by another message may have meant this one.
+            // A line that was matched with another message may have meant this one.
             self.cuts.order_matters_if(alike.mixed && alike.guessed);
             earliest = alike.earliest;
         }

@@ -1,4 +1,4 @@
-//! One line of a log: what it says of a node.
+//! Parses one line of a log.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ pub(super) const ENVELOPE: [&str; 17] = [
 /// A field with a name in [`ENVELOPE`]: the verb and the plain kind of its line, and the name.
 pub(super) type EnvelopeField = (Verb, String, String);
 
-/// What people write for a field, and the field.
+/// Common wrong names of fields, each with the correct one.
 const NEAR_NAMES: [(&str, &str); 5] = [
     ("recv", "receive"),
     ("deliver", "receive"),
@@ -44,7 +44,7 @@ const NEAR_NAMES: [(&str, &str); 5] = [
     ("status", "state"),
 ];
 
-/// What a line tells of: what reached a node, or what the node did.
+/// The type of a line: a stimulus or an effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Verb {
     Receive,
@@ -63,27 +63,28 @@ impl Verb {
         ["receive", "timeout", "input", "life", "send", "event"][self as usize]
     }
 
-    /// Whether a step begins with it.
+    /// Returns whether the verb starts a step.
     pub(super) fn is_cause(self) -> bool {
         !matches!(self, Verb::Send | Verb::Event)
     }
 }
 
-/// What a line says.
+/// A parsed line.
 #[derive(Debug)]
 pub(super) struct LogLine {
     pub(super) node: NodeId,
-    /// None where it tells only the state.
+    /// `None` if the line gives only the state.
     pub(super) verb: Option<Verb>,
-    /// What it says of the message, the timer, the input or the event.
+    /// The message, timer, input or event, which may be partial.
     pub(super) value: Json,
-    /// An input once more, with the digits in its texts as texts.
+    /// For an input, the value without numeric strings converted to numbers.
     pub(super) as_written: Option<Json>,
     /// The variant of the value; empty if it names none.
     pub(super) kind: String,
-    /// Whether `Debug` printed some of it. Then it is held to what `Debug` prints of the model's value.
+    /// Whether part of the value is `Debug` output. It is then compared with the model's `Debug`
+    /// output.
     pub(super) printed: bool,
-    /// Who sent what it receives, or is sent what it sends.
+    /// The sender of a received message, or the receiver of a sent one.
     pub(super) peer: Option<NodeId>,
     pub(super) state: Option<Json>,
     pub(super) clock: Option<u64>,
@@ -91,7 +92,7 @@ pub(super) struct LogLine {
     pub(super) time: Option<LogTime>,
     /// The names of its fields that are not compared.
     pub(super) ignored: Vec<String>,
-    /// Whether the fields of its value stand beside the verb, among those of the logger.
+    /// Whether the value's fields are at the top level, next to the logger's.
     pub(super) is_flat: bool,
 }
 
@@ -101,17 +102,17 @@ impl LogLine {
         self.ends_a_life() && self.kind != "crash"
     }
 
-    /// Whether it says that the node has crashed, or starts again.
+    /// Returns whether the line is a lifecycle event: a start, crash, restart or wipe.
     pub(super) fn ends_a_life(&self) -> bool {
         self.verb == Some(Verb::Life)
     }
 }
 
-/// Reads lines for a cluster.
+/// Parses the lines of a cluster's log.
 pub(super) struct LineReader {
     pub(super) names: NodeNames,
     pub(super) nodes: usize,
-    /// Fields that say nothing of the model.
+    /// The fields to ignore.
     pub(super) ignored: Vec<String>,
     /// Fields that have the name of a logger's field, but are compared with the model's.
     pub(super) compared: BTreeSet<EnvelopeField>,
@@ -120,7 +121,7 @@ pub(super) struct LineReader {
 }
 
 impl LineReader {
-    /// What a line says; nothing if it is about something else.
+    /// Parses a line. Returns `None` if it is not relevant to the model.
     pub(super) fn read(&self, text: &str) -> Result<Option<LogLine>, String> {
         let Some(mut line) = self.parse(text, true)? else { return Ok(None) };
         if line.verb == Some(Verb::Input) {
@@ -269,7 +270,7 @@ fn object(text: &str) -> Result<(Map<String, Json>, Vec<String>), String> {
     }
 }
 
-/// Whether a field of that name has that value, at any depth.
+/// Returns whether a field `name` has `value`, at any depth.
 fn has(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
     fields.iter().any(|(own, it)| {
         own == name && scalar(it).is_some_and(|it| it == value)
@@ -277,8 +278,8 @@ fn has(fields: &Map<String, Json>, name: &str, value: &str) -> bool {
     })
 }
 
-/// Removes a field such as `peers.down`, whatever names and lists are around its parts. Returns whether it
-/// was there.
+/// Removes a field such as `peers.down`, looking through wrappers and lists. Returns whether it was
+/// there.
 fn leave_out(value: &mut Json, path: &str) -> bool {
     let fields = match value {
         Json::Object(fields) => fields,
@@ -294,20 +295,20 @@ fn leave_out(value: &mut Json, path: &str) -> bool {
         (false, _, 1) => fields.values_mut().any(|inner| leave_out(inner, path)),
         (false, ..) => false,
     };
-    // `{}` would say that the part is empty.
+    // Remove an emptied parent, since `{}` would claim that it is empty.
     fields.retain(|own, it| {
         !is_found || own != name || it.as_object().is_none_or(|it| !it.is_empty())
     });
     is_found
 }
 
-/// The node that the innermost of `tracing`'s spans names.
+/// Returns the node named by the innermost `tracing` span that has one.
 fn node_of_spans(fields: &Map<String, Json>) -> Option<Json> {
     let outer = fields.get("spans").and_then(Json::as_array).into_iter().flatten().rev();
     fields.get("span").into_iter().chain(outer).find_map(|span| span.get("node").cloned())
 }
 
-/// The fields with `state.term` within `state`.
+/// Expands dotted names such as `state.term` into nested objects.
 fn nested(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
     let mut fields = Map::new();
     for (path, value) in flat {
@@ -328,7 +329,7 @@ fn nested(flat: Map<String, Json>) -> Result<Map<String, Json>, String> {
     Ok(fields)
 }
 
-/// Makes 3 of `3.0` and of `"3"`.
+/// Normalizes `3.0` and `"3"` to `3`.
 fn tidy(value: &mut Json) -> Result<(), String> {
     match value {
         Json::Object(fields) => fields.values_mut().try_for_each(tidy)?,
@@ -346,7 +347,7 @@ fn tidy(value: &mut Json) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns whether a value is a text that a logger has made of JSON, or of what `Debug` prints.
+/// Returns whether a value is a string that holds JSON or `Debug` output.
 fn has_parts(value: &Json) -> bool {
     value.as_str().is_some_and(|text| {
         text.starts_with(|it: char| it.is_uppercase() || "([{".contains(it))
@@ -384,7 +385,7 @@ fn verb_of(fields: &Map<String, Json>, has_node: bool) -> Result<Option<Verb>, S
     }
 }
 
-/// The field that was probably meant by a name.
+/// Returns the field that a misspelt name probably means.
 fn meant_by(name: &str) -> Option<&'static str> {
     let name = name.trim().to_lowercase();
     let mut long = ["receive", "timeout", "input", "event", "state"].into_iter();
@@ -394,7 +395,7 @@ fn meant_by(name: &str) -> Option<&'static str> {
     misspelt.or(NEAR_NAMES.iter().find(|(near, _)| *near == name).map(|(_, meant)| *meant))
 }
 
-/// What a line says with its verb and with the fields that are left, and the kind of that.
+/// Builds a line's value from its verb and remaining fields, and returns it with its kind.
 fn value_of(
     verb: Option<Verb>,
     mut rest: Map<String, Json>,

@@ -1,4 +1,4 @@
-//! A log: its files, what is known of how it was written, and its lines by node.
+//! A log: its files, its options, and its lines by node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,16 +17,21 @@ use crate::protocol::NodeId;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
-/// So many lines of a node stay read.
+/// The number of parsed lines cached per node.
 const KEPT: usize = 1_024;
 
-/// Messages are indexed by so many forms of lines at most.
+/// The maximum number of line forms by which messages are indexed.
 const FORMS: usize = 64;
 
-/// What a system has written, in lines of JSON, and how it is to be read. `docs/logs.md` tells the format.
+/// The log of a real system in JSON Lines, with options for reading it.
 ///
-/// A kind of message, timer, input or event that has a line anywhere is taken to have one each time. All
-/// others may happen unlogged.
+/// Each line is an object with a `node` and one of the fields `receive`, `timeout`, `input`,
+/// `life`, `send` or `event`, such as
+/// `{"node":"n0","send":{"vote":{"term":1}},"to":"n1"}`. A line may also have a `clock` and a `state`, or only a `state`. Values may omit fields. [`log_of`](crate::conformance::log_of)
+/// generates a complete example.
+///
+/// A kind of message, timer, input or event that appears anywhere in the log is assumed to be
+/// logged every time. All others may happen unlogged.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     /// The name and the text of each file.
@@ -40,68 +45,69 @@ pub struct Log {
 }
 
 impl Log {
-    /// A log of that text; messages call it by that name.
+    /// Creates a log from `text`. `name` identifies it in messages.
     pub fn new(name: &str, text: impl Into<String>) -> Log {
         Log::default().and(name, text)
     }
 
-    /// Adds a text. If several have lines of one node, they are ordered by the times of those lines, or else
-    /// as they were added.
+    /// Adds another file. Files with lines of the same node are ordered by their timestamps, or
+    /// else in the order in which they were added.
     pub fn and(mut self, name: &str, text: impl Into<String>) -> Log {
         self.files.push((name.to_string(), text.into()));
         self
     }
 
-    /// The log in these files.
+    /// Reads a log from files.
     ///
     /// # Errors
-    /// One cannot be read.
+    ///
+    /// A file cannot be read.
     pub fn read(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<Log, FileError> {
         paths.into_iter().try_fold(Log::default(), |log, path| {
             Ok(log.and(&path.as_ref().display().to_string(), read(path.as_ref())?))
         })
     }
 
-    /// Says what the log calls n0, n1 and so on.
+    /// Sets the log's names for n0, n1 and so on.
     pub fn names(mut self, names: impl IntoIterator<Item = impl ToString>) -> Log {
         self.names = names.into_iter().map(|name| name.to_string()).collect();
         self
     }
 
-    /// Says what has a line each time, though the log may have none: `all`, `send` or `send:vote`.
-    /// Commas stand between several.
+    /// Declares what is logged every time, even if the log has no such line. `what` is a
+    /// comma-separated list of items such as `all`, `send` or `send:vote`.
     pub fn always(mut self, what: &str) -> Log {
         self.always.push(what.to_string());
         self
     }
 
-    /// Says what may happen without a line, though the log has some: `send` or `send:vote`. With `life`,
-    /// nodes may restart unlogged.
+    /// Declares what may happen unlogged, even if the log has such lines: for example `send` or
+    /// `send:vote`. With `life`, nodes may restart unlogged.
     pub fn sometimes(mut self, what: &str) -> Log {
         self.sometimes.push(what.to_string());
         self
     }
 
-    /// Names a field of its lines that says nothing of the model: `host`, `state.commit`, `vote.id`. With
-    /// `granted=false`, the lines that have that are left out.
+    /// Ignores a field, such as `host`, `state.commit` or `vote.id`. The form `granted=false` skips
+    /// the lines that have that value.
     pub fn ignore(mut self, field: &str) -> Log {
         self.ignored.push(field.to_string());
         self
     }
 
-    /// Says that no line needs more than so many steps before it that leave no line at all.
+    /// Declares that at most `steps` unlogged steps are needed before any line.
     pub fn unlogged(mut self, steps: u32) -> Log {
         self.unlogged = Some(steps);
         self
     }
 
-    /// Sets how many steps the search may try without getting further; a million by default.
+    /// Sets how many steps the search may try without progress. The default is a million.
     pub fn effort(mut self, steps: u64) -> Log {
         self.effort = Some(steps);
         self
     }
 
-    /// A text of the model's with the log's own names for the nodes, if it has any. What is quoted stays.
+    /// Replaces node ids in `text` with the log's own names, except within quotes.
     pub(super) fn in_names(&self, text: &str) -> String {
         let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
         let mut is_escaped = false;
@@ -117,40 +123,40 @@ impl Log {
         parts.collect::<Vec<_>>().join("\"")
     }
 
-    /// What it calls the nodes, if it has names of its own: `n0 is a, n1 is b`.
+    /// Describes the log's own node names, if any: `n0 is a, n1 is b`.
     pub(super) fn names_in_words(&self) -> Option<String> {
         let names = self.names.iter().enumerate().map(|(at, name)| format!("n{at} is {name}"));
         (!self.names.is_empty()).then(|| names.collect::<Vec<_>>().join(", "))
     }
 }
 
-/// Where a line stands.
+/// The text and location of a line.
 #[derive(Clone, Copy)]
 struct LinePlace<'a> {
     text: &'a str,
     file: u32,
     number: u32,
-    /// How early it was written among the lines of all nodes, as far as can be guessed.
+    /// Its estimated position among the lines of all nodes.
     rank: u32,
 }
 
-/// A line that was read, and its place among its node's.
+/// A parsed line with its index among its node's lines.
 type KeptLine = (usize, Rc<LogLine>);
 
-/// The lines of a log by node. They are read again where they are needed: a long log is much larger as
-/// values than as text.
+/// The lines of a log by node. They are parsed again on demand, because parsed values are much
+/// larger than text.
 pub(super) struct NodeLines<'a> {
     pub(super) log: &'a Log,
     pub(super) reader: LineReader,
     places: Vec<Vec<LinePlace<'a>>>,
     kept: Vec<Vec<Option<KeptLine>>>,
     pub(super) kinds: LoggedKinds,
-    /// One line of each form in which messages are received, by the number of the form.
+    /// One `receive` value of each form, by the hash of the form.
     pub(super) forms: BTreeMap<(u64, bool), Json>,
-    /// The nodes of which a line tells the clock, and whether any line tells a state.
+    /// The nodes with a logged clock, and whether any line has a state.
     pub(super) timed: BTreeSet<NodeId>,
     pub(super) has_states: bool,
-    /// What is to be said of lines that were passed over.
+    /// Notes about skipped lines.
     pub(super) notes: Vec<String>,
     pub(super) vocabulary: Vocabulary,
     /// The number of `input` lines.
@@ -295,7 +301,7 @@ impl<'a> NodeLines<'a> {
         }
     }
 
-    /// How many lines a node has.
+    /// Returns the number of lines of a node.
     pub(super) fn count(&self, node: usize) -> usize {
         self.places[node].len()
     }
@@ -304,7 +310,7 @@ impl<'a> NodeLines<'a> {
         self.places.iter().map(Vec::len).sum()
     }
 
-    /// A node's line at that place, from 0.
+    /// Returns a node's line at index `at`.
     pub(super) fn line(&mut self, node: NodeId, at: usize) -> Option<Rc<LogLine>> {
         let place = self.places[node.index()].get(at)?;
         let kept = &mut self.kept[node.index()][at % KEPT];
@@ -315,12 +321,12 @@ impl<'a> NodeLines<'a> {
         kept.as_ref().map(|(_, line)| Rc::clone(line))
     }
 
-    /// How early that line was written; nothing behind the node's last.
+    /// Returns the rank of a line, or `None` past the node's last line.
     pub(super) fn rank(&self, node: NodeId, at: usize) -> Option<u32> {
         self.places[node.index()].get(at).map(|place| place.rank)
     }
 
-    /// Its file, its number there and its text.
+    /// Returns the file, line number and text of a line.
     pub(super) fn place(&self, node: NodeId, at: usize) -> Option<(&'a str, u32, &'a str)> {
         let place = self.places[node.index()].get(at)?;
         Some((&self.log.files[place.file as usize].0, place.number, place.text))
@@ -335,7 +341,7 @@ fn is_cut_off(text: &str) -> bool {
     serde_json::from_str::<Json>(text).is_err_and(|error| error.is_eof())
 }
 
-/// What the log calls the nodes; the first name of each comes first.
+/// Returns the accepted names of the nodes, with the primary names first.
 fn names_of(log: &Log, scenario: &AnyScenario) -> Result<NodeNames, String> {
     let nodes = || scenario.node_ids();
     if log.names.is_empty() {
@@ -357,11 +363,11 @@ fn names_of(log: &Log, scenario: &AnyScenario) -> Result<NodeNames, String> {
     }
 }
 
-/// Which kinds of thing have a line each time they happen.
+/// The kinds that are logged every time they happen.
 pub(super) struct LoggedKinds {
-    /// Those that have a line, by their plain names, with the name that they have there.
+    /// The kinds in the log, by normalized name, with their original spelling.
     pub(super) found: BTreeMap<(Verb, String), String>,
-    /// An empty name stands for all of its verb.
+    /// The kinds that the user declared. An empty name stands for the whole verb.
     pub(super) always: BTreeSet<(Verb, String)>,
     pub(super) sometimes: BTreeSet<(Verb, String)>,
 }
@@ -369,7 +375,7 @@ pub(super) struct LoggedKinds {
 impl LoggedKinds {
     fn of(log: &Log) -> Result<LoggedKinds, String> {
         let (mut always, sometimes) = (named(&log.always)?, named(&log.sometimes)?);
-        // A crash would explain too much.
+        // By default restarts must be logged, since they could explain almost anything.
         always.insert((Verb::Life, String::new()));
         Ok(LoggedKinds { found: BTreeMap::new(), always, sometimes })
     }
@@ -383,7 +389,7 @@ impl LoggedKinds {
         self.found.contains_key(&(verb, plain(kind)))
     }
 
-    /// Whether that kind has a line each time.
+    /// Returns whether the kind is logged every time.
     pub(super) fn include(&self, verb: Verb, kind: &str) -> bool {
         let (own, all) = ((verb, plain(kind)), (verb, String::new()));
         let said = [&own, &all].into_iter().find_map(|named| {
@@ -397,12 +403,13 @@ impl LoggedKinds {
         })
     }
 
-    /// Whether all has a line that reaches a node.
+    /// Returns whether every stimulus is logged.
     pub(super) fn include_causes(&self) -> bool {
         Verb::ALL.into_iter().all(|verb| !verb.is_cause() || self.include_all(verb))
     }
 
-    /// Takes all that reaches a node to have a line, if the log looks so and that is news.
+    /// Assumes that every stimulus is logged. Returns whether that is plausible and a new
+    /// assumption.
     pub(super) fn assume_causes(&mut self) -> bool {
         let receives = self.found.keys().any(|(verb, _)| *verb == Verb::Receive);
         let is_news =
@@ -412,7 +419,7 @@ impl LoggedKinds {
         is_news
     }
 
-    /// Whether all of a verb have.
+    /// Returns whether every kind of `verb` is logged.
     pub(super) fn include_all(&self, verb: Verb) -> bool {
         let all = (verb, String::new());
         (self.always.contains(&all) || self.found.contains_key(&all))
@@ -420,7 +427,7 @@ impl LoggedKinds {
     }
 }
 
-/// Reads `all`, `send` and `send:vote`.
+/// Parses items such as `all`, `send` and `send:vote`.
 fn named(given: &[String]) -> Result<BTreeSet<(Verb, String)>, String> {
     let mut kinds = BTreeSet::new();
     for what in given.iter().flat_map(|list| list.split(',')) {

@@ -1,4 +1,5 @@
-//! Why the runs that got furthest get no further: the line at fault, and what could have come there.
+//! Explains why the furthest runs are stuck: the offending line, and what the model could do
+//! instead.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,10 +21,10 @@ use crate::protocol::step::Act;
 use crate::shape::{Shape, folded};
 use crate::system::untyped::AnyStep;
 
-/// So many alternatives are told.
+/// The maximum number of alternatives reported.
 const TOLD: usize = 4;
 
-/// A value or a step is cut to so many columns.
+/// The column limit for a value or step.
 const WIDEST: usize = 200;
 
 /// Why something does not explain a line.
@@ -31,14 +32,14 @@ pub(super) struct NearMiss {
     node: NodeId,
     /// The node's line.
     at: usize,
-    /// Whether it is about something else altogether.
+    /// Whether the alternative is of another kind than the line.
     far: bool,
-    /// The cost of its run; and of two messages, the newer one comes first.
+    /// The cost of its run, then the newer message first.
     cost: (u64, Reverse<u32>),
     alternative: Alternative,
 }
 
-/// A step, short enough for a line.
+/// Describes a step in one line.
 pub(super) fn step_in_words(step: &AnyStep) -> String {
     let what = match &step.act {
         Act::Deliver { from, message } => format!("receives {} from {from}", short(message)),
@@ -83,14 +84,14 @@ impl Follower<'_> {
         }
     }
 
-    /// Notes why the node's next line cannot be.
+    /// Records why the node's next line is impossible.
     pub(super) fn refuse(&mut self, run: &Explanation, me: NodeId, why: impl FnOnce() -> String) {
         if self.misses.is_some() {
             self.miss(run, (me, run.of(me).at), false, (None, why(), Vec::new()));
         }
     }
 
-    /// Notes that the state is another one than a line says.
+    /// Records that the state differs from a line's.
     pub(super) fn miss_state(
         &mut self,
         run: &Explanation,
@@ -109,7 +110,7 @@ impl Follower<'_> {
         self.miss(run, (me, at), false, (step, why, differences));
     }
 
-    /// Notes that no message on a link fits a line, and which come near.
+    /// Records that no message on a link matches a line, and which come close.
     pub(super) fn miss_message(
         &mut self,
         run: &Explanation,
@@ -133,7 +134,7 @@ impl Follower<'_> {
         }
     }
 
-    /// Notes that a line is none of a step's effects, or stands where one of them should.
+    /// Records that a line matches none of a step's effects, or that a required line is missing.
     pub(super) fn miss_effect(
         &mut self,
         run: &Explanation,
@@ -224,7 +225,7 @@ impl Follower<'_> {
         if could.is_empty() || !is_near && at == first.of(node).at {
             could.splice(..0, without_a_step(first, &line, could.is_empty()));
         }
-        // Where a line is missing, the one behind it is not at fault.
+        // If a line is missing, the line after it is not at fault.
         let is_behind = at > first.of(node).at && line.verb.is_some_and(Verb::is_cause);
         let lacks_a_step = could.iter().all(|it| it.step.is_none());
         let mut hints = if is_behind { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
@@ -254,7 +255,8 @@ impl Follower<'_> {
         Some((mismatch, at))
     }
 
-    /// Why the node does not get over its next line in these runs, the nearest first; nothing if it does.
+    /// Returns why the node cannot explain its next line in these runs, closest first, or `None` if
+    /// it can.
     fn misses_of(
         &mut self,
         runs: Vec<&Explanation>,
@@ -273,7 +275,7 @@ impl Follower<'_> {
         Some(misses)
     }
 
-    /// What else than the system may be at fault.
+    /// Returns possible causes other than a bug in the system.
     fn hints(&self, run: &Explanation, line: &LogLine, lacks_a_step: bool) -> Vec<String> {
         let mut hints = Vec::new();
         if let Some(verb) = line.verb.filter(|verb| *verb != Verb::Life && !line.kind.is_empty())
@@ -303,8 +305,8 @@ impl Follower<'_> {
         hints
     }
 
-    /// What the log should say more of: what was guessed most often, and the field of a state that tells
-    /// these runs apart best.
+    /// Returns what to add to the log: what was guessed most often, and the state field that best
+    /// distinguishes these runs.
     pub(super) fn advice(&self, runs: &[Explanation]) -> Vec<String> {
         let mut guesses: Vec<_> = self.guesses.iter().collect();
         guesses.sort_by_key(|(_, times)| Reverse(**times));
@@ -312,7 +314,7 @@ impl Follower<'_> {
             let own = guesses.iter().filter(move |((it, _), _)| *it == by_itself);
             own.take(many).map(|((_, what), _)| what.clone())
         };
-        // All else follows from what comes by itself.
+        // Spontaneous events come first, since everything else follows from them.
         let mut advice: Vec<String> = most(true, 2).chain(most(false, 1)).collect();
         let mut values: BTreeMap<(String, NodeId), Vec<Json>> = BTreeMap::new();
         for (run, me) in
@@ -332,7 +334,7 @@ impl Follower<'_> {
     }
 }
 
-/// What is said of a message or an event that the step before it does not have.
+/// Describes a logged message or event that the preceding step does not produce.
 fn without_a_step(run: &Explanation, line: &LogLine, is_all: bool) -> Option<Alternative> {
     let last = run.moves.iter().find(|last| last.step.node == line.node);
     let last = last.filter(|it| it.evidence != Basis::Undone);

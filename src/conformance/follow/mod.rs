@@ -1,12 +1,14 @@
-//! The search for a run of the model that explains a log.
+//! Trace validation: searches for a run of the model that explains a log.
 //!
-//! - `log_records` splits a file, `line` parses a record, `log_order` orders them, and `log` holds them all.
-//!   `repeated_keys` and `vocabulary` recognise format problems, and `views` converts the model's values to JSON.
-//! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and `chain` the
-//!   list that runs share.
-//! - `follower` calls handlers, `offers` lists what may reach a node, `advance` takes a node over its next line,
-//!   and `beam` takes all nodes over the whole log.
-//! - `cuts` records every run that is not tried, and `torn_writes` finds crashes that the model cannot express.
+//! - `log_records` splits a file, `line` parses a record, `log_order` orders them, and `log` holds
+//!   them all. `repeated_keys` and `vocabulary` recognise format problems, and `views` converts the
+//!   model's values to JSON.
+//! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and
+//!   `chain` the list that runs share.
+//! - `follower` calls handlers, `offers` lists possible stimuli, `advance` takes a node over its
+//!   next line, and `beam` takes all nodes over the whole log.
+//! - `cuts` records every run that is not tried, and `torn_writes` finds crashes that the model
+//!   cannot express.
 //! - `witness` checks the invariants on the run that was found, and `inevitable` on all other runs.
 //! - `mismatch` explains why no run gets further, and `followed` is the report.
 
@@ -58,18 +60,21 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
-/// How many steps are tried without getting further, unless the log says otherwise.
+/// The default number of steps tried without progress.
 const EFFORT: u64 = 1_000_000;
 
-/// So many of a run's last steps are told.
+/// The number of a run's last steps that are reported.
 const LAST_STEPS: usize = 6;
 
-/// Looks for a run of the scenario that explains a log. It may go beyond budgets and boundaries. In a test,
-/// [`Scenario::follow`] is shorter.
+/// Checks a log against a model (trace validation), by searching for a run that explains it.
+///
+/// The run may exceed the scenario's budgets and state constraint. [`Scenario::follow`] is a
+/// shorthand for use in tests.
 ///
 /// # Errors
-/// Returns an error message, with the file and the line, if the log cannot be parsed or does not use the model's
-/// vocabulary.
+///
+/// Returns an error message, with the file and the line, if the log cannot be parsed or does not
+/// use the model's vocabulary.
 pub fn follow<P: Saved>(
     scenario: &Scenario<P>,
     log: &Log,
@@ -127,7 +132,8 @@ fn read_and_search(
     if !found.is_spent {
         return Ok(found);
     }
-    // A short log lacks kinds of message that its system would log. So try it as if it had all.
+    // A short log may lack kinds that its system does log. Retry assuming that all stimuli are
+    // logged.
     let mut lines = NodeLines::of(log, scenario, compared)?;
     if !lines.kinds.assume_causes() {
         return Ok(found);
@@ -344,7 +350,7 @@ impl Follower<'_> {
         Ok(Judgement { evidence, witness, mismatch, advice, untried: cuts.untried() })
     }
 
-    /// What has a line each time, and what has not, by verb: `send vote, append`.
+    /// Describes the logged and the unlogged kinds by verb, such as `send vote, append`.
     fn kinds_in_words(&self) -> (Vec<String>, Vec<String>) {
         let (kinds, mut words) = (&self.lines.kinds, (Vec::new(), Vec::new()));
         for verb in Verb::ALL.into_iter().filter(|verb| *verb != Verb::Life) {

@@ -1,4 +1,4 @@
-//! What may reach a node next: what its next line names, or what may happen without a line.
+//! The stimuli that a node may receive next, logged or unlogged.
 
 use serde_json::Value as Json;
 
@@ -13,7 +13,7 @@ use crate::protocol::{ClientId, NodeId};
 use crate::shape::clear;
 use crate::system::untyped::{Value, ValueRole};
 
-/// A message is overdue once so many were sent behind it, and none of them has arrived.
+/// A message is overdue once this many were sent after it and none of them has arrived.
 const OVERDUE: u32 = 8;
 
 /// At least this many requests of each simulated client are inspected, so that the report can list their kinds.
@@ -26,12 +26,12 @@ const TEXT_PARTS: usize = 32;
 struct ClientInput {
     client: usize,
     input: Value,
-    /// Whether the client has asked it before.
+    /// Whether this is a retry.
     again: bool,
 }
 
 impl Follower<'_> {
-    /// What may reach the node without a line, of what is there already.
+    /// Returns the stimuli that are available now and need no line.
     pub(super) fn unlogged_causes(&mut self, run: &Explanation, me: NodeId) -> Vec<StepCause> {
         let (node, speaks, mut causes) = (&run.of(me).node, self.speaks(me), Vec::new());
         let may = |kind| !self.lines.kinds.include(Verb::Life, kind) && self.scenario.can_crash(me);
@@ -39,7 +39,7 @@ impl Follower<'_> {
         let lives =
             lives.filter(|(kind, act)| may(kind) && (*act == Act::Restart || self.has_wipes()));
         causes.extend(lives.map(|(_, act)| StepCause { cost: cost::DYING, ..StepCause::of(act) }));
-        // Where every step has a line, one without a clock has not read it.
+        // If every step is logged, a line without a clock means that the step did not read it.
         let is_told = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
         if node.clock.is_some()
             && !is_told
@@ -106,12 +106,12 @@ impl Follower<'_> {
         causes
     }
 
-    /// Whether the scenario wipes disks, be it explored or simulated.
+    /// Returns whether the scenario wipes disks in exploration or simulation.
     pub(super) fn has_wipes(&self) -> bool {
         self.scenario.faults.wipes > 0 || self.scenario.storm_kinds().wipes
     }
 
-    /// The messages behind that stamp that may arrive without a line.
+    /// Returns the deliveries of messages after the given stamp that need no line.
     pub(super) fn unlogged_arrivals(
         &mut self,
         run: &Explanation,
@@ -126,7 +126,7 @@ impl Follower<'_> {
         self.arrivals(run, (from, me), newest)
     }
 
-    /// The newest message that is overdue, if it may arrive without a line.
+    /// Returns the delivery of the newest overdue message, if it needs no line.
     pub(super) fn overdue_arrival(
         &mut self,
         run: &Explanation,
@@ -139,7 +139,7 @@ impl Follower<'_> {
         may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 
-    /// The deliveries of these messages, which are given the newest first: each once, the likeliest first.
+    /// Converts messages, given newest first, to distinct deliveries, likeliest first.
     fn arrivals(
         &mut self,
         run: &Explanation,
@@ -154,8 +154,8 @@ impl Follower<'_> {
                 continue;
             }
             let act = Act::Deliver { from, message };
-            // Where nothing is lost, the later of two equal messages makes way for those behind it. It may
-            // not have been sent yet.
+            // On a lossless link, delivering the later of two equal messages unblocks those after
+            // it. It may not have been sent yet.
             self.cuts.order_matters_if(!self.faults.loses && *stamp <= heard);
             if !self.faults.loses || causes.iter().all(|earlier| earlier.act != act) {
                 let cost = if *stamp <= heard { cost::LATE } else { 0 };
@@ -166,7 +166,7 @@ impl Follower<'_> {
         causes
     }
 
-    /// The messages behind that stamp that fit a line.
+    /// Returns the deliveries of messages after the given stamp that match a line.
     pub(super) fn logged_arrivals(
         &mut self,
         run: &Explanation,
@@ -210,7 +210,7 @@ impl Follower<'_> {
         causes
     }
 
-    /// Notes the fields in which two messages differ that fit one line.
+    /// Records the fields that would distinguish two messages that match one line.
     fn guess_between(&mut self, causes: [&StepCause; 2]) {
         let [Act::Deliver { message: one, .. }, Act::Deliver { message: other, .. }] =
             causes.map(|cause| &cause.act)
@@ -223,7 +223,7 @@ impl Follower<'_> {
         }
     }
 
-    /// What a line names that is no message.
+    /// Returns the stimuli that match a line other than `receive`.
     pub(super) fn logged_causes(
         &mut self,
         run: &Explanation,
@@ -271,7 +271,8 @@ impl Follower<'_> {
         }
     }
 
-    /// The input that a line tells whole; or else those of the scenario's clients that fit it.
+    /// Returns the line's input if it is complete, or else the matching requests of the scenario's
+    /// clients.
     fn logged_inputs(&mut self, run: &Explanation, me: NodeId, line: &LogLine) -> Vec<StepCause> {
         let mut known = self.client_inputs(run, me);
         let why = match self.whole_input(line) {
@@ -297,7 +298,7 @@ impl Follower<'_> {
         } else {
             self.guess(true, format!("all fields of `input {}`", kind(&line.value)));
         }
-        // Whether the node takes it is asked later: a real node is also asked what it refuses.
+        // Acceptance is checked later, because a real node also receives requests that it rejects.
         known.into_iter().map(|asked| self.input_cause(asked)).collect()
     }
 
@@ -331,14 +332,14 @@ impl Follower<'_> {
     }
 
     fn input_cause(&mut self, ClientInput { client, input, again }: ClientInput) -> StepCause {
-        // Such a storm has more clients than it says.
+        // A workload with operations can have more sessions than the scenario has clients.
         self.cuts.cut_if(self.scenario.storm.operations.is_some(), SearchCut::MoreClients);
         let act = Act::Input { client: ClientId(client as u8), input };
         let cost = if again { cost::UNUSUAL } else { 0 };
         StepCause { asker: (!again).then_some(client), cost, ..StepCause::of(act) }
     }
 
-    /// What the scenario's clients may ask of the node next.
+    /// Returns the requests that the scenario's clients may send to the node next.
     fn client_inputs(&self, run: &Explanation, me: NodeId) -> Vec<ClientInput> {
         let (scenario, mut inputs) = (self.scenario, Vec::new());
         for (client, &asked) in run.asked.iter().enumerate() {

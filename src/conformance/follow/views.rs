@@ -1,4 +1,4 @@
-//! What lines are held to: the model's messages, timers, inputs, events and states as JSON.
+//! The model's messages, timers, inputs, events and states as JSON, for comparison with lines.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,14 +16,14 @@ use super::log::{LoggedKinds, NodeLines};
 use crate::conformance::fields::{self, Difference, NodeNames, Side, plain};
 use crate::system::untyped::{AnyProtocol, AnyState, Value, ValueRole};
 
-/// Values with so many parts in all stay known. A search meets the same ones again and again.
+/// The size of the cache in JSON values. A search meets the same values repeatedly.
 const PARTS_KEPT: usize = 200_000;
 
-/// A value of the model, as lines see it.
+/// A value of the model, prepared for comparison with lines.
 pub(super) struct Viewed {
     pub(super) json: Json,
     printed: OnceCell<Json>,
-    /// Whether it has a line each time; a message, where it is sent.
+    /// Whether it is logged every time. For a message, this refers to sending.
     pub(super) logged: bool,
     pub(super) parcel: Rc<Parcel>,
 }
@@ -45,7 +45,7 @@ impl Viewed {
         names.fits_kind(&line.kind, json) && names.fits(&line.value, json)
     }
 
-    /// Whether the line says all of it, so that it fits no other value.
+    /// Returns whether the line gives the whole value, so that it matches no other.
     pub(super) fn is_told_whole(&self, line: &LogLine) -> bool {
         line.value == *self.json_for(line.printed)
     }
@@ -57,14 +57,14 @@ impl Viewed {
 
 #[derive(Default)]
 pub(super) struct Views {
-    /// By verb; messages stand under `Send`.
+    /// The cache by verb. Messages are stored under `Send`.
     known: [IndexMap<Value, Rc<Viewed>, FxBuildHasher>; 6],
     parts: usize,
-    /// What it has taken to write values as JSON, in calls of handlers that take as long.
+    /// The cost of serialization so far, in equivalent handler calls.
     pub(super) work: u64,
     /// How many JSON values the largest new message of this round has.
     pub(super) largest: usize,
-    /// The kinds that the model has shown, by their plain names.
+    /// The kinds that the model has produced, by normalized name.
     pub(super) kinds: BTreeMap<(Verb, String), String>,
     /// The fields of the model's values that have the name of a logger's field.
     pub(super) shadowed: BTreeSet<EnvelopeField>,
@@ -194,7 +194,8 @@ fn parts_of(value: &Json) -> usize {
     }
 }
 
-/// A state as lines see it. A field is looked for in its summary first: to print all of it may take long.
+/// A state, prepared for comparison with lines. Fields are looked up in the summary first, because
+/// formatting the whole state may be slow.
 pub(super) struct StateView<'a> {
     protocol: &'a AnyProtocol,
     state: &'a AnyState,
@@ -219,7 +220,8 @@ impl<'a> StateView<'a> {
         self.whole.get_or_init(|| fields::whole_state(self.state))
     }
 
-    /// The field of that name. Where its parts are said, the summary must have parts there.
+    /// Returns the field `name`. If `said` is an object, the summary is used only if its field is
+    /// one too.
     pub(super) fn field(&self, names: &NodeNames, name: &str, said: &Json) -> Option<&Json> {
         let short = names.field(self.summary(), name);
         let serves = short.filter(|short| short.is_object() || !said.is_object());

@@ -1,7 +1,8 @@
-//! Distinguishes a log that does not use the model's vocabulary from a system that disobeys the model.
+//! Distinguishes a log that does not use the model's vocabulary from a system that disobeys the
+//! model.
 //!
-//! A line that names a kind or a field that the model lacks can fit no run, whatever the system did. It is an
-//! error in the input, not a violation.
+//! A line that names a kind or a field that the model lacks can match no run, whatever the system
+//! did. It is an error in the input, not a violation.
 
 use serde_json::{Value as Json, json};
 

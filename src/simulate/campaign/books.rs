@@ -1,5 +1,4 @@
-//! The books of a campaign: everything that its end is made of, as plain data, so that a campaign
-//! can be put away and gone on with.
+//! The accumulated results of a campaign as plain data, from which it can be saved and resumed.
 
 use std::collections::BTreeMap;
 
@@ -19,57 +18,59 @@ use crate::system::untyped::AnyScenario;
 use crate::verdict::Evidence;
 use crate::words::many;
 
-/// What a campaign has come to so far. Its runs are those from its first on, without a gap, so that
-/// their number says which is next.
+/// The saved state of a campaign, from which it can be resumed.
+///
+/// It covers consecutive runs from the campaign's first, so `runs` determines the next one.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Books {
-    /// Runs made.
+    /// Runs executed.
     pub runs: u64,
     /// Runs that failed.
     pub failures: u64,
-    /// Runs that were cut short.
+    /// Runs truncated at the step limit.
     pub cut_short: u64,
     /// Runs after which a `recovers` invariant was neither confirmed nor refuted.
     #[serde(default, skip_serializing_if = "is_none")]
     pub recovery_undecided: u64,
-    /// Runs that ended at the boundary.
+    /// Runs that ended at the state constraint.
     #[serde(default, skip_serializing_if = "is_none")]
     pub at_boundary: u64,
-    /// How often nothing was on its way to a live node.
+    /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
-    /// Whether that was ever so after a message had arrived. Older books do not say, and are believed.
+    /// Whether the system was ever quiescent after a delivery. True if an older file lacks the
+    /// field.
     #[serde(default = "yes", skip_serializing_if = "Clone::clone")]
     pub came_to_rest: bool,
-    /// The monitors that noted nothing in any run, by their places among the history invariants.
+    /// The monitors whose state never changed in any run, as indices into the history invariants.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmoved: Vec<usize>,
-    /// In how many runs clients were hardly ever answered.
+    /// Runs in which clients were almost never answered.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unserved: u64,
-    /// One of these runs, by how many came before it. Older books do not say.
+    /// One such run, as an offset from the first run. Older files lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub one_unserved: Option<u64>,
-    /// How often it was asked whether the protocol settles.
+    /// How often convergence was checked.
     pub asked_to_settle: u64,
-    /// How often each kind of thing happened.
+    /// Counts of steps, messages and faults.
     pub tally: Tally,
     /// Each goal with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
-    /// Each marked line: in how many runs it ran, and how often in all.
+    /// For each marked line, the number of runs that executed it and the total count.
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
     /// The fingerprint so far, in hexadecimal.
     pub digest: String,
-    /// That of the first run alone: where it comes out otherwise, the model has changed since.
+    /// The fingerprint of the first run. If it differs on resuming, the model has changed.
     pub first_digest: String,
-    /// What clients saw.
+    /// Client metrics.
     pub measures: Measures,
     /// The first failing run of each kind.
     pub kept: Vec<Kept>,
-    /// Whether its scenario named no kinds of fault, and its runs drew those that it allows. Older
-    /// books do not say: such runs drew every plain kind.
+    /// Whether the scenario named no fault kinds, so that runs sampled those that its fault budget
+    /// allows. False in older files, whose runs sampled every basic kind.
     #[serde(default, skip_serializing_if = "is_false")]
     pub as_allowed: bool,
 }
@@ -86,20 +87,20 @@ fn yes() -> bool {
     true
 }
 
-/// The fingerprint of a campaign after one more run.
+/// Extends a campaign's fingerprint with that of one more run.
 pub(super) fn chained(so_far: u64, run: u64) -> u64 {
     (so_far ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
 impl Books {
-    /// Virtual time, over all runs.
+    /// Returns the total virtual time.
     pub(in crate::simulate) fn lasted(&self) -> Span {
         Span::micros(self.virtual_micros)
     }
 }
 
-/// What a campaign has come to so far, its fingerprints as numbers. Those in its books are not kept up, nor are the
-/// failures there.
+/// The running totals of a campaign. The fingerprints and failures in `books` are not kept up to
+/// date: they live in the fields below and in `Kinds`.
 pub(in crate::simulate) struct SoFar {
     pub(in crate::simulate) books: Books,
     pub(in crate::simulate) digest: u64,
@@ -107,7 +108,7 @@ pub(in crate::simulate) struct SoFar {
 }
 
 impl SoFar {
-    /// No run yet.
+    /// Returns the totals before the first run.
     pub(in crate::simulate) fn none(scenario: &AnyScenario) -> SoFar {
         let counts = vec![0; scenario.storm.counts.len()];
         let books = Books {
@@ -120,7 +121,7 @@ impl SoFar {
         SoFar { books, digest: 0, first_digest: 0 }
     }
 
-    /// Everything that was added up so far.
+    /// Returns the state to save.
     pub(in crate::simulate) fn books(&self, kinds: &Kinds<'_>) -> Books {
         Books {
             digest: format!("{:016x}", self.digest),
@@ -130,7 +131,7 @@ impl SoFar {
         }
     }
 
-    /// The same as a result that says this, without its failures.
+    /// Converts the totals to a result without failures.
     pub(in crate::simulate) fn simulation(
         self,
         scenario: &AnyScenario,
@@ -165,12 +166,12 @@ impl SoFar {
         }
     }
 
-    /// Goes on from where these books end. The first run and those that failed are made again, to
-    /// see whether they are what they were. Returns the reason if that was interrupted: no run may be
-    /// added then.
+    /// Resumes from a saved state. The first run and the kept failing runs are repeated to detect a
+    /// changed model. If that is interrupted, returns the reason, and no run may be added.
     ///
     /// # Errors
-    /// A sentence when they are not of such a campaign.
+    ///
+    /// The state belongs to another campaign, or the model has changed.
     pub(in crate::simulate) fn go_on(
         &mut self,
         books: &Books,
@@ -221,10 +222,11 @@ impl SoFar {
         }
     }
 
-    /// Takes over what the books say but their goals, whose names are the scenario's.
+    /// Adopts a saved state, except for its goals, whose names come from the scenario.
     ///
     /// # Errors
-    /// A sentence when they contradict themselves, or are of other runs.
+    ///
+    /// The state is inconsistent, or covers other runs.
     pub(super) fn take(&mut self, books: &Books, campaign: &Campaign) -> Result<(), String> {
         let end =
             campaign.first.checked_add(books.runs).ok_or("it has more runs than there are")?;
@@ -254,8 +256,8 @@ impl SoFar {
     }
 }
 
-/// What a campaign had come to by its books alone, where it cannot go on, and `why` that is: no run is made. The
-/// invariants were those of that time, so that nothing is said of today's model.
+/// Returns the result recorded in a saved campaign that cannot be resumed, for the reason `why`. No
+/// run is executed, so the result says nothing about the current model.
 pub(crate) fn as_it_stood(
     scenario: &AnyScenario,
     campaign: &Campaign,

@@ -1,5 +1,4 @@
-//! How the runs of a campaign are chosen, and the loop that makes them: one for those that are drawn
-//! blindly and those that are guided.
+//! The main loop of a campaign, shared by unguided and guided campaigns.
 
 use std::time::Duration;
 
@@ -16,42 +15,43 @@ use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::Listener;
 use crate::words;
 
-/// How the runs of a campaign are chosen, and what is noted of them beside what is added up.
+/// A strategy that chooses the runs of a campaign and observes their results.
 pub(in crate::simulate) trait Choosing {
-    /// What the runs of a batch come from.
+    /// The source of a batch's runs.
     type Source: Source;
-    /// What is heard of each of them.
+    /// What the strategy collects during each run.
     type Heard: Send;
-    /// Whether its runs are known by their numbers, so that it can be gone on with from its books.
+    /// Whether run numbers determine the runs, so that the campaign can be saved and resumed.
     const KEEPS_BOOKS: bool;
 
-    /// The next runs, so many at most: what they come from, the number of the first there, and how
-    /// many they are. `made` have been made.
+    /// Returns the source, first number and count of the next batch of at most `many` runs. `made`
+    /// is the number of runs so far.
     ///
     /// # Errors
-    /// A sentence when there are no more.
+    ///
+    /// There are no more runs.
     fn next(&mut self, made: u64, many: u64) -> Result<(Self::Source, u64, u64), String>;
 
-    /// Nothing heard yet of a run in a cluster of so many nodes.
+    /// Returns an empty collector for a run with `nodes` nodes.
     fn begins(nodes: usize) -> Self::Heard;
 
-    /// Who listens to it, if anybody does.
+    /// Returns the run's listener, if any.
     fn listener(heard: &mut Self::Heard) -> Option<&mut dyn Listener>;
 
-    /// Notes a run.
+    /// Records a finished run.
     fn note(&mut self, from: &Self::Source, run: u64, outcome: &Outcome, heard: Self::Heard);
 
-    /// Notes that a run is the first that failed in its way.
+    /// Records the first failing run of a kind.
     fn failed(&mut self, from: &Self::Source, run: u64, violation: &Violation);
 
-    /// How many different things runs have shown, if that is counted.
+    /// Returns the number of distinct features seen, if the strategy counts them.
     fn shown(&self) -> Option<u64>;
 }
 
-/// Runs are chosen by their numbers alone.
+/// The unguided strategy: a run depends only on its number.
 pub(in crate::simulate) struct Blindly<'a> {
     pub(in crate::simulate) storms: &'a Storms,
-    /// The number of the first.
+    /// The number of the first run.
     pub(in crate::simulate) first: u64,
     /// Receives the fingerprint of each run, in order.
     pub(in crate::simulate) on_digest: &'a mut dyn FnMut(u64),
@@ -88,7 +88,7 @@ impl<'a> Choosing for Blindly<'a> {
 }
 
 impl SoFar {
-    /// Makes the runs of a campaign, until it is over or something ends it: what, if something did.
+    /// Executes runs until the campaign is over. Returns the reason if it stopped early.
     pub(in crate::simulate) fn make<C: Choosing>(
         &mut self,
         ready: &PreparedScenario<'_>,
@@ -99,7 +99,7 @@ impl SoFar {
     ) -> Option<String> {
         let (mut stopped, interrupt) = (None, observer.interrupt(Duration::ZERO));
         while stopped.is_none() && !campaign.is_over(&self.books) {
-            // Gone on with, it may have had enough already.
+            // A resumed campaign may already be done.
             if campaign.until == Until::Enough && self.books.runs > 0 && observer.enough() {
                 break;
             }
@@ -147,7 +147,7 @@ impl SoFar {
         stopped
     }
 
-    /// What a campaign comes to that has ended.
+    /// Returns the result of a finished campaign.
     pub(in crate::simulate) fn close(
         mut self,
         scenario: &AnyScenario,
@@ -181,7 +181,7 @@ impl SoFar {
                 boundary.sentence
             ));
         }
-        // Among hard storms some leave no majority for long.
+        // Tolerate a few such runs: severe faults can leave no majority for a long time.
         if books.unserved * 5 <= books.runs {
             books.one_unserved = None;
         } else {

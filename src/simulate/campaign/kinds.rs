@@ -1,5 +1,4 @@
-//! Which failures are of one kind, so that several different ones are kept and not the same one
-//! again and again.
+//! Groups failures by kind, so that a campaign keeps distinct ones.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,28 +12,28 @@ use crate::system::untyped::AnyScenario;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Kept {
-    /// Its number.
+    /// The run number.
     #[serde(with = "exact")]
     pub run: u64,
-    /// The invariant that does not hold.
+    /// The violated invariant.
     pub invariant: String,
-    /// Why.
+    /// Why it does not hold.
     pub reason: String,
-    /// How many failing runs are of its kind, itself among them.
+    /// The number of failing runs of this kind, including this one.
     pub alike: u64,
 }
 
 impl Kept {
-    /// What it found.
+    /// Returns the violation.
     pub(in crate::simulate) fn violation(&self) -> Violation {
         Violation { invariant: self.invariant.clone(), reason: self.reason.clone() }
     }
 }
 
-/// The kinds of failure that a campaign has seen, up to so many.
+/// The kinds of failure that a campaign has seen, up to a limit.
 ///
-/// Two failures are of one kind where the same invariant breaks and the reasons differ in nothing but
-/// numbers, the names of nodes, and what stands in brackets.
+/// Two failures are of one kind if they violate the same invariant and their reasons differ only in
+/// numbers, node names and bracketed text.
 pub(in crate::simulate) struct Kinds<'a> {
     scenario: &'a AnyScenario,
     most: usize,
@@ -44,12 +43,12 @@ pub(in crate::simulate) struct Kinds<'a> {
 }
 
 impl Kinds<'_> {
-    /// No failure yet.
+    /// Creates an empty set that keeps at most `most` kinds.
     pub(in crate::simulate) fn none(scenario: &AnyScenario, most: usize) -> Kinds<'_> {
         Kinds { scenario, most: most.max(1), known: Vec::new(), kept: Vec::new() }
     }
 
-    /// Those that were kept before.
+    /// Restores the kinds of a saved campaign.
     pub(in crate::simulate) fn go_on(&mut self, kept: &[Kept]) {
         for one in kept {
             self.known.push(self.kind(&one.violation()));
@@ -57,8 +56,8 @@ impl Kinds<'_> {
         }
     }
 
-    /// Notes that `alike` runs failed in one way, `run` first. Whether that one is kept: it is the first
-    /// of its kind.
+    /// Records `alike` failing runs of one kind, of which `run` is the first. Returns whether it
+    /// was kept as a new kind.
     pub(in crate::simulate) fn note(
         &mut self,
         run: u64,
@@ -86,8 +85,8 @@ impl Kinds<'_> {
     }
 }
 
-/// A reason without its values: each number and each name of a node is a `#`, several in a row are one,
-/// and what stands in brackets is left out.
+/// Normalizes a reason: numbers and node names become `#`, lists of them collapse to one, and
+/// bracketed text is removed.
 pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
     let is_sign = |letter: char| !letter.is_alphanumeric() && letter != '_';
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();

@@ -1,10 +1,9 @@
-//! Many runs, on all cores, with the same result for any number of threads.
+//! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
-//! - `choosing` is how runs are chosen, and the loop that makes them; `guide` chooses by what earlier
-//!   ones showed;
-//! - `books` are what a campaign came to, to go on from; `kinds` says which failures are alike;
-//! - `shards` divides a campaign among machines;
-//! - `rerun` is a run that is kept to be made again; `twice` makes each run twice, and compares them.
+//! - `choosing` is the main loop, and `guide` adds coverage guidance.
+//! - `totals` holds the results and saved state, and `kinds` groups failures.
+//! - `shards` divides a campaign among machines.
+//! - `rerun` is a saved run, and `twice` checks determinism.
 
 pub(crate) mod books;
 pub(crate) mod choosing;
@@ -46,51 +45,50 @@ use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
 use crate::words::many;
 
-/// Which runs to make.
+/// The settings of a campaign: a series of simulated runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Campaign {
-    /// How many, if `until` says so.
+    /// The number of runs, if `until` is [`Until::Runs`].
     pub runs: u64,
-    /// What ends it.
+    /// When the campaign ends.
     pub until: Until,
-    /// The seed they all draw from.
+    /// The random seed.
     pub seed: u64,
-    /// The number of the first.
+    /// The number of the first run.
     pub first: u64,
-    /// How many threads share the work; it changes nothing but the time.
+    /// The number of threads. It does not affect the result.
     pub threads: usize,
-    /// Go on after a failing run, to count how many there are.
+    /// Whether to continue after a failing run, to count all failures.
     pub keep_going: bool,
-    /// How many different failures are kept, each by its first run; at least one is.
+    /// How many kinds of failure to keep the first run of. At least one is kept.
     pub keeps: usize,
-    /// Look for violations of this invariant only. A handler that panics ends it all the same.
+    /// If set, the only invariant that is checked. A panic in a handler is still a failure.
     pub only: Option<String>,
-    /// Make every run twice and compare them: where they differ, a handler depends on something
-    /// beside its arguments, and that is a violation. Without it only failing runs are made again.
+    /// Whether to execute every run twice and report any difference as a violation of determinism.
+    /// Otherwise only failing runs are repeated.
     pub twice: bool,
     /// Where the runs' plans come from.
     pub plans: Plans,
-    /// The books of an earlier part of the same campaign, to go on from: its runs are not made again.
-    /// A guided campaign has none, for its corpus is what it goes on from.
+    /// The saved state to resume from. Its runs are not executed again. A guided campaign resumes
+    /// from its corpus instead.
     pub from: Option<Box<Books>>,
-    /// Whether and how runs are made from earlier ones that showed something rare.
+    /// The settings for coverage guidance, if it is enabled.
     pub guided: Option<Guidance>,
 }
 
-/// What ends a campaign, if no failure does.
+/// When a campaign ends, unless a failure ends it first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Until {
-    /// It has made as many runs as asked.
+    /// After [`Campaign::runs`] runs.
     Runs,
-    /// Its runs have lasted that long in virtual time, all together: it ends with the first run, in
-    /// order, at which they have.
+    /// After the first run at which the total virtual time reaches this duration.
     Lasted(Span),
-    /// Its observer has enough ([`Observer::enough`]).
+    /// When [`Observer::enough`] returns true.
     Enough,
 }
 
 impl Campaign {
-    /// That many runs from that seed, on one thread, to the first failure.
+    /// Creates a single-threaded campaign of `runs` runs that stops at the first failure.
     pub fn new(runs: u64, seed: u64) -> Campaign {
         Campaign {
             runs,
@@ -108,7 +106,7 @@ impl Campaign {
         }
     }
 
-    /// Checks that it fits the scenario, and prepares what all its runs share.
+    /// Validates the campaign against the scenario, and prepares what its runs share.
     fn prepare<'a>(
         &self,
         scenario: &'a AnyScenario,
@@ -119,7 +117,7 @@ impl Campaign {
         Ok((PreparedScenario::of(scenario), storms))
     }
 
-    /// The number behind that of its last run, if that is known beforehand.
+    /// Returns one past the last run number, or `u64::MAX` if that is not known in advance.
     pub(in crate::simulate) fn end(&self) -> u64 {
         match self.until {
             Until::Runs => self.first.saturating_add(self.runs),
@@ -127,7 +125,7 @@ impl Campaign {
         }
     }
 
-    /// Whether a campaign that has come so far is over by itself.
+    /// Returns whether the campaign is over after these runs.
     pub(in crate::simulate) fn is_over(&self, so_far: &Books) -> bool {
         let failed = so_far.failures > 0 && !self.keep_going;
         let lasted = matches!(self.until, Until::Lasted(asked) if so_far.lasted() >= asked);
@@ -144,73 +142,72 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub evidence: Evidence,
     /// The first failing run.
     pub failure: Option<Failure<P>>,
-    /// The first failing run of each other kind, as many as are kept.
+    /// The first failing run of each other kind, up to [`Campaign::keeps`] in all.
     pub others: Vec<Failure<P>>,
-    /// How many runs were made.
+    /// The number of runs executed.
     pub runs: u64,
-    /// How many of them failed.
+    /// The number of runs that failed.
     pub failures: u64,
-    /// How many took so many steps that they were cut short.
+    /// The number of runs truncated at the step limit.
     pub cut_short: u64,
-    /// How many ended at the scenario's boundary.
+    /// The number of runs that ended at the scenario's state constraint.
     pub at_boundary: u64,
-    /// How often nothing was on its way to a live node, over all runs.
+    /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
-    /// Whether that was ever so after a message had arrived.
+    /// Whether the system was ever quiescent after a delivery.
     pub came_to_rest: bool,
-    /// The monitors that noted nothing in any run, by their places among the history invariants.
+    /// The monitors whose state never changed in any run, as indices into the history invariants.
     pub unmoved: Vec<usize>,
-    /// What may not have been put to the test, in words: invariants that seem to have had nothing to
-    /// look at.
+    /// Notes on what may not have been tested, such as invariants that had nothing to check.
     pub untested: Vec<String>,
-    /// How often it was asked whether the protocol settles, over all runs.
+    /// How often convergence was checked.
     pub asked_to_settle: u64,
-    /// In how many runs clients were hardly ever answered.
+    /// The number of runs in which clients were almost never answered.
     pub unserved: u64,
-    /// One of these runs, by how many came before it.
+    /// One such run, as an offset from the first run.
     pub(crate) one_unserved: Option<u64>,
-    /// How often each kind of thing happened, over all runs.
+    /// Counts of steps, messages and faults over all runs.
     pub tally: Tally,
     /// Each goal in the scenario's order, with the number of runs that reached it.
     pub goals: Vec<(&'static str, u64)>,
-    /// Each marked line: in how many runs it ran, and how often in all.
+    /// For each marked line, the number of runs that executed it and the total count.
     pub marks: BTreeMap<String, (u64, u64)>,
-    /// What clients saw, over all runs.
+    /// Client metrics over all runs.
     pub measures: Measures,
     /// Virtual time, over all runs.
     pub lasted: Span,
     /// A fingerprint of everything that happened in all runs.
     pub digest: u64,
-    /// What guidance did, in a guided campaign.
+    /// Statistics of the guidance, if the campaign was guided.
     pub guided: Option<Guided>,
 }
 
 /// A run that failed.
 #[derive(Clone, Debug)]
 pub struct Failure<P: Protocol = AnyProtocol> {
-    /// The seed of its campaign.
+    /// The campaign's seed.
     pub seed: u64,
-    /// Its number in it.
+    /// The run number.
     pub run: u64,
-    /// What it drew.
+    /// The run's plan.
     pub plan: Plan,
     /// The invariant that does not hold, and why.
     pub violation: Violation,
-    /// Every step up to there, as `World` takes them. Empty if recording them was interrupted.
+    /// The steps up to the violation. Empty if recording them was interrupted.
     pub trace: Vec<Step<P>>,
     /// Whether replaying the steps breaks the invariant.
     pub replays: bool,
-    /// Whether it is the run as a whole that fails: all its steps replay, none breaks anything, and
-    /// no progress is made in time.
+    /// Whether the failure is a lack of progress: all steps replay and none violates an invariant,
+    /// but the progress goal is not reached in time.
     pub stalls: bool,
-    /// How many failing runs of the campaign are of its kind, itself among them.
+    /// The number of failing runs of this kind in the campaign, including this one.
     pub alike: u64,
 }
 
-/// How many runs are shared out at a time. The result of a campaign does not depend on it.
+/// The number of runs distributed to the threads at a time.
 pub(in crate::simulate) const BATCH: u64 = 32;
 
-/// What a run is made of: its plan, and the seed and number that all else is drawn from.
+/// The inputs of a run: its plan, and the seed and number of its random streams.
 #[derive(Clone)]
 pub(in crate::simulate) struct Planned {
     pub(in crate::simulate) seed: u64,
@@ -220,7 +217,7 @@ pub(in crate::simulate) struct Planned {
 
 /// Where the runs of a campaign come from.
 pub(in crate::simulate) trait Source: Sync {
-    /// What the run with that number is made of.
+    /// Returns the inputs of run `run`.
     fn planned(&self, campaign: &Campaign, run: u64) -> Planned;
 }
 
@@ -237,7 +234,7 @@ impl<S: Source> Source for &S {
     }
 }
 
-/// Makes many runs of a scenario; see [`simulate`](crate::simulate::simulate).
+/// Implements [`simulate`](crate::simulate::simulate).
 pub(in crate::simulate) fn simulate(
     scenario: &AnyScenario,
     campaign: &Campaign,
@@ -275,8 +272,8 @@ pub(in crate::simulate) fn simulate(
     Ok(so_far.close(scenario, campaign, failures, &kinds, stopped))
 }
 
-/// What a campaign came to whose runs drew every plain kind of fault, for its scenario names none. It
-/// is told as it was, and not gone on with: further runs would draw something else.
+/// Reports a campaign saved by an older release, which sampled every basic fault kind if the
+/// scenario named none. It cannot be extended, because new runs would sample differently.
 fn look_back(
     scenario: &AnyScenario,
     (campaign, books): (&Campaign, &Books),
@@ -295,12 +292,12 @@ fn look_back(
     simulate(&then, campaign, observer)
 }
 
-/// One run; see [`run`](crate::simulate::run()).
+/// Implements [`run`](crate::simulate::run()).
 pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -> Outcome {
     PreparedScenario::of(scenario).run(plan, (seed, 0), None)
 }
 
-/// One run, recorded; see [`record`](crate::simulate::record).
+/// Implements [`record`](crate::simulate::record).
 pub(in crate::simulate) fn record(
     scenario: &AnyScenario,
     plan: &Plan,
@@ -312,12 +309,12 @@ pub(in crate::simulate) fn record(
     (outcome, journal.steps)
 }
 
-/// The plan that run number `run` of a campaign from that seed draws.
+/// Returns the plan that run number `run` of a campaign with `seed` samples.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
     Storms::of(scenario).draw(&mut stream(seed, run, Purpose::Plan))
 }
 
-/// Makes the run with that number.
+/// Executes run number `run`.
 pub(in crate::simulate) fn one(
     ready: &PreparedScenario<'_>,
     source: &impl Source,
@@ -331,14 +328,14 @@ pub(in crate::simulate) fn one(
     (planned, outcome)
 }
 
-/// A run's number, its outcome, and what its listener heard.
+/// A run's number, its outcome, and what its listener collected.
 type FinishedRun<H> = (u64, Outcome, H);
 
-/// Makes the runs `first..first + many`, on as many threads as asked, and returns them in order, each
-/// with what its listener heard. Those behind a failing one are left out where that ends the campaign.
+/// Executes the runs `first..first + many` in parallel and returns them in order. Runs after a
+/// failure that ends the campaign may be omitted.
 ///
-/// If a run is interrupted, returns only the runs before it, and the reason. The result is therefore
-/// always a prefix of the uninterrupted result.
+/// If a run is interrupted, returns only the runs before it, and the reason. The result is
+/// therefore always a prefix of the uninterrupted result.
 pub(in crate::simulate) fn run_batch<C: Choosing>(
     ready: &PreparedScenario<'_>,
     source: &C::Source,
@@ -403,7 +400,7 @@ pub(in crate::simulate) fn record_failure(
     })
 }
 
-/// Makes a failing run again, recorded, and follows its record strictly on `World`.
+/// Repeats a failing run to record it, and confirms the trace by a strict replay.
 fn recorded(
     ready: &PreparedScenario<'_>,
     Planned { seed, run, plan }: Planned,
@@ -423,7 +420,7 @@ fn recorded(
             failed.invariant, failed.reason
         )),
         Some(violation) if scenario.progress_named(&violation.invariant).is_some() => {
-            // It breaks at no step, and may be long: nobody watches.
+            // No step violates anything and the trace may be long, so replay it without invariants.
             match follow_all(&unwatched(scenario), &trace) {
                 Ok(there) if there.panicked.is_none() => {
                     stalls = true;
@@ -443,7 +440,7 @@ fn recorded(
             let broke = format!("run {run} of seed {seed} broke `{invariant}` ({reason})");
             let violation = Violation { invariant, reason };
             match replay(&sought(scenario, &violation), &trace, Some(&violation.invariant)) {
-                // `World` looks at recorded ticks one by one, and may see it earlier.
+                // A replay checks after every clock tick, and may find the violation earlier.
                 Replay::Breaks { steps, violation } => {
                     trace.truncate(steps);
                     replays = true;
@@ -460,7 +457,7 @@ fn recorded(
         }
     };
     if violation.invariant == DETERMINISTIC {
-        // Whoever asks each handler twice finds the first that is no function.
+        // This replay calls each handler twice, and so finds the first nondeterministic one.
         match replay(&unwatched(scenario), &trace, Some(DETERMINISTIC)) {
             Replay::Breaks { steps, violation: found } if found.invariant == DETERMINISTIC => {
                 trace.truncate(steps);
@@ -473,8 +470,8 @@ fn recorded(
     Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
 }
 
-/// The scenario as it is replayed for a violation. Runs ask no goal twice that was reached, and replays
-/// do: there it may panic, which is another matter.
+/// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that
+/// were already reached. They are removed so that they cannot cause an unrelated panic.
 fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnyScenario> {
     match violation.invariant == NO_PANIC {
         true => Cow::Borrowed(scenario),
@@ -483,7 +480,7 @@ fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnySc
 }
 
 impl SoFar {
-    /// Adds another run.
+    /// Adds a run to the totals.
     pub(in crate::simulate) fn add(&mut self, outcome: &Outcome) {
         let books = &mut self.books;
         if books.runs == 0 {
@@ -516,7 +513,8 @@ impl SoFar {
         self.digest = chained(self.digest, outcome.digest);
     }
 
-    /// Returns what the first failing run broke, if one failed, and what all runs covered and left out.
+    /// Returns the evidence for a verdict: the first violation, and what the runs covered and
+    /// omitted.
     pub(in crate::simulate) fn judge(
         &self,
         scenario: &AnyScenario,
@@ -590,7 +588,7 @@ impl<P: Protocol> Failure<P> {
 }
 
 impl<P: Protocol> Simulation<P> {
-    /// The same, with its steps in the words of another protocol.
+    /// Converts the steps to another protocol type.
     pub(crate) fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Simulation<Q> {
         Simulation {
             verdict: self.verdict,

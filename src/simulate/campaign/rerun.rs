@@ -1,5 +1,4 @@
-//! A run that can be made again, for itself: what is kept of one that fails at no step, but fails to
-//! make progress in its time.
+//! A saved run, for failures that no single step causes: progress is not made in time.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,38 +13,38 @@ use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::words::many;
 
-/// Everything that a run is made of but its scenario.
+/// The inputs that, with a scenario, reproduce a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rerun {
-    /// The seed of all that its plan leaves open,
+    /// The random seed.
     #[serde(with = "exact")]
     pub seed: u64,
-    /// and the number with it.
+    /// The run number.
     #[serde(with = "exact")]
     pub run: u64,
     /// Its network, clocks, workload and faults.
     pub plan: Plan,
-    /// How many steps it takes.
+    /// The number of steps.
     pub steps: u64,
-    /// What becomes of it if it is waited for longer.
+    /// The outcome with a longer timeout.
     pub later: Later,
 }
 
-/// What becomes of a run that makes no progress in its time, in ten times as long.
+/// The outcome of a run that missed its progress goal, when it is given ten times the timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Later {
-    /// It makes none in that time either.
+    /// It still makes no progress.
     Stuck,
-    /// It makes progress: it was but slow.
+    /// It makes progress, so it was only slow.
     Slow,
-    /// It ends otherwise: a handler panics, it takes too many steps, or it is interrupted.
+    /// It ends for another reason, such as a panic, the step limit or an interrupt.
     Unknown,
 }
 
 impl Later {
-    /// In a sentence: `stuck: in ten times as long it does not come about either`.
+    /// Returns a description, such as `stuck: no progress, even with ten times the timeout`.
     pub fn in_words(self) -> &'static str {
         match self {
             Later::Stuck => "stuck: in ten times as long it does not come about either",
@@ -55,15 +54,14 @@ impl Later {
     }
 }
 
-/// How many times as long a run is waited for, to see what becomes of it.
+/// The factor by which the timeout is extended to distinguish stuck runs from slow ones.
 const PATIENCE: u64 = 10;
 
 impl Rerun {
     /// How many random streams [`Rerun::still_failing`] tries.
     pub(crate) const REPETITIONS: u64 = 100;
 
-    /// The run with that plan, if it fails to make that progress. What would become of it later is
-    /// left open.
+    /// Executes `plan` and returns the run if it misses `goal`. `later` is left unknown.
     pub(crate) fn failing(
         scenario: &AnyScenario,
         plan: &Plan,
@@ -78,7 +76,7 @@ impl Rerun {
         Some((rerun, violation))
     }
 
-    /// What becomes of it in ten times as long.
+    /// Returns the outcome with ten times the timeout.
     pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> Later {
         let mut patient = scenario.clone();
         patient.storm.healed = scenario.storm.healed * PATIENCE;
@@ -91,7 +89,8 @@ impl Rerun {
         }
     }
 
-    /// Makes it again: it fails to make that progress, or it makes it, or it ends in another way.
+    /// Repeats the run, and reports whether it misses `goal`, reaches it, or ends for another
+    /// reason.
     pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replay {
         let (outcome, journal) = self.count(scenario, goal);
         let steps = journal.many as usize;
@@ -115,7 +114,7 @@ impl Rerun {
         }
     }
 
-    /// The first of a hundred runs with its plan that fails to make that progress, if one does.
+    /// Tries the plan with other random streams, and returns the first run that misses `goal`.
     pub(crate) fn still_failing(
         &self,
         scenario: &AnyScenario,
@@ -125,13 +124,13 @@ impl Rerun {
             .find_map(|run| Rerun::failing(scenario, &self.plan, (self.seed, run), goal))
     }
 
-    /// Makes it again, and notes how many steps it takes, and the last.
+    /// Repeats the run, recording only the number of steps and the last one.
     fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let (streams, only) = ((self.seed, self.run), Some(goal));
         PreparedScenario::of(scenario).recorded(&self.plan, streams, only, RecordLevel::Last, None)
     }
 
-    /// Makes it again, with every step it takes, until that goal is not met in its time.
+    /// Repeats the run and records every step.
     pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Vec<AnyStep>) {
         record(scenario, &self.plan, (self.seed, self.run), Some(goal))
     }

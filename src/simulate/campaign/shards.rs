@@ -1,8 +1,8 @@
-//! A campaign in shards: each machine makes a range of the runs, and their books add up to those of
+//! Sharded campaigns: each machine executes a range of runs, and the merged results equal those of
 //! one machine.
 //!
-//! Two things in the books are no sums. The fingerprint is a chain over the runs, so a shard hands out
-//! the fingerprint of each. The kept failures are the first kinds of the whole campaign, which a shard
+//! Two results are not sums. The fingerprint is a chain over the runs, so a shard reports the
+//! fingerprint of each. The kept failures are the first kinds in the whole campaign, which a shard
 //! cannot know, so it keeps every kind.
 
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
 use crate::system::untyped::AnyScenario;
 
-/// Makes the runs that a shard's books lack. Returns the books, and why the observer ended it, if it did.
+/// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
 pub(crate) fn run(
     scenario: &AnyScenario,
     shard: &Campaign,
@@ -39,7 +39,7 @@ pub(crate) fn run(
     Ok((so_far.books(&kinds), stopped))
 }
 
-/// The books of a campaign, with the shard added that begins where they end.
+/// Returns a campaign's state with the next shard appended.
 pub(crate) fn append(
     scenario: &AnyScenario,
     campaign: &Campaign,
@@ -86,7 +86,7 @@ fn prepare<'a>(
 impl Books {
     /// Adds the counts of the runs that follow.
     fn add(&mut self, later: &Books) {
-        // Every field is named, so that the compiler asks for a new one.
+        // Destructure exhaustively, so that a new field is a compile error here.
         let Books {
             runs,
             failures,

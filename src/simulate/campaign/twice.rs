@@ -1,4 +1,4 @@
-//! Runs that are made twice: all that comes to nodes, and all that they say, must be the same.
+//! Checks determinism: executes a run twice and compares all inputs and outputs of handlers.
 
 use std::hash::Hasher;
 
@@ -12,7 +12,7 @@ use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, HandlerOutput, Hashes, Listener};
 use crate::words::many;
 
-/// A fingerprint of what comes and what is said, with its contents. Somebody else may listen, too.
+/// A listener that hashes the inputs and outputs of handlers, and forwards them to another.
 #[derive(Default)]
 struct Contents<'a> {
     said: FxHasher,
@@ -53,7 +53,7 @@ impl Listener for Contents<'_> {
     }
 }
 
-/// Makes the run with that number twice. It fails where the second one differs.
+/// Executes run number `run` twice. It fails if the executions differ.
 pub(super) fn twice(
     ready: &PreparedScenario<'_>,
     source: &impl Source,
@@ -71,7 +71,7 @@ pub(super) fn twice(
     outcome
 }
 
-/// A run was made twice, and they differ: in their steps, or only in what was said.
+/// Describes how two executions differ: in their steps, or only in their contents.
 fn went_otherwise(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Violation {
     let in_words = |outcome: &Outcome| {
         let Outcome { tally, digest, .. } = outcome;

@@ -1,4 +1,4 @@
-//! How many nodes a storm keeps alive: up, not standing still, and within each other's reach.
+//! Limits faults so that enough nodes stay alive: up, not paused, and connected to each other.
 
 use crate::protocol::NodeId;
 use crate::protocol::time::Span;
@@ -6,11 +6,11 @@ use crate::scenario::storm::Keeps;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::words::many;
 
-/// The nodes that faults fall upon, and how many of them are kept.
+/// A cluster and the number of nodes that must stay alive.
 struct Ground {
     nodes: u8,
     least: u8,
-    /// To whom a message goes first, by where it is and where it goes, where a network relays.
+    /// The next hop by current node and destination, if the plan has a network.
     ways: Option<Vec<Vec<NodeId>>>,
 }
 
@@ -20,7 +20,7 @@ impl Ground {
         Ground { nodes, least: keeps.of(nodes), ways }
     }
 
-    /// Whether enough nodes are alive under faults that are all active.
+    /// Returns whether enough nodes are alive under the `active` faults.
     fn bears(&self, active: &[&Fault]) -> bool {
         let stopped = |node: &NodeId| {
             active.iter().any(|fault| match fault {
@@ -57,8 +57,8 @@ impl Ground {
     }
 }
 
-/// Whether so many of these reach each other. Exact: where one is left out of someone's reach, it is
-/// tried with and without.
+/// Returns whether `among` contains a clique of size `least`. The search is exact: it branches on
+/// the least connected node.
 fn grows(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
     if among.len() < least {
         return false;
@@ -77,7 +77,7 @@ fn grows(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
 }
 
 impl Fault {
-    /// Whether it stops nodes or cuts links.
+    /// Returns whether the fault stops nodes or cuts links.
     fn takes_nodes(&self) -> bool {
         let stops =
             matches!(self, Fault::Crash(_) | Fault::Wipe(_) | Fault::PowerCut(_) | Fault::Pause(_));
@@ -86,8 +86,8 @@ impl Fault {
 }
 
 impl Plan {
-    /// Its faults in the order in which they begin, each with whether enough nodes stay alive with it
-    /// beside those before it. One that leaves too few counts for none after it.
+    /// Returns for each fault, in order, whether enough nodes stay alive when it is added to the
+    /// earlier ones. A rejected fault does not count against later ones.
     fn borne(&self, keeps: Keeps, nodes: u8) -> Vec<bool> {
         let ground = Ground::of(self, keeps, nodes);
         let mut going: Vec<&TimedFault> = Vec::new();
@@ -105,7 +105,7 @@ impl Plan {
         borne
     }
 
-    /// Leaves out each fault with which too few nodes would be alive.
+    /// Removes each fault that would leave too few nodes alive.
     pub(in crate::simulate) fn keeping(mut self, keeps: Keeps, nodes: u8) -> Plan {
         if keeps != Keeps::Nothing {
             let mut borne = self.borne(keeps, nodes).into_iter();
@@ -114,7 +114,7 @@ impl Plan {
         self
     }
 
-    /// The first fault with which too few nodes would be alive, and why.
+    /// Returns the first fault that would leave too few nodes alive, with an error message.
     pub(in crate::simulate) fn takes_too_many(
         &self,
         keeps: Keeps,

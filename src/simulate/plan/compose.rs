@@ -1,4 +1,4 @@
-//! Plans written by hand: faults added one by one, and faults made of several.
+//! Builders for hand-written plans and compound faults.
 
 use crate::protocol::NodeId;
 use crate::protocol::time::{Span, Units};
@@ -7,8 +7,8 @@ use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
 impl Fault {
-    /// The largest minority of a cluster of that many nodes is cut off: so many nodes from `first`
-    /// on, around the cluster.
+    /// Returns a partition that cuts off a largest minority of `nodes` nodes, starting at `first`
+    /// and wrapping around.
     pub fn minority(nodes: u8, first: NodeId) -> Fault {
         let side = |next: u8| {
             NodeId(((u16::from(first.0) + u16::from(next)) % u16::from(nodes.max(1))) as u8)
@@ -16,8 +16,8 @@ impl Fault {
         Fault::Split((0..nodes.saturating_sub(1) / 2).map(side).collect())
     }
 
-    /// The nodes stand in a circle, and each reaches just so many neighbours that it sees a
-    /// majority, and no two the same one. It takes at least 4 nodes; of fewer each reaches all.
+    /// Returns a partition in which the nodes form a ring, and each reaches just enough neighbours
+    /// to see a majority. No two see the same one. With fewer than 4 nodes, no link is cut.
     pub fn ring_of_majorities(circle: Vec<NodeId>) -> Fault {
         let reach = (circle.len() / 2).div_ceil(2) as u8;
         Fault::Circle { nodes: circle, reach }
@@ -25,8 +25,8 @@ impl Fault {
 }
 
 impl Plan {
-    /// A plan in which nothing goes wrong: messages take a millisecond, three clients ask every 200
-    /// milliseconds on average and give up nothing.
+    /// Returns a plan without faults. Messages take a millisecond, and three clients send a request
+    /// every 200 milliseconds on average and never give up.
     pub fn calm(stormy: Span) -> Plan {
         Plan {
             stormy,
@@ -40,19 +40,19 @@ impl Plan {
         }
     }
 
-    /// Adds faults, and keeps all in the order in which they begin.
+    /// Adds faults, keeping them sorted by start time.
     pub fn with(mut self, faults: impl IntoIterator<Item = TimedFault>) -> Plan {
         self.faults.extend(faults);
         self.faults.sort_by_key(|timed| timed.at);
         self
     }
 
-    /// Adds a fault that begins at that moment and lasts that long.
+    /// Adds a fault that begins at `at` and lasts for `lasts`.
     pub fn fault(self, at: Span, lasts: Span, fault: Fault) -> Plan {
         self.with([TimedFault { at, lasts, fault }])
     }
 
-    /// What it has in store for the first so many nodes alone.
+    /// Returns the plan restricted to the first `nodes` nodes.
     pub(crate) fn among(&self, nodes: usize) -> Plan {
         let there = |named: &[NodeId]| named.iter().all(|node| node.index() < nodes);
         let mut plan = self.clone();
@@ -62,7 +62,7 @@ impl Plan {
         plan
     }
 
-    /// All faults that much earlier, but none before the beginning.
+    /// Returns the plan with all faults moved earlier by `by`, but not before time zero.
     pub(crate) fn earlier(&self, by: Span) -> Plan {
         let mut plan = self.clone();
         for timed in &mut plan.faults {
@@ -71,28 +71,27 @@ impl Plan {
         plan
     }
 
-    /// Adds links that flap: from that moment on a partition comes, lasts `down`, heals for `up`,
-    /// and comes again, so many times in all.
+    /// Adds a flapping partition: starting at `at`, it lasts for `down` and heals for `up`, `times`
+    /// times.
     pub fn flapping(self, at: Span, partition: Fault, [down, up]: [Span; 2], times: u32) -> Plan {
         let first = TimedFault { at, lasts: down, fault: partition };
         self.with(first.again(times, down + up))
     }
 
-    /// Adds a crash loop: from that moment on a node is down for `down`, up for `up`, and down
-    /// again, so many times in all.
+    /// Adds a crash loop: starting at `at`, the node is down for `down` and up for `up`, `times`
+    /// times.
     pub fn crash_loop(self, at: Span, node: NodeId, [down, up]: [Span; 2], times: u32) -> Plan {
         let first = TimedFault { at, lasts: down, fault: Fault::Crash(node) };
         self.with(first.again(times, down + up))
     }
 
-    /// Adds a crash of all these nodes at once; they come back together.
+    /// Adds a simultaneous crash of `nodes`, which restart together after `down`.
     pub fn crash_of_all(self, at: Span, nodes: &[NodeId], down: Span) -> Plan {
         let crash = |node: &NodeId| TimedFault { at, lasts: down, fault: Fault::Crash(*node) };
         self.with(nodes.iter().map(crash))
     }
 
-    /// Adds a rolling restart: these nodes crash one after another, at that distance from each
-    /// other, and each is down for `down`.
+    /// Adds a rolling restart: the nodes crash in turn at intervals of `every`, each for `down`.
     pub fn rolling_restart(self, at: Span, nodes: &[NodeId], down: Span, every: Span) -> Plan {
         let crash = |(turn, node): (u64, &NodeId)| TimedFault {
             at: at + every * turn,
@@ -102,14 +101,14 @@ impl Plan {
         self.with((0..).zip(nodes).map(crash))
     }
 
-    /// Adds a step of a clock: at that moment it is set by that many microseconds, and stays so.
+    /// Adds a permanent clock step of `by` microseconds.
     pub fn clock_step(self, at: Span, node: NodeId, by: i64) -> Plan {
         self.fault(at, Span::ZERO, Fault::Smear { node, by })
     }
 }
 
 impl TimedFault {
-    /// The fault so many times in all, at that distance from begin to begin.
+    /// Returns `times` copies of the fault, starting at intervals of `every`.
     pub fn again(self, times: u32, every: Span) -> Vec<TimedFault> {
         let later =
             |turn: u32| TimedFault { at: self.at + every * u64::from(turn), ..self.clone() };

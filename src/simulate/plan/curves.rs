@@ -1,15 +1,15 @@
-//! The normal distribution and the exponential function in whole numbers: what the longer tails of
-//! [`Latency`](crate::simulate::Latency) are drawn with, the same to the bit on every machine.
+//! Fixed-point normal and exponential functions, so that [`Latency`](crate::simulate::Latency)
+//! samples are identical on every machine.
 
 use rand::rand_core::Rng;
 
 use crate::random::minus_ln;
 
-/// A draw of the standard normal distribution, in units of `2^-32`.
+/// Samples the standard normal distribution, in units of `2^-32`.
 ///
-/// Marsaglia's polar method: of points in a square those inside the circle are taken; with `s` the
-/// square of a point's distance, `x sqrt(-2 ln s / s)` is normally distributed. The logarithm comes
-/// from a table, the root is a whole number's.
+/// This is Marsaglia's polar method: for a uniform point in the unit circle with squared radius
+/// `s`, `x sqrt(-2 ln s / s)` is normally distributed. It uses a logarithm table and an integer
+/// square root.
 pub(in crate::simulate) fn normal(stream: &mut impl Rng) -> i64 {
     loop {
         let bits = stream.next_u64();
@@ -27,7 +27,7 @@ pub(in crate::simulate) fn normal(stream: &mut impl Rng) -> i64 {
     }
 }
 
-/// `value` times `e` to the power of `exponent`, which is in units of `2^-32`; at most `most`.
+/// Returns `value * e^exponent`, capped at `most`. `exponent` is in units of `2^-32`.
 pub(in crate::simulate) fn grown(value: u64, exponent: i128, most: u64) -> u64 {
     // As a power of two, in units of 2^-32.
     let power = (exponent * i128::from(LOG2_E)) >> 32;
@@ -38,7 +38,7 @@ pub(in crate::simulate) fn grown(value: u64, exponent: i128, most: u64) -> u64 {
     let grown = match whole {
         ..=-64 => 0,
         -63..=31 => product >> (32 - whole),
-        // A value of 1 alone, doubled so often, is more than the most there may be.
+        // Any nonzero value reaches the cap.
         32.. => u128::from(most) * u128::from(value.min(1)),
     };
     u64::try_from(grown).unwrap_or(most).min(most)

@@ -1,5 +1,4 @@
-//! The pictures of docs/simulation.md, drawn from what partitions cut, networks link and latencies
-//! draw.
+//! Generates the figures in `docs/charts` from the actual partitions, topologies and latencies.
 
 use std::f64::consts::TAU;
 use std::fmt::Write;
@@ -12,11 +11,11 @@ use crate::simulate::plan::Fault;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::{Link, Network, Topology};
 
-/// A panel is a square of that side, and a title below.
+/// The side of a square panel, excluding its title.
 const SIDE: f64 = 132.0;
 const TITLE: f64 = 30.0;
 
-/// Several panels side by side, in rows of so many.
+/// A grid of panels with `across` columns.
 struct Panels {
     across: usize,
     drawn: Vec<String>,
@@ -39,7 +38,7 @@ impl Panels {
         self.said.push(title.to_string());
     }
 
-    /// All of them as one file, light or dark as the reader prefers.
+    /// Returns the SVG, with light and dark colour schemes.
     fn finish(self, what: &str) -> String {
         let rows = self.drawn.len().div_ceil(self.across) as f64;
         let (width, height) = (self.across as f64 * SIDE, rows * (SIDE + TITLE));
@@ -60,8 +59,8 @@ impl Panels {
     }
 }
 
-/// Nodes around a circle. Where messages get through both ways there is a line, where they do in
-/// one, an arrow, and where they do in neither, as `faint` says, a dotted line or nothing.
+/// Renders nodes on a circle. A two-way link is a line, a one-way link is an arrow, and a missing
+/// link is dotted if `faint` is set.
 fn graph(nodes: u8, faint: bool, reaches: impl Fn(NodeId, NodeId) -> bool) -> String {
     let place = |node: u8| {
         let turn = TAU * (f64::from(node) / f64::from(nodes) - 0.25);
@@ -104,7 +103,7 @@ fn graph(nodes: u8, faint: bool, reaches: impl Fn(NodeId, NodeId) -> bool) -> St
     drawn
 }
 
-/// The head of an arrow that ends at the rim of a node.
+/// Renders an arrowhead that ends at the rim of a node.
 fn head((x1, y1): (f64, f64), (x2, y2): (f64, f64)) -> String {
     let long = (x2 - x1).hypot(y2 - y1);
     let (dx, dy) = ((x2 - x1) / long, (y2 - y1) / long);
@@ -120,7 +119,7 @@ fn head((x1, y1): (f64, f64), (x2, y2): (f64, f64)) -> String {
     )
 }
 
-/// How many of a hundred thousand draws take how long, up to forty milliseconds.
+/// Renders a histogram of 100,000 samples, up to 40 milliseconds.
 fn distribution(latency: &Latency) -> String {
     let mut draws = stream(1, 0, Purpose::Run);
     let mut many = [0_u32; 40];
@@ -196,7 +195,7 @@ fn the_picture_of_networks_is_where_they_have_links() {
         ("two racks", racks),
     ] {
         let network = Network { topology, link: link(), special: Vec::new() };
-        // Those that take longer are drawn faintly.
+        // Slower links are dotted.
         let near = |from, to| {
             let (link, _) = network.link(6, from, to)?;
             Some(link.latency == Latency::Constant(1.ms()))

@@ -1,4 +1,4 @@
-//! What is wrong with a plan: by itself, or in a scenario.
+//! Validates a plan, on its own and against a scenario.
 
 use std::fmt;
 
@@ -10,12 +10,12 @@ use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 use crate::words::many;
 
-/// Why a plan cannot be run: where it is written, what is wrong, and what to do.
+/// An error in a plan.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub struct PlanError {
-    /// The line, from 1, if the plan was read from a text.
+    /// The line number, from 1, if the plan was parsed from text.
     pub line: Option<usize>,
-    /// What is wrong, and what to do.
+    /// The error message.
     pub why: String,
 }
 
@@ -40,13 +40,17 @@ pub(in crate::simulate) enum PlanPart {
 }
 
 impl Plan {
-    /// Whether it can be run in that scenario.
+    /// Checks that the plan is valid for `scenario`.
     ///
     /// # Errors
-    /// It makes no sense by itself, or in that scenario: it names a node that is not there, crashes
-    /// one that may not crash, has more clients, breaks what the scenario assumes of its network and
-    /// clocks, has a kind of fault that the scenario's storm has not, or leaves fewer nodes alive than
-    /// it keeps.
+    ///
+    /// Returns an error if the plan is invalid in itself, or if it:
+    ///
+    /// - names an unknown node, or crashes one that may not crash;
+    /// - has more clients than the scenario;
+    /// - violates the scenario's assumptions about the network or clocks;
+    /// - has a kind of fault that the scenario does not allow; or
+    /// - leaves fewer nodes alive than the scenario requires.
     pub fn fits<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
         match self.mistake().or_else(|| self.misfit(scenario)) {
             Some((_, why)) => Err(PlanError { line: None, why }),
@@ -54,7 +58,7 @@ impl Plan {
         }
     }
 
-    /// What makes no sense in any scenario.
+    /// Returns the first error that does not depend on a scenario.
     pub(in crate::simulate) fn mistake(&self) -> Option<(PlanPart, String)> {
         let shares = [self.loss, self.duplication].into_iter().find(|share| *share > 1_000_000);
         let share = shares.map(|share| {
@@ -83,7 +87,7 @@ impl Plan {
         share.or_else(latency).or_else(network).or_else(clock).or_else(fault)
     }
 
-    /// What makes no sense in that scenario.
+    /// Returns the first conflict with `scenario`.
     pub(in crate::simulate) fn misfit<P: Protocol>(
         &self,
         scenario: &Scenario<P>,
@@ -132,10 +136,10 @@ impl Plan {
     }
 }
 
-/// The longest storm: a thousand days.
+/// The longest fault phase: 1,000 days.
 const MOST_STORMY: Span = Span::seconds(1_000 * 24 * 3_600);
 
-/// The most by which a clock drifts, in millionths either way: beyond it would stand still.
+/// The maximum drift in parts per million. Much more would stop a slow clock.
 const MOST_DRIFT: u64 = 900_000;
 
 impl ClockError {
@@ -147,14 +151,14 @@ impl ClockError {
     }
 }
 
-/// What is wrong with a clock that is so many microseconds off.
+/// Returns an error if a clock offset of `by` microseconds is too large.
 fn too_far(by: i64) -> Option<String> {
     let far = Span::micros(by.unsigned_abs());
     (far > Latency::MOST).then(|| format!("{far} is too far; write at most {}", Latency::MOST))
 }
 
 impl TimedFault {
-    /// Why nobody would notice it.
+    /// Returns an error if the fault would have no effect.
     fn comes_to_nothing(&self, stormy: Span) -> Option<String> {
         let TimedFault { at, lasts, fault } = self;
         let is_over_at_once = *lasts == Span::ZERO && !matches!(fault, Fault::Smear { .. });
@@ -221,12 +225,12 @@ impl Fault {
     }
 }
 
-/// How many clients a scenario has at most, if it says so.
+/// Returns the scenario's maximum number of clients, if it has one.
 pub(in crate::simulate) fn most_clients<P: Protocol>(scenario: &Scenario<P>) -> Option<u8> {
     scenario.storm.says_requests().then_some(scenario.storm.clients)
 }
 
-/// The kinds of fault that a plan may have: all that a scenario names, and all that it draws.
+/// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
     let (named, drawn) = (scenario.storm.kinds, scenario.storm_kinds());
     FaultKinds { wipes: named.wipes || drawn.wipes, power: named.power || drawn.power, ..named }
@@ -247,7 +251,7 @@ fn clockless<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String
     (!scenario.clocks.of.contains(&node)).then(|| format!("{node} has no clock; {those}"))
 }
 
-/// What the scenario's storms never do, its invariants may rest on.
+/// Rejects a fault that the scenario never simulates, since its invariants may depend on that.
 fn beyond(is_beyond: bool, storms: &str) -> Option<String> {
     is_beyond.then(|| {
         format!(

@@ -1,4 +1,5 @@
-//! TOML as JSON. Counterexamples hold plans in JSON, so what reads plans is compiled for that alone.
+//! Converts TOML to JSON. Counterexamples store plans in JSON, so this avoids compiling a second
+//! deserializer.
 
 use std::collections::BTreeMap;
 
@@ -6,23 +7,22 @@ use serde_json::Number;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Error};
 
-/// Alternatives that are a name and nothing else. In TOML an empty table or list may stand behind it.
+/// The unit variants. In TOML, they may have an empty table or list as their value.
 const BARE: [&str; 4] = ["mesh", "ring", "one", "never"];
 
-/// What stands in a TOML text, as JSON on one line, and where it stood.
+/// A TOML document as one line of JSON, with a map back to its lines.
 pub(super) struct Json {
     pub(super) text: String,
-    /// Places in the JSON, in order, each with the line of the TOML text that it comes from.
+    /// Offsets in the JSON, in order, each with its TOML line.
     lines: Vec<(usize, usize)>,
     /// Where each line of the TOML text ends.
     ends: Vec<usize>,
-    /// The lines of the whole text's parts; of a list of parts, that of each.
+    /// The line of each top-level key or, for an array, of each element.
     parts: BTreeMap<String, Vec<usize>>,
 }
 
 impl Json {
-    /// # Errors
-    /// It is no TOML.
+    /// Converts `toml`, or returns its syntax error with the line.
     pub(super) fn of(toml: &str) -> Result<Json, (Option<usize>, Error)> {
         let ends = toml.match_indices('\n').map(|(at, _)| at).collect();
         let mut json =
@@ -42,18 +42,18 @@ impl Json {
         Ok(json)
     }
 
-    /// The lines of the parts of that name, in their order.
+    /// Removes and returns the lines of a top-level key.
     pub(super) fn take_lines_of(&mut self, part: &str) -> Vec<usize> {
         self.parts.remove(part).unwrap_or_default()
     }
 
-    /// The line of the TOML text on which that place is.
+    /// Returns the TOML line that contains offset `at`.
     fn line(&self, at: usize) -> usize {
         self.ends.partition_point(|end| *end < at) + 1
     }
 
-    /// The line of what was read last before that place in the JSON. That a table lacks a field is noticed
-    /// at its end, and told with the line on which it begins.
+    /// Returns the TOML line of the last token before `place` in the JSON. A missing field
+    /// (`lacks`) is detected at the end of its table, but reported at the table's first line.
     pub(super) fn line_at(&self, place: usize, lacks: bool) -> usize {
         let after = self.lines.partition_point(|(at, _)| *at < place);
         let closes = |at: usize| self.text.as_bytes()[at] == b'}';

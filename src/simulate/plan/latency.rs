@@ -1,4 +1,4 @@
-//! How long messages take: distributions, drawn in whole numbers.
+//! Latency distributions, sampled with integer arithmetic.
 
 use std::fmt;
 
@@ -10,34 +10,33 @@ use crate::random::{between, chance, exponential, minus_ln};
 use crate::simulate::plan::curves::{grown, normal};
 use crate::simulate::plan::spans;
 
-/// How long a message takes.
+/// A distribution of message latencies.
 ///
-/// Every kind is drawn by whole numbers and tables, so that a draw is the same to the bit on every
-/// machine.
+/// Sampling uses only integer arithmetic, so it gives identical results on every machine.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Latency {
-    /// Always the same span.
+    /// A fixed latency.
     Constant(#[serde(with = "spans")] Span),
-    /// Any span between two, evenly.
+    /// A uniform distribution.
     Uniform {
-        /// The shortest.
+        /// The minimum.
         #[serde(with = "spans")]
         least: Span,
-        /// The longest.
+        /// The maximum.
         #[serde(with = "spans")]
         most: Span,
     },
-    /// A least span and an exponentially distributed rest.
+    /// A minimum plus an exponentially distributed delay.
     Exponential {
-        /// The shortest.
+        /// The minimum.
         #[serde(with = "spans")]
         least: Span,
-        /// The mean of what comes on top.
+        /// The mean of the additional delay.
         #[serde(with = "spans")]
         rest: Span,
     },
-    /// Mostly short; one message in ten takes long.
+    /// A mixture in which one message in ten is slow.
     Spiky {
         /// The mean of the short ones, exponentially distributed.
         #[serde(with = "spans")]
@@ -46,7 +45,7 @@ pub enum Latency {
         #[serde(with = "spans")]
         slow: Span,
     },
-    /// The normal distribution, truncated: what would be shorter than the least takes the least.
+    /// A normal distribution, clamped to a minimum.
     Normal {
         /// The mean.
         #[serde(with = "spans")]
@@ -54,56 +53,56 @@ pub enum Latency {
         /// The standard deviation.
         #[serde(with = "spans")]
         spread: Span,
-        /// The shortest.
+        /// The minimum.
         #[serde(with = "spans")]
         least: Span,
     },
-    /// The log-normal distribution, which measured networks are near: half of the messages are
-    /// within the median, few take many times as long. None takes more than [`Latency::MOST`].
+    /// A log-normal distribution, which resembles measured networks. Capped at [`Latency::MOST`].
     LogNormal {
-        /// The span within which half of the messages arrive.
+        /// The median.
         #[serde(with = "spans")]
         median: Span,
         /// The standard deviation of the natural logarithm, in thousandths. With 500 one message
         /// in six takes more than 1.6 times the median; with 1000, more than 2.7 times.
         spread: u32,
     },
-    /// The Pareto distribution: the heaviest tail. None takes more than [`Latency::MOST`].
+    /// A Pareto distribution, which has the heaviest tail. Capped at [`Latency::MOST`].
     Pareto {
-        /// The shortest.
+        /// The minimum.
         #[serde(with = "spans")]
         least: Span,
-        /// The shape, in thousandths, at least 1: the larger, the lighter the tail. With 1160 one
-        /// message in five takes four times the least or more. From 1000 down there is no mean.
+        /// The shape in thousandths, at least 1. A larger shape gives a lighter tail. With 1160,
+        /// one message in five takes at least four times the minimum. At 1000 or below, the mean is
+        /// infinite.
         shape: u32,
     },
-    /// What was measured: spans and how many messages arrive within them, straight lines between.
-    /// In the order of both. What is beyond the first or the last takes as long as that one.
+    /// Measured percentiles in ascending order, interpolated linearly and clamped to the first and
+    /// last.
     Percentiles(Vec<Percentile>),
 }
 
-/// How many messages arrive within a span.
+/// A point of a measured latency distribution.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Percentile {
-    /// So many in a thousand.
+    /// The fraction of messages, in thousandths.
     pub permille: u16,
-    /// The span.
+    /// The latency within which they arrive.
     #[serde(with = "spans")]
     pub within: Span,
 }
 
 impl Latency {
-    /// The longest a draw of a distribution with a heavy tail takes: an hour.
+    /// The cap on heavy-tailed distributions: one hour.
     pub const MOST: Span = Span::seconds(3_600);
 
-    /// A measured distribution from pairs: so many in a thousand arrive within that span.
+    /// Creates a measured distribution from `(permille, latency)` pairs.
     pub fn measured(table: &[(u16, Span)]) -> Latency {
         let row = |&(permille, within): &(u16, Span)| Percentile { permille, within };
         Latency::Percentiles(table.iter().map(row).collect())
     }
 
-    /// Draws one, in microseconds.
+    /// Samples a latency in microseconds.
     #[inline]
     pub(crate) fn draw(&self, stream: &mut impl Rng) -> u64 {
         match self {
@@ -143,7 +142,7 @@ impl Latency {
         }
     }
 
-    /// What is wrong with it, if anything is.
+    /// Returns an error message if the parameters are invalid.
     pub(in crate::simulate) fn mistake(&self) -> Option<String> {
         let spans: Vec<Span> = match self {
             Latency::Constant(span) => vec![*span],
@@ -180,8 +179,7 @@ impl Latency {
     }
 }
 
-/// The span that a share of all messages arrives within, read off a measured table; the share is in
-/// units of `2^-32`.
+/// Returns the quantile `share`, in units of `2^-32`, of a measured table.
 fn within(table: &[Percentile], share: u64) -> u64 {
     let place = |row: &Percentile| u64::from(row.permille) << 32;
     let sought = share * 1_000;
@@ -199,7 +197,7 @@ fn within(table: &[Percentile], share: u64) -> u64 {
     }
 }
 
-/// Thousandths as a decimal number.
+/// Formats thousandths as a decimal.
 fn thousandths(number: u32) -> String {
     let text = format!("{}.{:03}", number / 1_000, number % 1_000);
     text.trim_end_matches('0').trim_end_matches('.').to_string()
@@ -269,17 +267,17 @@ mod tests {
 
     #[test]
     fn each_kind_has_its_mean_and_its_tail() {
-        // Mean in microseconds, and how many in a thousand are beyond what.
+        // The mean in microseconds, a threshold, and the permille above it.
         let expected = [
             (1_000, 1_000, 0),
             (5_000, 8_200, 100),
             (5_000, 13_000, 50),
             (5_800, 40_000, 37),
-            // 10.6 % would be shorter than the least and take it.
+            // 10.6% are clamped to the minimum.
             (10_202, 14_000, 159),
             (11_331, 16_487, 159),
             (15_000, 20_000, 125),
-            // Halves of each straight line: 0.5 * 2 + 0.49 * 11.5 + 0.01 * 60.
+            // The midpoints of the segments: 0.5 * 2 + 0.49 * 11.5 + 0.01 * 60.
             (7_235, 20_000, 10),
         ];
         for (latency, (mean, past, permille)) in each_kind().iter().zip(expected) {

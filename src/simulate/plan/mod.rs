@@ -1,13 +1,12 @@
-//! What a run has in store, as data: its network, clocks, workload and timed faults.
+//! The plan of a run: its network, clocks, workload and timed faults.
 //!
-//! - `strategy` draws plans and makes them simpler, as a proptest strategy; `patterns` draws the kinds
-//!   of fault that are asked for, `alive` leaves out those that take too many nodes, and `preset` says
-//!   where a campaign's plans come from;
-//! - `compose` makes plans by hand, `script` reads and writes them in TOML, with spans of time as in
-//!   `spans`, and `json` knows on which line each part stood; `fits` says what is wrong with one;
-//! - `topology` is what networks are made of, `networks` those there are by name, `latency` how long
-//!   messages take, drawn with `curves`;
-//! - `workload` is how clients ask, `operations` what is drawn of it, and `shares` draws by weight.
+//! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `alive` keeps enough
+//!   nodes alive, and `preset` selects a campaign's plans.
+//! - `compose` builds plans by hand, and `validate` checks them.
+//! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
+//! - `topology` describes networks and `networks` has the presets. `latency` samples delays with
+//!   `curves`.
+//! - `workload` describes clients, `operations` samples workloads, and `shares` samples by weight.
 
 pub(crate) mod alive;
 pub(crate) mod compose;
@@ -38,55 +37,56 @@ use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::workload::Workload;
 
-/// Everything about a run that is decided before it begins. A plan can be saved, printed as a
-/// timeline, drawn and shrunk ([`Storms`](crate::simulate::Storms)).
+/// The network, workload, clocks and faults of a run, fixed before it starts.
+///
+/// A plan can be saved, printed as a timeline, and sampled or shrunk with
+/// [`Storms`](crate::simulate::Storms).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    /// How long the stormy phase lasts.
+    /// The length of the fault phase.
     #[serde(with = "spans")]
     pub stormy: Span,
     /// How long messages take.
     pub latency: Latency,
-    /// How many messages in a million are lost in the stormy phase.
+    /// How many messages in a million are lost in the fault phase.
     pub loss: u32,
-    /// How many messages in a million arrive twice in the stormy phase.
+    /// How many messages in a million are duplicated in the fault phase.
     pub duplication: u32,
-    /// The network that messages go through. With one, it is its links that say how long messages
-    /// take, which are lost and which doubled; the three above are then of no account. Without one,
-    /// every message goes straight to its receiver.
+    /// The network that routes messages. If set, its links replace `latency`, `loss` and
+    /// `duplication`. Otherwise every message goes directly to its receiver.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<Network>,
-    /// How the clients ask.
+    /// The behaviour of the clients.
     pub workload: Workload,
-    /// How each clock is off, for the nodes that have one.
+    /// The offset and drift of each node's clock.
     pub clocks: Vec<ClockError>,
     /// The faults, in the order in which they begin.
     pub faults: Vec<TimedFault>,
 }
 
-/// How one node's clock is off.
+/// The offset and drift of one node's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClockError {
-    /// Whose clock.
+    /// The node.
     pub node: NodeId,
-    /// How far it is ahead at the start, in microseconds; behind if negative.
+    /// The initial offset in microseconds. A positive offset is ahead.
     #[serde(default, with = "spans::signed")]
     pub offset: i64,
-    /// How much too fast it goes, in millionths; too slow if negative.
+    /// The drift in parts per million. A positive drift is fast.
     #[serde(default)]
     pub drift: i64,
 }
 
-/// A fault that begins and ends.
+/// A fault with its start time and duration.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TimedFault {
     /// When it begins.
     #[serde(with = "spans")]
     pub at: Span,
-    /// How long it lasts. It ends with the stormy phase at the latest.
+    /// How long it lasts. It ends with the fault phase at the latest.
     #[serde(with = "spans")]
     pub lasts: Span,
     /// What happens.
@@ -101,72 +101,73 @@ pub enum Fault {
     Isolate(NodeId),
     /// These nodes are cut off from the others.
     Split(Vec<NodeId>),
-    /// These nodes are cut off from the others, but for one node that still reaches all.
+    /// A split, except that one node still reaches all others.
     Bridge {
         /// The nodes on one side.
         side: Vec<NodeId>,
         /// The node that reaches both sides.
         bridge: NodeId,
     },
-    /// Messages from one node to another are lost; those back arrive.
+    /// Messages from one node to another are lost. The reverse direction still works.
     OneWay {
-        /// Whose messages.
+        /// The sender.
         from: NodeId,
-        /// Messages to whom.
+        /// The receiver.
         to: NodeId,
     },
-    /// These nodes stand in a circle, and each reaches only so many neighbours on either side
-    /// ([`Fault::ring_of_majorities`]). Links to others are left alone.
+    /// The nodes form a ring in which each reaches only its nearest neighbours
+    /// ([`Fault::ring_of_majorities`]). Links to other nodes are unaffected.
     Circle {
         /// The nodes, around the circle.
         nodes: Vec<NodeId>,
         /// How many neighbours on either side each reaches.
         reach: u8,
     },
-    /// Messages to and from a node take so many times as long, up to five seconds a link. What
-    /// several faults slow takes the product.
+    /// Messages to and from a node are slowed, to at most five seconds per link. The factors of
+    /// overlapping faults multiply.
     SlowNode {
-        /// Which node.
+        /// The node.
         node: NodeId,
-        /// How many times as long.
+        /// The slowdown factor.
         times: u32,
     },
-    /// Messages from one node to another take so many times as long, up to five seconds a link;
-    /// those back do not.
+    /// Messages from one node to another are slowed, to at most five seconds per link. The reverse
+    /// direction is unaffected.
     SlowLink {
-        /// Whose messages.
+        /// The sender.
         from: NodeId,
-        /// Messages to whom. Where a [`Network`] relays them, each link on their way.
+        /// The receiver. If a [`Network`] relays the messages, every hop is slowed.
         to: NodeId,
-        /// How many times as long.
+        /// The slowdown factor.
         times: u32,
     },
-    /// A node stands still: nothing happens at it until the end, then everything late.
+    /// A node is paused. Its messages and timeouts are held until the fault ends.
     Pause(NodeId),
-    /// A node crashes, and restarts at the end with what it keeps.
+    /// A node crashes, and restarts with its durable state when the fault ends.
     Crash(NodeId),
-    /// A node crashes, and comes back at the end with an empty disk.
+    /// A node crashes, and restarts with an empty disk when the fault ends.
     Wipe(NodeId),
-    /// A node crashes, and at the end comes back with what a failure of its power leaves: what it
-    /// wrote and did not sync may be lost, and the last of it torn ([`Disk`](crate::Disk)).
+    /// A node loses power, and restarts when the fault ends. Unsynced writes may be lost, and the
+    /// last of them torn ([`Disk`](crate::Disk)).
     PowerCut(NodeId),
-    /// A clock jumps by that many microseconds, and back at the end. Backwards, it stands still.
+    /// A clock jumps, and jumps back when the fault ends. Readings never decrease: a clock that is
+    /// set back stalls until it catches up.
     Jump {
-        /// Whose clock.
+        /// The node.
         node: NodeId,
         /// How far, in microseconds.
         #[serde(with = "spans::signed")]
         by: i64,
     },
-    /// A clock reads the same until the end, and is then where it would have been. Timers run on:
-    /// they count what passes, not what a clock reads. It is never further behind than the scenario
-    /// lets clocks be apart.
+    /// A clock freezes until the fault ends, and then jumps to where it would have been. Timers
+    /// keep running, since they measure elapsed time. The clock stays within the scenario's maximum
+    /// skew.
     Stuck(NodeId),
-    /// A clock is corrected by that many microseconds, evenly over as long as the fault lasts, and
-    /// stays so: meanwhile it goes faster or slower, and so do timers set on it. A correction that
-    /// lasts no time at all is a step ([`Plan::clock_step`]). Backwards, a clock stands still.
+    /// A clock is corrected permanently, by slewing over the fault's duration. Timers set meanwhile
+    /// run at the changed rate. A correction of zero duration is a step ([`Plan::clock_step`]).
+    /// Readings never decrease.
     Smear {
-        /// Whose clock.
+        /// The node.
         node: NodeId,
         /// How far, in microseconds.
         #[serde(with = "spans::signed")]
@@ -175,7 +176,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// Whether it cuts messages from one node to another.
+    /// Returns whether the fault blocks messages from `from` to `to`.
     pub(crate) fn cuts(&self, from: NodeId, to: NodeId) -> bool {
         let apart = |side: &[NodeId]| side.contains(&from) != side.contains(&to);
         match self {
@@ -200,7 +201,7 @@ impl Fault {
         }
     }
 
-    /// Whether it cuts links at all.
+    /// Returns whether the fault cuts links.
     pub(crate) fn is_partition(&self) -> bool {
         match self {
             Fault::Isolate(_)
@@ -220,7 +221,7 @@ impl Fault {
         }
     }
 
-    /// The nodes it names.
+    /// Returns the nodes that the fault names.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
         match self {
             Fault::Split(nodes) | Fault::Circle { nodes, .. } => nodes.clone(),
@@ -238,7 +239,7 @@ impl Fault {
         }
     }
 
-    /// How many times as long it makes messages from one node to another take.
+    /// Returns the factor by which the fault slows messages from `from` to `to`.
     pub(crate) fn slows(&self, from: NodeId, to: NodeId) -> u32 {
         match self {
             Fault::SlowNode { node, times } if from == *node || to == *node => *times,
@@ -298,7 +299,7 @@ impl fmt::Display for Fault {
     }
 }
 
-/// The plan as a timeline, a line each.
+/// Formats the plan as a timeline.
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |millionths: u32| f64::from(millionths) / 10_000.0;

@@ -1,11 +1,11 @@
-//! The networks there are ready made, by name.
+//! Network presets.
 
 use crate::protocol::time::{Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::{Link, Loss, Network, Topology};
 
 impl Network {
-    /// The names of the networks there are ready made.
+    /// The names of the network presets.
     pub const PRESETS: [&str; 9] = [
         "local",
         "datacentre",
@@ -18,8 +18,8 @@ impl Network {
         "slow",
     ];
 
-    /// The network of that name; none, if there is none. Their figures are round ones that are
-    /// typical of their kind, and measure nobody's network.
+    /// Returns the preset called `name`, if there is one. The figures are typical round numbers,
+    /// not measurements.
     pub fn preset(name: &str) -> Option<Network> {
         let log_normal = |median, spread| Link::taking(Latency::LogNormal { median, spread });
         let bursty = |begins, ends, within, between| Loss::Bursty { begins, ends, within, between };
@@ -69,8 +69,8 @@ impl Network {
     }
 }
 
-/// Five regions: two coasts of North America, Western Europe, Southeast and East Asia. Half of round
-/// trips between them, about.
+/// Returns approximate one-way latencies between five regions: the two coasts of North America,
+/// Western Europe, Southeast Asia and East Asia.
 fn regions() -> Vec<Vec<Span>> {
     const MILLIS: [[u64; 5]; 5] = [
         [0, 31, 38, 108, 75],

@@ -1,5 +1,4 @@
-//! What clients may ask for, where a scenario's storm lets each run draw it: operations by name,
-//! and keys.
+//! Samples and validates the operations, keys, arrivals and retries of a workload.
 
 use rand::rand_core::Rng;
 
@@ -12,7 +11,7 @@ use crate::simulate::plan::workload::{Arrivals, Keys, Retries, Spacing, Workload
 use crate::words::many;
 
 impl<P: Protocol> Storm<P> {
-    /// What is drawn of its workload beside how many ask how often.
+    /// Returns the space of workloads to sample, if the scenario has operations.
     pub(in crate::simulate) fn demand(&self) -> Option<Demand> {
         self.operations.as_ref().map(|operations| Demand {
             names: operations.names,
@@ -24,7 +23,7 @@ impl<P: Protocol> Storm<P> {
 }
 
 impl Workload {
-    /// What makes no sense in a scenario with that storm.
+    /// Returns an error message if the workload conflicts with the simulation settings.
     pub(in crate::simulate) fn misfit<P: Protocol>(&self, storm: &Storm<P>) -> Option<String> {
         let (open, again) = (self.arrivals.is_some(), self.retries.is_some());
         if !storm.says_requests() && !self.is_plain() {
@@ -59,10 +58,10 @@ impl Workload {
         self.crowd(storm.clients, open)
     }
 
-    /// Why so many requests cannot be without an answer at once.
+    /// Returns an error message if the workload allows too many outstanding requests.
     fn crowd(&self, most: u8, open: bool) -> Option<String> {
         let sessions = self.sessions();
-        // Each has a number, and so has the line of each client.
+        // Each session and each client's queue needs a client id.
         let room = usize::from(most).min(255 - usize::from(self.clients));
         (open && sessions > room).then(|| {
             format!(
@@ -75,19 +74,19 @@ impl Workload {
     }
 }
 
-/// What is drawn of a workload beside how many clients ask how often.
+/// The space from which a workload's operations, keys, arrivals and retries are sampled.
 #[derive(Clone, Debug)]
 pub(in crate::simulate) struct Demand {
     names: &'static [&'static str],
     keys: u32,
-    /// How many requests may be without an answer at once.
+    /// The maximum number of outstanding requests.
     sessions: u8,
-    /// Whether clients wait for answers at all.
+    /// Whether clients wait for responses.
     answers: bool,
 }
 
 impl Demand {
-    /// Draws how requests arrive, what they are for, and what becomes of those without an answer.
+    /// Samples the keys, operation mix, arrivals and retry policy.
     pub(in crate::simulate) fn draw(&self, stream: &mut impl Rng, workload: &mut Workload) {
         let (of, every) = (self.keys, workload.think);
         let exponent = pick(stream, &[700, 1_000, 1_500]);

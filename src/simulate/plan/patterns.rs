@@ -1,5 +1,5 @@
-//! The kinds of fault that only presets draw, or a scenario that asks for them: partitions in
-//! patterns, slow nodes and links, crashes in waves, clocks that are stuck or corrected, networks.
+//! Samples the faults that only presets or explicit settings enable: partition patterns, slow nodes
+//! and links, crash waves, frozen or corrected clocks, and networks.
 
 use rand::rand_core::Rng;
 
@@ -12,7 +12,7 @@ use crate::simulate::plan::topology::{Link, Loss, Network, Topology};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
 impl Storms {
-    /// What is drawn of these kinds, beside the plain ones.
+    /// Returns the enabled choices beyond the basic faults.
     pub(in crate::simulate) fn patterns(&self, kinds: FaultKinds) -> Vec<FaultChoice> {
         let mut drawn = Vec::new();
         let mut add = |on: bool, some: &[FaultChoice]| drawn.extend(some.iter().filter(|_| on));
@@ -29,7 +29,7 @@ impl Storms {
         drawn
     }
 
-    /// Draws one fault of these kinds; it may be made of several.
+    /// Samples one fault, which may consist of several.
     pub(in crate::simulate) fn draw_pattern(
         &self,
         stream: &mut impl Rng,
@@ -101,7 +101,7 @@ impl Storms {
         NodeId(below(stream, u64::from(self.nodes)) as u8)
     }
 
-    /// All nodes, in an order that is drawn.
+    /// Returns all nodes in random order.
     fn draw_circle(&self, stream: &mut impl Rng) -> Vec<NodeId> {
         let mut circle: Vec<NodeId> = (0..self.nodes).map(NodeId).collect();
         for last in (1..circle.len()).rev() {
@@ -110,10 +110,9 @@ impl Storms {
         circle
     }
 
-    /// A network: one of those ready made that are not slower than latencies without a network are
-    /// drawn, with its links laid out in some way. It loses and doubles messages only in a run that
-    /// does. On the slower ones, what a protocol must come to in the healed phase may be too much to
-    /// ask.
+    /// Samples a network preset and a topology. It loses or duplicates messages only if `kinds`
+    /// allows that. Slow presets are excluded, because a correct protocol might miss its progress
+    /// deadline on them.
     pub(in crate::simulate) fn draw_network(
         &self,
         stream: &mut impl Rng,
@@ -147,10 +146,10 @@ impl Storms {
     }
 }
 
-/// The networks that are drawn.
+/// The presets that are sampled.
 const DRAWN: [&str; 6] = ["local", "datacentre", "cross-region", "internet", "4g", "lossy"];
 
-/// A short span: half a second on average.
+/// Samples a duration with a mean of half a second.
 fn draw_short(stream: &mut impl Rng) -> Span {
     whole_millis(exponential(stream, 500.ms().as_micros()))
 }

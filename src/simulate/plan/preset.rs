@@ -1,5 +1,4 @@
-//! Where a campaign's plans come from: drawn from what the scenario allows, drawn from a preset, or
-//! given.
+//! The source of a campaign's plans: the scenario, a preset, or a fixed plan.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,40 +13,39 @@ use crate::simulate::plan::strategy::Storms;
 /// Where the plans of a campaign's runs come from.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Plans {
-    /// Each run draws one from what the scenario's storm allows.
+    /// Each run samples a plan from the scenario's simulation settings.
     #[default]
     Drawn,
-    /// Each run draws one from a preset, within what the scenario's storm allows.
+    /// Each run samples a plan from a preset, within what the scenario allows.
     Preset(Preset),
-    /// All runs have this one. What it leaves open, each draws by its own number: which messages are
-    /// lost, how long each takes, when timers fire.
+    /// All runs use this plan. They still differ in message loss, latencies and timer delays.
     Given(Box<Plan>),
 }
 
-/// Kinds of trouble with a name. Each takes what the scenario's storm allows, and nothing else.
+/// A named set of fault kinds. A preset uses only those that the scenario allows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Preset {
-    /// Nothing goes wrong.
+    /// No faults.
     Calm,
-    /// A bad network: messages are lost, doubled and late, nodes and links are slow.
+    /// Lost, duplicated and delayed messages, and slow nodes and links.
     Flaky,
-    /// Links are cut in every way: one node, halves, minorities, bridges, rings of majorities,
-    /// one-way, flapping.
+    /// Partitions: single nodes, splits, minorities, bridges, rings of majorities, one-way and
+    /// flapping links.
     Partitions,
-    /// Nodes crash: one, all at once, one after another, again and again; their power fails and
-    /// disks are wiped, if the scenario allows those.
+    /// Single, simultaneous, rolling and repeated crashes, with power failures and disk wipes if
+    /// the scenario allows them.
     Crashes,
-    /// Clocks are off, drift, jump, get stuck and are corrected.
+    /// Clock offsets, drift, jumps, freezes and corrections.
     Clocks,
-    /// Everything: each run draws which kinds of fault it has, and how hard.
+    /// All faults. Each run samples which kinds it has, and their rates.
     Storm,
-    /// What Jepsen's tests do by custom: partitions, pauses, crashes and clocks that are off, one at
-    /// a time, each followed by a rest as long as itself.
+    /// The usual Jepsen schedule: partitions, pauses, crashes and clock faults, one at a time, each
+    /// followed by an equally long recovery period.
     Jepsen,
 }
 
 impl Preset {
-    /// All of them.
+    /// All presets.
     pub const ALL: [Preset; 7] = [
         Preset::Calm,
         Preset::Flaky,
@@ -58,7 +56,7 @@ impl Preset {
         Preset::Jepsen,
     ];
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Preset::Calm => "calm",
@@ -71,8 +69,8 @@ impl Preset {
         }
     }
 
-    /// The kinds of fault it has, among those that are allowed. Each newer kind is allowed where the
-    /// one is that it is a harder form of.
+    /// Returns the preset's fault kinds, restricted to `allowed`. A compound kind, such as crash
+    /// waves, is allowed if its basic kind is.
     pub fn kinds(self, allowed: FaultKinds) -> FaultKinds {
         let all = FaultKinds {
             patterns: allowed.partitions,
@@ -117,7 +115,7 @@ impl Preset {
 }
 
 impl Plans {
-    /// What a verdict says of them; nothing where they are drawn as the scenario says.
+    /// Returns the description used in a verdict, or `None` for the default.
     pub fn in_words(&self) -> Option<String> {
         match self {
             Plans::Drawn => None,
@@ -144,10 +142,11 @@ impl FromStr for Preset {
     }
 }
 
-/// The plan that run number `run` of a campaign from that seed has.
+/// Returns the plan of run number `run` of a campaign with `seed`.
 ///
 /// # Errors
-/// A sentence when a plan that is given does not fit the scenario.
+///
+/// Returns an error if the given plan or preset is invalid for the scenario.
 pub fn plan_under<P: Protocol>(
     scenario: &Scenario<P>,
     plans: &Plans,

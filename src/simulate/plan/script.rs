@@ -1,4 +1,4 @@
-//! Plans as people write them, in TOML.
+//! Reads and writes plans in TOML.
 
 use std::fmt;
 
@@ -17,7 +17,7 @@ use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 
-/// A plan as it is written. What is left out is as in [`Plan::calm`].
+/// A plan as it is written. Omitted fields default to [`Plan::calm`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Script {
@@ -50,7 +50,7 @@ struct Repeated {
     repeat: Option<Repeat>,
 }
 
-/// How often, and at what distance from begin to begin.
+/// The number of repetitions and the interval between their starts.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Repeat {
@@ -59,7 +59,7 @@ struct Repeat {
     every: Span,
 }
 
-/// A network, or the name of one.
+/// Deserializes a network or the name of a preset.
 fn network<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Network>, D::Error> {
     from.deserialize_any(NameOrNetwork).map(Some)
 }
@@ -85,13 +85,13 @@ impl<'de> Visitor<'de> for NameOrNetwork {
     }
 }
 
-/// The most faults that a plan has.
+/// The maximum number of faults in a plan.
 const MOST_FAULTS: usize = 10_000;
 
-/// A plan that was read, and on which lines its parts are.
+/// A parsed plan with the line numbers of its parts.
 struct Read {
     plan: Plan,
-    /// Whether it says how many clients there are.
+    /// Whether the text sets the number of clients.
     says_clients: bool,
     latency: Option<usize>,
     network: Option<usize>,
@@ -112,10 +112,11 @@ impl Read {
         let mut json = Json::of(text).map_err(|(line, error)| mistake(line, error.message()))?;
         let script: Script = serde_json::from_str(&json.text).map_err(|error| {
             let why = error.to_string();
-            // It goes on with a place in the JSON.
+            // Remove the position, which refers to the JSON.
             let (why, _) = why.rsplit_once(" at line ").unwrap_or((&why, ""));
             let line = json.line_at(error.column(), why.starts_with("missing field"));
-            // All that it says where an alternative is neither a name nor a table of one entry.
+            // This is serde's whole message for a variant that is neither a name nor a one-entry
+            // table.
             let why =
                 if why == "expected value" { "expected a name, or one `name = …`" } else { why };
             mistake(Some(line), why)
@@ -173,7 +174,7 @@ impl Read {
 }
 
 impl Plan {
-    /// Reads a plan that is written in TOML. What is left out is as in [`Plan::calm`].
+    /// Parses a plan from TOML. Omitted fields default to [`Plan::calm`].
     ///
     /// ```
     /// use splitbrain::simulate::Plan;
@@ -195,17 +196,19 @@ impl Plan {
     /// ```
     ///
     /// # Errors
-    /// It is no TOML, has what no plan has, lacks what every plan has, or makes no sense in any
-    /// scenario.
+    ///
+    /// Returns an error if the text is not TOML, has an unknown or missing field, or has an invalid
+    /// value.
     pub fn from_toml(text: &str) -> Result<Plan, PlanError> {
         Read::of(text).map(|read| read.plan)
     }
 
-    /// Reads a plan for that scenario. Where it does not say how many clients there are, there are
-    /// no more than the scenario has.
+    /// Parses a plan and validates it for `scenario`. The default number of clients is capped at
+    /// the scenario's.
     ///
     /// # Errors
-    /// As [`Plan::from_toml`], or it does not fit the scenario ([`Plan::fits`]).
+    ///
+    /// Returns the errors of [`Plan::from_toml`] and [`Plan::fits`].
     pub fn from_toml_for<P: Protocol>(
         text: &str,
         scenario: &Scenario<P>,
@@ -218,7 +221,7 @@ impl Plan {
         Ok(read.plan)
     }
 
-    /// The plan in TOML, as [`Plan::from_toml`] reads it.
+    /// Returns the plan in TOML, as [`Plan::from_toml`] reads it.
     pub fn to_toml(&self) -> String {
         let Plan { stormy, latency, loss, duplication, network, workload, clocks, faults } = self;
         let mut text = format!("stormy = \"{stormy}\"\nlatency = {}\n", inline(latency));
@@ -244,7 +247,7 @@ impl Plan {
 #[derive(Serialize)]
 struct Signed(#[serde(with = "spans::signed")] i64);
 
-/// A value on one line.
+/// Formats a value as inline TOML.
 fn inline(value: &impl Serialize) -> String {
     let mut text = String::new();
     value.serialize(ValueSerializer::new(&mut text)).expect("plans are plain data");
@@ -261,7 +264,7 @@ mod tests {
     const A: NodeId = NodeId(0);
     const B: NodeId = NodeId(1);
 
-    /// A plan with every kind of fault, latency and topology there is, as far as one has room.
+    /// Returns a plan with every kind of fault, and the given latency and topology.
     fn full(latency: Latency, topology: Topology) -> Plan {
         let link = Link {
             latency: latency.clone(),

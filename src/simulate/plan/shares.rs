@@ -1,4 +1,4 @@
-//! Draws by weight in whole numbers: which key a request is for, and which operation it is.
+//! Weighted sampling of keys and operations, with integer arithmetic.
 
 use rand::rand_core::Rng;
 
@@ -6,14 +6,14 @@ use crate::random::{below, minus_ln};
 use crate::simulate::plan::curves::grown;
 use crate::simulate::plan::workload::Keys;
 
-/// Weights, summed up.
+/// A discrete distribution.
 pub(in crate::simulate) struct Shares {
-    /// The sum of each weight and all before it.
+    /// The cumulative weights.
     sums: Vec<u64>,
 }
 
 impl Shares {
-    /// Of these weights, of which one at least is not 0.
+    /// Creates a distribution. At least one weight must be positive.
     pub(in crate::simulate) fn of(weights: impl IntoIterator<Item = u64>) -> Shares {
         let mut sum = 0;
         let sums = weights.into_iter().map(|weight| {
@@ -23,7 +23,7 @@ impl Shares {
         Shares { sums: sums.collect() }
     }
 
-    /// Of keys that are asked for so often.
+    /// Creates the distribution of `keys`.
     pub(in crate::simulate) fn of_keys(keys: Keys) -> Shares {
         let even = |of: u32| (0..of).map(|_| 1);
         match keys {
@@ -39,7 +39,7 @@ impl Shares {
         }
     }
 
-    /// The place of one that is drawn.
+    /// Samples an index.
     pub(in crate::simulate) fn draw(&self, stream: &mut impl Rng) -> usize {
         let drawn = below(stream, self.sums.last().copied().unwrap_or(1).max(1));
         self.sums.partition_point(|sum| *sum <= drawn)
@@ -48,7 +48,7 @@ impl Shares {
 
 /// `1 / k^exponent` in units of `2^-40`; the exponent is in thousandths.
 fn zipf(k: u32, exponent: u32) -> u64 {
-    // ln k in units of 2^-32: 64 ln 2 less what is left to 2^64.
+    // ln k = 64 ln 2 - ln(2^64 / k), in units of 2^-32.
     let ln = i128::from(minus_ln(1)) - i128::from(minus_ln(u64::from(k)));
     grown(1 << 40, -ln * i128::from(exponent) / 1_000, u64::MAX >> 20)
 }
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
     use crate::random::{Purpose, stream};
 
-    /// How often each is drawn in 100,000 draws.
+    /// Returns how often each index occurs in 100,000 samples.
     fn counts(shares: &Shares, of: usize) -> Vec<u32> {
         let mut draws = stream(8, 0, Purpose::Workload);
         let mut counts = vec![0; of];

@@ -1,4 +1,4 @@
-//! Spans as people write them: `150ms`, `1.5s`. In plans only; a bare number says nothing.
+//! Serializes the durations in plans as text, such as `150ms` or `1.5s`. A unit is required.
 
 use std::fmt;
 
@@ -47,7 +47,7 @@ fn unitless<E: Error>(number: impl fmt::Display) -> E {
     ))
 }
 
-/// Microseconds either way, as spans with a sign: `3ms`, `-1.5s`.
+/// Signed microseconds, such as `3ms` or `-1.5s`.
 pub(crate) mod signed {
     use super::*;
 
@@ -87,7 +87,7 @@ pub(crate) mod signed {
     }
 }
 
-/// A span that may be left out.
+/// An optional duration.
 pub(crate) mod optional {
     use super::*;
 
@@ -105,7 +105,7 @@ pub(crate) mod optional {
     }
 }
 
-/// Rows of spans.
+/// A matrix of durations.
 pub(crate) mod rows {
     use super::*;
 
@@ -125,7 +125,7 @@ pub(crate) mod rows {
     }
 }
 
-/// A span as [`Span`] prints it, to the microsecond; none if it is written otherwise or too long.
+/// Parses a duration as [`Span`] prints it. Returns `None` if it is malformed or overflows.
 fn read(text: &str) -> Option<Span> {
     let digits = text.find(|letter: char| letter.is_ascii_alphabetic())?;
     let (number, unit) = text.split_at(digits);

@@ -1,4 +1,4 @@
-//! Drawing plans, and shrinking them: a proptest strategy.
+//! A proptest strategy that samples and shrinks plans.
 
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
@@ -15,7 +15,7 @@ use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::workload::{Keys, Workload};
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 
-/// The plans a scenario's runs draw from, as a proptest strategy:
+/// A proptest strategy for the plans of a scenario.
 ///
 /// ```
 /// # use splitbrain::{Nothing, NodeId, Outbox, Protocol, Scenario};
@@ -40,22 +40,22 @@ pub struct Storms {
     pub(in crate::simulate) nodes: u8,
     pub(in crate::simulate) may_crash: Vec<NodeId>,
     pub(in crate::simulate) clocks: Vec<NodeId>,
-    /// How far clocks may be off, in microseconds either way.
+    /// The maximum clock offset in microseconds.
     pub(in crate::simulate) clock_error: u64,
     stormy: Span,
     kinds: FaultKinds,
     keeps: Keeps,
     clients: u8,
-    /// What is drawn of a workload beside how many ask how often.
+    /// The space of workloads, if the scenario has operations.
     demand: Option<Demand>,
-    /// Whether clients ask what the scenario says again and again.
+    /// Whether clients repeat their scripts.
     repeats: bool,
-    /// What plans are drawn from instead, or the one that there is.
+    /// The source of plans.
     plans: Plans,
 }
 
 impl Storms {
-    /// The plans of that scenario's runs.
+    /// Returns the strategy for `scenario`.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> Storms {
         let storm = &scenario.storm;
         let nodes = scenario.nodes as u8;
@@ -77,11 +77,12 @@ impl Storms {
         }
     }
 
-    /// These plans instead of the scenario's own.
+    /// Uses `plans` instead of the scenario's own settings.
     ///
     /// # Errors
-    /// A sentence when a plan that is given does not fit the scenario, or the scenario allows nothing
-    /// of a preset.
+    ///
+    /// Returns an error if the given plan is invalid for the scenario, or the scenario allows none
+    /// of the preset's faults.
     pub fn under<P: Protocol>(
         mut self,
         plans: &Plans,
@@ -105,13 +106,13 @@ impl Storms {
         Ok(self)
     }
 
-    /// Draws a plan. Swarm testing (Groce et al., ISSTA 2012): each run draws which kinds of fault
-    /// it has at all, and how hard, and how dense its workload is.
+    /// Samples a plan. As in swarm testing (Groce et al., ISSTA 2012), each run samples which kinds
+    /// of fault it has, their rates, and the intensity of its workload.
     pub(crate) fn draw(&self, stream: &mut impl Rng) -> Plan {
         let swarm = match &self.plans {
             Plans::Given(plan) => return (**plan).clone(),
             Plans::Drawn | Plans::Preset(Preset::Storm) => true,
-            // Who names a kind of trouble wants it in every run.
+            // A specific preset enables its faults in every run.
             Plans::Preset(_) => false,
         };
         let mut on = |allowed: bool| allowed && (!swarm || chance(stream, 500_000));
@@ -128,7 +129,7 @@ impl Storms {
             waves: on(self.kinds.waves),
             corrections: on(self.kinds.corrections),
             networks: on(self.kinds.networks),
-            // Drawn only where it is asked for, so that the others draw what they always drew.
+            // Consume randomness only if enabled, so that existing seeds keep their plans.
             power: self.kinds.power && on(true),
         };
         let latency = draw_latency(stream);
@@ -137,9 +138,9 @@ impl Storms {
         let think = pick(stream, &[2, 10, 50, 200, 500, 1_000, 2_000, 4_000]).ms();
         let gives_up = pick(stream, &[0, 1, 4]);
         let clients = 1 + below(stream, u64::from(self.clients.max(1))) as u8;
-        // Where every run has every kind, half of them still lose and double without a network.
+        // Without swarm testing, half the runs still use plain loss and duplication and no network.
         let through = kinds.networks && (swarm || chance(stream, 500_000));
-        // About two hundred requests of each client.
+        // About 200 requests per client.
         let stormy = (think * 200).clamp(self.stormy / 6, self.stormy);
         let mut plan = Plan {
             stormy,
@@ -163,7 +164,7 @@ impl Storms {
         self.keeping(plan)
     }
 
-    /// The plan without the faults with which too few nodes would be alive.
+    /// Removes the faults that would leave too few nodes alive.
     pub(in crate::simulate) fn keeping(&self, plan: Plan) -> Plan {
         plan.keeping(self.keeps, self.nodes)
     }
@@ -177,8 +178,8 @@ impl Storms {
         self.clocks.iter().map(&mut error).collect()
     }
 
-    /// Faults at exponentially distributed distances: independent of how long they last, or about
-    /// one after another, so that the trouble moves from node to node.
+    /// Samples faults at exponential intervals. The mean interval is either independent of their
+    /// duration, or equal to it, so that faults move from node to node.
     fn draw_faults(
         &self,
         stream: &mut impl Rng,
@@ -225,15 +226,15 @@ impl Storms {
             }
             at += exponential(stream, between_two).max(1);
         }
-        // What is rounded up to the end of the storm, or is the rest of a pattern, does not begin.
+        // Drop faults that rounding or repetition moved past the fault phase.
         faults.retain(|timed: &TimedFault| timed.at < stormy);
-        // What is made of several goes on while others begin.
+        // The parts of a compound fault interleave with later faults.
         faults.sort_by_key(|timed| timed.at);
         faults
     }
 
-    /// A fault for a quarter of the time, at five seconds at most, and a rest as long, again and
-    /// again.
+    /// Alternates faults and equally long breaks, each a quarter of the fault phase and at most
+    /// five seconds.
     fn one_at_a_time(
         &self,
         stream: &mut impl Rng,
@@ -291,7 +292,7 @@ impl Storms {
         }
     }
 
-    /// Some of the nodes: at least one, and not all.
+    /// Samples one side of a partition: at least one node, and not all.
     fn draw_side(&self, stream: &mut impl Rng) -> Vec<NodeId> {
         let first = below(stream, u64::from(self.nodes)) as u8;
         let size = between(stream, 1, (u64::from(self.nodes) / 2).max(1)) as u8;
@@ -302,7 +303,7 @@ impl Storms {
     }
 }
 
-/// What kind of fault comes next: the plain ones, and those that `patterns` draws.
+/// The kinds of fault to sample from: the basic ones, then those of `patterns`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::simulate) enum FaultChoice {
     Isolate,
@@ -332,7 +333,7 @@ impl FaultChoice {
         self <= FaultChoice::PowerCut
     }
 
-    /// Whether it is made of several, one after another.
+    /// Returns whether the fault is a sequence of several.
     fn goes_on(self) -> bool {
         matches!(self, FaultChoice::Flapping | FaultChoice::Rolling | FaultChoice::CrashLoop)
     }
@@ -353,12 +354,12 @@ pub(in crate::simulate) fn pick<T: Clone>(stream: &mut impl Rng, among: &[T]) ->
     among[below(stream, among.len() as u64) as usize].clone()
 }
 
-/// That many microseconds, to the next whole millisecond: plans are read by people.
+/// Rounds up to the next millisecond, to keep plans readable.
 pub(in crate::simulate) fn whole_millis(micros: u64) -> Span {
     Span::millis(micros / 1_000 + 1)
 }
 
-/// A number in `-most..=most`; a multiple of a thousand, for the same reason.
+/// Samples a multiple of 1,000 in `-most..=most`.
 pub(in crate::simulate) fn either_way(stream: &mut impl Rng, most: u64) -> i64 {
     (between(stream, 0, 2 * most) as i64 - most as i64) / 1_000 * 1_000
 }
@@ -372,40 +373,40 @@ impl Strategy for Storms {
     }
 }
 
-/// A plan and the simpler ones next to it.
+/// The proptest value tree of a plan.
 ///
-/// It becomes simpler by losing faults (all, then halves, then one by one), by calming what is
-/// left of the network and the clocks, and by shortening each fault.
+/// It shrinks by removing faults (all, then halves, down to single ones), simplifying the network,
+/// clocks and workload, and shortening each fault.
 #[derive(Clone, Debug)]
 pub struct PlanTree {
     plan: Plan,
-    /// The plan before the last simplification, while that one is on trial.
+    /// The plan before the simplification that is being tried.
     before: Option<Plan>,
     next: Simplification,
 }
 
-/// A way to make a plan simpler.
+/// A shrinking step.
 #[derive(Clone, Copy, Debug)]
 enum Simplification {
-    /// Leave out that many faults, from that one on.
+    /// Removes `many` faults, starting at index `from`.
     LeaveOut { from: usize, many: usize },
-    /// No loss, no duplication, exact clocks, constant latency, one client, no network of its own, a
-    /// plain workload, each input once: one after another.
+    /// In turn: no loss, no duplication, exact clocks, constant latency, one client, no network, a
+    /// plain workload, and no repetition.
     Calm(u8),
-    /// Halve how long that fault lasts.
+    /// Halves the duration of a fault.
     Shorten { fault: usize, times: u8 },
-    /// It is as simple as it gets.
+    /// Nothing is left to try.
     Done,
 }
 
 impl PlanTree {
-    /// The tree of simpler plans below this one.
+    /// Creates the tree with `plan` at its root.
     pub fn new(plan: Plan) -> PlanTree {
         let many = plan.faults.len();
         PlanTree { plan, before: None, next: Simplification::LeaveOut { from: 0, many } }
     }
 
-    /// The next simpler plan, if this simplification changes anything.
+    /// Applies the current simplification. Returns `None` if it changes nothing.
     fn tried(&self) -> Option<Plan> {
         let mut plan = self.plan.clone();
         match self.next {
@@ -435,7 +436,7 @@ impl PlanTree {
         (plan != self.plan).then_some(plan)
     }
 
-    /// Moves on to the next way, after one that was taken (`kept`) or not.
+    /// Moves to the next simplification. `kept` says whether the last one was accepted.
     fn advance(&mut self, kept: bool) {
         let faults = self.plan.faults.len();
         self.next = match self.next {
@@ -464,7 +465,7 @@ impl PlanTree {
 }
 
 impl PlanTree {
-    /// Takes the last simplification back, and tries the next, if there is one.
+    /// Undoes the last simplification and tries the next. Returns whether there is one.
     pub(crate) fn try_another(&mut self) -> bool {
         let Some(before) = self.before.take() else { return false };
         self.plan = before;
@@ -496,8 +497,8 @@ impl ValueTree for PlanTree {
         false
     }
 
-    /// Takes the last simplification back, and tries the next. It has changed something even where
-    /// there is no next: then it is back at a plan that is known to fail.
+    /// Undoes the last simplification and tries the next. Returns true even if there is none, since
+    /// the value has changed back to a plan that is known to fail.
     fn complicate(&mut self) -> bool {
         let goes_back = self.before.is_some();
         self.try_another();

@@ -1,4 +1,4 @@
-//! What a network is made of: which nodes have a link, and what each link is like.
+//! Network topologies and link properties.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -11,94 +11,94 @@ use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
 use crate::words::many;
 
-/// A network, as data: where there are links, and what they are like.
+/// A network: a topology and the properties of its links.
 ///
-/// Nodes without a link between them are still able to speak: the network relays a message along a
-/// shortest path. Each link on its way takes its time, may lose or double it, and may be cut; a
-/// partition between its two ends cuts it off, too. It is the network that relays, not the nodes:
-/// one that is down or stands still holds up nothing that only goes past it, and one that is cut
-/// off does. A corrupted message is a lost one: checksums see to that.
+/// Messages between nodes without a direct link are relayed along a shortest path. Each hop adds
+/// latency, and may lose or duplicate the message or be cut. A partition between the endpoints also
+/// cuts it. The network does the relaying, so a crashed or paused node does not block traffic that
+/// passes through it, but a partitioned one does. Corruption is modelled as loss, as with
+/// checksums.
 ///
-/// Like all loss, loss and duplication here end with the stormy phase; latency and bandwidth stay.
+/// Loss and duplication end with the fault phase. Latency and bandwidth limits remain.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Network {
-    /// Where there are links.
+    /// Which nodes are linked.
     pub topology: Topology,
-    /// What links are like, where neither the topology nor `special` says otherwise.
+    /// The default link, unless the topology or `special` overrides it.
     pub link: Link,
-    /// Links that are unlike the others, each in one direction.
+    /// Overrides for individual links, each in one direction.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub special: Vec<SpecialLink>,
 }
 
-/// Where there are links. They go both ways.
+/// Which nodes are linked. Links are bidirectional.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Topology {
-    /// Between any two nodes.
+    /// Every pair of nodes.
     Mesh,
-    /// From each node to the next, and from the last to the first.
+    /// Each node and the next, and the last and the first.
     Ring,
-    /// From one node to each other.
+    /// One central node and every other.
     Star(NodeId),
-    /// From each node to that many children, at least 1: `n0` is the root, and levels are filled in
-    /// order.
+    /// A tree with this many children per node, at least 1. `n0` is the root, and levels are filled
+    /// in order.
     Tree(u8),
-    /// Between any two nodes, by place: `nodes` stand in a rack, `racks` in a datacentre, in order;
-    /// both at least 1. Within a rack links are the network's own.
+    /// A full mesh of nodes that are grouped, in order, into racks and datacentres. Links within a
+    /// rack use [`Network::link`].
     Racks {
-        /// How many nodes stand in a rack.
+        /// Nodes per rack, at least 1.
         nodes: u8,
-        /// How many racks stand in a datacentre.
+        /// Racks per datacentre, at least 1.
         racks: u8,
         /// The links between the racks of a datacentre.
         datacentre: Box<Link>,
         /// The links between datacentres.
         between: Box<Link>,
     },
-    /// Between any two nodes, by region: the row is the sender's, the column the receiver's, and the
-    /// span comes on top of the link's own latency. Node `n` is in region `n` modulo their number.
+    /// A full mesh with extra latency between regions, indexed by the sender's region and then the
+    /// receiver's. Node `n` is in region `n` modulo the number of regions.
     Regions(#[serde(with = "spans::rows")] Vec<Vec<Span>>),
 }
 
-/// What a link is like, in one direction.
+/// The properties of a link in one direction.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
-    /// How long a message takes once it has left.
+    /// The latency, excluding time in the queue.
     pub latency: Latency,
-    /// How messages are lost in the stormy phase.
+    /// How messages are lost in the fault phase.
     #[serde(default, skip_serializing_if = "is_default")]
     pub loss: Loss,
-    /// How many messages in a million arrive twice in the stormy phase. None do on links in order.
+    /// How many messages in a million are duplicated in the fault phase. FIFO links duplicate none.
     #[serde(default, skip_serializing_if = "is_default")]
     pub duplication: u32,
-    /// How many messages leave in a second; the others queue. Any number, if it is 0. A message
-    /// takes its place in every queue on its way when it is sent.
+    /// The bandwidth in messages per second, or 0 for no limit. Excess messages queue. A message
+    /// reserves its place in every queue on its route when it is sent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub per_second: u32,
-    /// Whether no message overtakes another.
+    /// Whether messages arrive in order.
     #[serde(default, skip_serializing_if = "is_default")]
     pub fifo: bool,
 }
 
-/// How a link loses messages. Shares are in millionths.
+/// How a link loses messages. Probabilities are in parts per million.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Loss {
-    /// Each by itself: so many in a million.
+    /// Each message is lost independently with this probability.
     Independent(u32),
-    /// In bursts (Gilbert 1960, Elliott 1963): with every message a link that was good turns bad or
-    /// the other way round, by these shares, and loses by the state it is in.
+    /// Burst loss (Gilbert 1960, Elliott 1963): with each message, the link may switch between a
+    /// good and a bad state, and each state has its own loss rate.
     Bursty {
-        /// How often a burst begins.
+        /// The probability that a burst begins.
         begins: u32,
-        /// How often a burst ends.
+        /// The probability that a burst ends.
         ends: u32,
-        /// How many are lost in a burst.
+        /// The loss rate during a burst.
         within: u32,
-        /// How many are lost between bursts.
+        /// The loss rate between bursts.
         between: u32,
     },
 }
@@ -109,15 +109,15 @@ impl Default for Loss {
     }
 }
 
-/// A link that is unlike the others, in one direction.
+/// An override for one direction of a link.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SpecialLink {
-    /// Whose messages.
+    /// The sender.
     pub from: NodeId,
-    /// Messages to whom: a neighbour.
+    /// The receiver, which must be a neighbour.
     pub to: NodeId,
-    /// What it is like.
+    /// The link's properties.
     pub link: Link,
 }
 
@@ -126,7 +126,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 impl Link {
-    /// A link that loses nothing, at any speed.
+    /// Returns a link with this latency, no loss and unlimited bandwidth.
     pub fn taking(latency: Latency) -> Link {
         Link { latency, loss: Loss::default(), duplication: 0, per_second: 0, fifo: false }
     }
@@ -143,8 +143,8 @@ impl Link {
 }
 
 impl Network {
-    /// The link from one node to a neighbour, and what the topology adds to its latency; nothing
-    /// between nodes that are no neighbours.
+    /// Returns the link between two nodes and the topology's extra latency, or `None` if they are
+    /// not neighbours.
     pub(in crate::simulate) fn link(
         &self,
         nodes: usize,
@@ -182,7 +182,7 @@ impl Network {
         Some((special.map_or(link, |special| &special.link), on_top))
     }
 
-    /// For each node, by each node it may send to: to whom a message goes first.
+    /// Returns the next hop, indexed by current node and destination.
     pub(in crate::simulate) fn ways(&self, nodes: usize) -> Vec<Vec<NodeId>> {
         let all = || (0..nodes).map(NodeId::at);
         let direct = match self.topology {
@@ -196,7 +196,7 @@ impl Network {
         let neighbours: Vec<Vec<NodeId>> = all()
             .map(|from| all().filter(|to| self.link(nodes, from, *to).is_some()).collect())
             .collect();
-        // Breadth first from where messages go to, for every node they may be at.
+        // Search breadth first from each destination.
         for target in all() {
             let mut reached = vec![false; nodes];
             reached[target.index()] = true;
@@ -213,7 +213,7 @@ impl Network {
         first
     }
 
-    /// The nodes it names.
+    /// Returns the nodes that the network names.
     pub(in crate::simulate) fn named(&self) -> Vec<NodeId> {
         let centre = match self.topology {
             Topology::Star(centre) => Some(centre),
@@ -227,7 +227,7 @@ impl Network {
         centre.into_iter().chain(special).collect()
     }
 
-    /// What is wrong with its special links, if one is between nodes that are no neighbours.
+    /// Returns an error message if a special link joins nodes that are not neighbours.
     pub(in crate::simulate) fn lost_special(&self, nodes: usize) -> Option<String> {
         let nowhere = |special: &&SpecialLink| self.link(nodes, special.from, special.to).is_none();
         self.special.iter().find(nowhere).map(|SpecialLink { from, to, .. }| {
@@ -235,7 +235,7 @@ impl Network {
         })
     }
 
-    /// Whether any of its links loses messages.
+    /// Returns whether any link loses messages.
     pub(in crate::simulate) fn loses(&self) -> bool {
         self.links().into_iter().any(|link| match link.loss {
             Loss::Independent(share) => share > 0,
@@ -243,12 +243,12 @@ impl Network {
         })
     }
 
-    /// Whether any of its links doubles messages.
+    /// Returns whether any link duplicates messages.
     pub(in crate::simulate) fn doubles(&self) -> bool {
         self.links().into_iter().any(|link| link.duplication > 0)
     }
 
-    /// Its kinds of link.
+    /// Returns all link definitions.
     fn links(&self) -> Vec<&Link> {
         let mut links = vec![&self.link];
         links.extend(self.special.iter().map(|special| &special.link));
@@ -258,7 +258,7 @@ impl Network {
         links
     }
 
-    /// What is wrong with it, if anything is.
+    /// Returns an error message if the network is invalid.
     pub(in crate::simulate) fn mistake(&self) -> Option<String> {
         let shape = match &self.topology {
             Topology::Tree(0) => Some("a tree has at least 1 child a node".to_string()),
@@ -310,7 +310,7 @@ impl fmt::Display for Topology {
     }
 }
 
-/// In words: what differs from a link that loses nothing at any speed.
+/// Formats the latency and every property that is not the default.
 impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |share: u32| f64::from(share) / 10_000.0;
@@ -356,7 +356,7 @@ mod tests {
         Network { topology, link: Link::taking(Latency::Constant(1.ms())), special: Vec::new() }
     }
 
-    /// Whom a message from one node to another comes by, both included.
+    /// Returns the route between two nodes, including both.
     fn way(network: &Network, nodes: usize, from: u8, to: u8) -> Vec<u8> {
         let ways = network.ways(nodes);
         let mut way = vec![from];

@@ -1,4 +1,4 @@
-//! How the clients of a run ask, as data: when, what of, and what they do without an answer.
+//! Client workloads: arrivals, keys, operations and retries.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,39 +10,36 @@ use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
 use crate::words::many;
 
-/// How the clients ask. What is left out where one is read is as in its default.
+/// The behaviour of the clients in a run. Omitted fields take their default when deserialized.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Workload {
-    /// How many clients ask.
+    /// The number of clients.
     pub clients: u8,
-    /// The mean time a client waits before it asks, for the first time or again.
+    /// The mean time that a client waits before a request or a retry.
     #[serde(with = "spans")]
     pub think: Span,
-    /// How many requests each client gives up at most without an answer, in whichever way: it goes
-    /// on to another, and the outcome of that one stays unknown. Without [`waits`](Self::waits) it
-    /// gives one up by chance, at one in ten tries.
+    /// The maximum number of unanswered requests that each client gives up. Their outcome stays
+    /// unknown. Without [`waits`](Self::waits), a client gives up at random, on one attempt in ten.
     pub gives_up: u8,
-    /// How long a client waits for an answer, from when some node first took its request, before it
-    /// gives it up.
+    /// How long a client waits for a response before it gives up, counted from when a node first
+    /// accepted the request.
     #[serde(with = "spans::optional", skip_serializing_if = "Option::is_none")]
     pub waits: Option<Span>,
-    /// When requests arrive whether or not earlier ones were answered (an open loop). Without, a
-    /// client thinks of its next when it has the answer to its last (a closed loop).
+    /// Open-loop arrivals, which do not wait for earlier responses. If `None`, the loop is closed:
+    /// a client starts its think time when its last request is answered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub arrivals: Option<Arrivals>,
-    /// Which keys are asked for. Without, each of the scenario's as often.
+    /// The key distribution. Defaults to uniform over the scenario's keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<Keys>,
-    /// How often each operation is asked, as weights by name. Without, each of the scenario's as
-    /// often.
+    /// The weight of each operation, by name. If empty, all have the same weight.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub mix: BTreeMap<String, u32>,
-    /// What a client does without an answer. Without, it asks the same request again after as long
-    /// as it thinks.
+    /// The retry policy. By default, a client resends the same request after its think time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<Retries>,
-    /// Whether clients that ask what the scenario says ask it again and again.
+    /// Whether clients repeat their scripts.
     #[serde(skip_serializing_if = "is_false")]
     pub repeats: bool,
 }
@@ -55,18 +52,18 @@ fn is_false(it: &bool) -> bool {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Arrivals {
-    /// At even distances.
+    /// At fixed intervals.
     Constant {
-        /// From one to the next, at each client.
+        /// The interval at each client.
         #[serde(with = "spans")]
         every: Span,
-        /// How many of a client's requests may be without an answer at once; the others wait in
-        /// line. Each has a session of its own.
+        /// The maximum number of outstanding requests per client, each in its own session. Further
+        /// requests queue.
         outstanding: u8,
     },
-    /// At exponentially distributed distances: a Poisson process.
+    /// At exponentially distributed intervals: a Poisson process.
     Poisson {
-        /// From one to the next on average, at each client.
+        /// The mean interval at each client.
         #[serde(with = "spans")]
         every: Span,
         /// As in [`Arrivals::Constant`].
@@ -74,66 +71,66 @@ pub enum Arrivals {
     },
 }
 
-/// Which keys are asked for; keys are numbers from 0.
+/// The distribution of keys, which are numbered from 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Keys {
-    /// Always the first.
+    /// Always key 0.
     One,
-    /// So many, each as often.
+    /// All keys are equally likely.
     Uniform {
-        /// How many.
+        /// The number of keys.
         of: u32,
     },
-    /// So many, the k-th as often as `1 / k^exponent` (Zipf's law).
+    /// The k-th key has weight `1 / k^exponent` (Zipf's law).
     Zipf {
-        /// How many.
+        /// The number of keys.
         of: u32,
-        /// The exponent, in thousandths: with 0 each is as frequent, with 1000 the first is twice as
-        /// frequent as the second.
+        /// The exponent in thousandths. With 0 all keys are equally likely, and with 1000 the first
+        /// is twice as likely as the second.
         exponent: u32,
     },
-    /// So many, of which the first is hot.
+    /// Key 0 is hot, and the others are equally likely.
     Hot {
-        /// How many.
+        /// The number of keys.
         of: u32,
-        /// How many requests in a million are for the first; the rest is even.
+        /// How many requests in a million are for key 0.
         share: u32,
     },
 }
 
-/// What a client does without an answer.
+/// What a client does when a request is not answered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Retries {
-    /// Nothing, until it gives the request up. One that may give up no more asks the same again.
+    /// It waits until it gives up. A client that may give up no more requests resends instead.
     Never,
-    /// It asks the same request again, with the same number: servers may know it again.
+    /// It resends the request with the same number, so that servers can deduplicate it.
     Same(Spacing),
-    /// It asks for the same as a new request, with a new number, and gives up the one before: what
-    /// became of that one stays unknown.
+    /// It gives the request up and sends the operation again with a new number. The outcome of the
+    /// old request stays unknown.
     Anew(Spacing),
 }
 
-/// How long after each try comes the next.
+/// The delay between attempts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Spacing {
-    /// Always as long.
+    /// A fixed delay.
     Fixed(#[serde(with = "spans")] Span),
-    /// Twice as long each time.
+    /// Exponential backoff: the delay doubles after each attempt.
     Backoff {
-        /// After the first try.
+        /// The delay after the first attempt.
         #[serde(with = "spans")]
         first: Span,
-        /// At most.
+        /// The maximum delay.
         #[serde(with = "spans")]
         most: Span,
     },
 }
 
 impl Default for Workload {
-    /// Three clients, which ask every 200 milliseconds on average and give up nothing.
+    /// Three clients, which send a request every 200 milliseconds on average and never give up.
     fn default() -> Workload {
         Workload {
             clients: 3,
@@ -150,7 +147,7 @@ impl Default for Workload {
 }
 
 impl Workload {
-    /// Whether it says no more than how many clients ask, and how often.
+    /// Returns whether the workload has no timeouts, arrivals, keys, operation mix or retry policy.
     pub(in crate::simulate) fn is_plain(&self) -> bool {
         let Workload { waits, arrivals, keys, mix, retries, .. } = self;
         waits.is_none()
@@ -160,13 +157,13 @@ impl Workload {
             && retries.is_none()
     }
 
-    /// How many requests may be without an answer at once, over all clients.
+    /// Returns the maximum number of outstanding requests over all clients.
     pub(in crate::simulate) fn sessions(&self) -> usize {
         let each = self.arrivals.map_or(1, |arrivals| arrivals.outstanding());
         usize::from(self.clients) * usize::from(each)
     }
 
-    /// What makes no sense in any scenario.
+    /// Returns an error message if the workload is invalid in any scenario.
     pub(in crate::simulate) fn mistake(&self) -> Option<String> {
         let arrivals = self.arrivals.map(|arrivals| arrivals.every());
         let spans = [self.waits, arrivals, Some(self.think)];
@@ -206,17 +203,17 @@ impl Workload {
 }
 
 impl Arrivals {
-    /// Requests come no more often: those that find no room wait in line, and take some.
+    /// The minimum interval. Queued requests take memory.
     const LEAST: Span = Span::micros(100);
 
-    /// The mean distance of two arrivals at one client.
+    /// Returns the mean interval between arrivals at one client.
     pub fn every(self) -> Span {
         match self {
             Arrivals::Constant { every, .. } | Arrivals::Poisson { every, .. } => every,
         }
     }
 
-    /// How many of a client's requests may be without an answer at once.
+    /// Returns the maximum number of outstanding requests per client.
     pub fn outstanding(self) -> u8 {
         match self {
             Arrivals::Constant { outstanding, .. } | Arrivals::Poisson { outstanding, .. } => {
@@ -236,10 +233,10 @@ impl Arrivals {
 }
 
 impl Keys {
-    /// The most keys there are.
+    /// The maximum number of keys.
     const MOST: u32 = 65_536;
 
-    /// How many there are.
+    /// Returns the number of keys.
     pub fn of(self) -> u32 {
         match self {
             Keys::One => 1,
@@ -263,7 +260,7 @@ impl Keys {
 }
 
 impl Retries {
-    /// How long after each try comes the next, if one comes.
+    /// Returns the delay between attempts, if there are retries.
     pub(in crate::simulate) fn spacing(self) -> Option<Spacing> {
         match self {
             Retries::Never => None,
@@ -273,7 +270,7 @@ impl Retries {
 }
 
 impl Spacing {
-    /// How long the next try is after that one, counted from 1.
+    /// Returns the delay after attempt number `tries`, counted from 1.
     pub(in crate::simulate) fn after(self, tries: u32) -> Span {
         match self {
             Spacing::Fixed(span) => span,
@@ -297,7 +294,7 @@ impl Spacing {
     }
 }
 
-/// A line for each part that it says more of than others.
+/// Formats the clients, and then one line for each optional setting.
 impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Workload { clients, think, gives_up, waits, arrivals, keys, mix, retries, repeats } =

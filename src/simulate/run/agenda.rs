@@ -1,31 +1,31 @@
-//! What is due in a run, and when.
+//! The event queue of a run.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use crate::protocol::{ClientId, NodeId};
 
-/// Everything that is due, the next thing first.
+/// The scheduled events, ordered by time.
 ///
-/// A few things are due soon, and most that is put on the agenda (messages) is due among those: they
-/// are kept in a list, where little has to move. The others wait in a heap.
+/// Most new events (messages) are due soon. The earliest events are therefore kept in a short
+/// sorted list, where insertion is cheap, and the rest in a heap.
 pub(in crate::simulate) struct Agenda {
-    /// What is due before anything in `later`, the next thing last.
+    /// The events due before everything in `later`, with the next one last.
     soon: Vec<AgendaEntry>,
     later: BinaryHeap<Reverse<AgendaEntry>>,
     order: u64,
 }
 
-/// Something that is due: when, and what.
+/// An event and its time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct AgendaEntry {
-    /// Its moment in the upper half, and in the lower its order among what is due then. No two are the
-    /// same, and one comparison tells which comes first.
+    /// The time in the upper half and a unique sequence number in the lower, so that one comparison
+    /// orders two entries.
     when: u128,
     due: Due,
 }
 
-/// The most things that are kept in a list.
+/// The maximum length of `soon`.
 const SOON: usize = 64;
 
 impl Agenda {
@@ -33,14 +33,14 @@ impl Agenda {
         Agenda { soon: Vec::new(), later: BinaryHeap::new(), order: 0 }
     }
 
-    /// Puts something on it. What is due at one moment goes in the order in which it was put.
+    /// Schedules an event. Events with the same time are processed in insertion order.
     #[inline]
     pub(in crate::simulate) fn put(&mut self, at: u64, due: Due) {
         let order = self.take_number();
         self.put_as(at, order, due);
     }
 
-    /// Puts something on it whose number was taken before.
+    /// Schedules an event with a sequence number from an earlier call to `take_number`.
     #[inline(always)]
     pub(in crate::simulate) fn put_as(&mut self, at: u64, order: u64, due: Due) {
         let when = u128::from(at) << 64 | u128::from(order);
@@ -52,12 +52,12 @@ impl Agenda {
         let before = self.soon.iter().rposition(|other| other.when >= when);
         self.soon.insert(before.map_or(0, |at| at + 1), entry);
         if self.soon.len() > SOON {
-            // The later half waits.
+            // Move the later half to the heap.
             self.later.extend(self.soon.drain(..SOON / 2).map(Reverse));
         }
     }
 
-    /// Takes the number of something that is put on it now or later.
+    /// Returns the next sequence number.
     #[inline]
     pub(in crate::simulate) fn take_number(&mut self) -> u64 {
         self.order += 1;
@@ -72,7 +72,7 @@ impl Agenda {
         entries.into_iter().map(|entry| entry.due)
     }
 
-    /// Takes the next thing off that is due by then: when it is, its number, and what it is.
+    /// Removes the next event if it is due by `end`. Returns its time, sequence number and content.
     #[inline]
     pub(in crate::simulate) fn pop(&mut self, end: u64) -> Option<(u64, u64, Due)> {
         let AgendaEntry { when, due } = *self.soon.last()?;
@@ -90,24 +90,24 @@ impl Agenda {
     }
 }
 
-/// What is on a run's agenda.
+/// A scheduled event.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::simulate) enum Due {
-    /// A message arrives, or turns out lost.
+    /// A message arrives or is dropped.
     Arrive { to: NodeId, from: NodeId, delivery: Delivery, slot: u32 },
-    /// A timer fires, if the setting of that number is in force.
+    /// A timer fires, unless it has been reset or cancelled.
     Fire { node: NodeId, timer: u32 },
-    /// A client asks its next request, if it has not thought of asking at another time since.
+    /// A client sends its next request, unless it has been rescheduled.
     Ask(ClientId),
     /// The plan's fault with this index begins.
     Begin(u32),
     /// The plan's fault with this index ends.
     End(u32),
-    /// The stormy phase is over.
+    /// The fault phase ends.
     Heal,
 }
 
-/// What becomes of a message.
+/// Whether a message arrives, is lost at random, or is cut by a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::simulate) enum Delivery {
     Arrives,

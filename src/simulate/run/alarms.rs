@@ -1,9 +1,9 @@
-//! The timers of one node, and when they go off.
+//! The timers of one node and their deadlines.
 //!
-//! Most timers are set again long before they go off: an election timer by every heartbeat. So
-//! setting one anew only notes its new moment; what is on the agenda stays there, and is put off
-//! when its own moment comes. The number taken when a timer is set goes with it, so that what is due
-//! at one moment goes in the order in which it was set, put off or not.
+//! Most timers are reset long before they fire: every heartbeat resets an election timer. A reset
+//! therefore only records the new deadline. The queued event stays, and is postponed when it comes
+//! due. Each setting keeps its sequence number, so timers with the same deadline fire in the order
+//! in which they were set.
 
 /// The timers of one node, by number.
 #[derive(Clone, Default)]
@@ -13,24 +13,24 @@ pub(in crate::simulate) struct Alarms {
 
 #[derive(Clone, Copy, Default)]
 struct Alarm {
-    /// When it goes off, and the number of this setting; none if it is not set.
+    /// The deadline and sequence number, if the timer is set.
     set: Option<(u64, u64)>,
-    /// What is on the agenda for it.
+    /// The time and sequence number of its queued event.
     pending: Option<(u64, u64)>,
 }
 
-/// What is to be done as an alarm on the agenda comes up.
+/// What to do when a timer's event comes due.
 pub(in crate::simulate) enum Ring {
-    /// Nothing: it is no longer set, or something else is on the agenda for it.
+    /// Nothing: the timer was cancelled, or another event replaced this one.
     Stale,
-    /// It goes off later: it is put on the agenda again, for this moment and with this number.
+    /// Queue the event again with this time and sequence number.
     PutOff(u64, u64),
-    /// It goes off.
+    /// Fire the timer.
     Due,
 }
 
 impl Alarms {
-    /// Sets a timer; says whether something must be put on the agenda for it.
+    /// Sets a timer. Returns whether an event must be queued for it.
     #[must_use]
     #[inline]
     pub(in crate::simulate) fn set(&mut self, timer: u32, at: u64, number: u64) -> bool {
@@ -47,31 +47,31 @@ impl Alarms {
         !comes_up_in_time
     }
 
-    /// A timer is no longer set.
+    /// Cancels a timer.
     pub(in crate::simulate) fn cancel(&mut self, timer: u32) {
         if let Some(alarm) = self.all.get_mut(timer as usize) {
             alarm.set = None;
         }
     }
 
-    /// No timer is set any more.
+    /// Cancels all timers.
     pub(in crate::simulate) fn clear(&mut self) {
         self.all.clear();
     }
 
-    /// Whether this setting of a timer is in force.
+    /// Returns whether `number` is the timer's current setting.
     pub(in crate::simulate) fn is_set(&self, timer: u32, number: u64) -> bool {
         let alarm = self.all.get(timer as usize);
         alarm.is_some_and(|alarm| alarm.set.is_some_and(|(_, set)| set == number))
     }
 
-    /// Whether a timer is set, or something is on the agenda for it.
+    /// Returns whether the timer is set or has a queued event.
     pub(in crate::simulate) fn is_known(&self, timer: u32) -> bool {
         let alarm = self.all.get(timer as usize);
         alarm.is_some_and(|alarm| alarm.set.is_some() || alarm.pending.is_some())
     }
 
-    /// What was put on the agenda for a timer under that number comes up.
+    /// Handles the timer's queued event with sequence number `number`.
     #[inline]
     pub(in crate::simulate) fn ring(&mut self, timer: u32, number: u64) -> Ring {
         let Some(alarm) = self.all.get_mut(timer as usize) else { return Ring::Stale };
@@ -99,7 +99,7 @@ impl Alarms {
 mod tests {
     use super::*;
 
-    /// An agenda of alarms alone: sorted moments and numbers.
+    /// An event queue that holds only timers.
     struct Clockwork {
         alarms: Alarms,
         agenda: Vec<(u64, u64, u32)>,
@@ -123,7 +123,7 @@ mod tests {
             self.agenda.sort_unstable();
         }
 
-        /// What goes off up to a moment: each with its moment.
+        /// Returns the timers that fire up to `end`, with their times.
         fn until(&mut self, end: u64) -> Vec<(u32, u64)> {
             let mut gone_off = Vec::new();
             while self.agenda.first().is_some_and(|(at, ..)| *at <= end) {

@@ -1,4 +1,4 @@
-//! The clients of a run: when they ask, what, and when they go on to the next.
+//! The clients of a run: when they send, retry and give up requests.
 
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId};
@@ -7,24 +7,24 @@ use crate::simulate::run::Run;
 use crate::simulate::run::agenda::Due;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
 
-/// How long a client waits on average, at most, before it asks in the healed phase.
+/// The maximum mean think time after faults stop.
 const HEALED_THINK: Span = Span::millis(200);
 
-/// How far a client has come.
+/// The state of a client.
 #[derive(Clone, Copy, Default)]
 pub(in crate::simulate) struct Asking {
-    /// Which request it asks, from 0.
+    /// The index of its current request.
     pub(in crate::simulate) request: u32,
-    /// Whether some node has taken it already.
+    /// Whether a node has accepted the request.
     taken: bool,
-    /// How many it has given up.
+    /// The number of requests that it has given up.
     given_up: u8,
-    /// Which of its thoughts of asking is in force.
+    /// The sequence number of its current `Due::Ask` event. Others are stale.
     pub(in crate::simulate) thought: u64,
 }
 
 impl Run<'_> {
-    /// A client thinks of when to ask next; not for long once the storm is over.
+    /// Schedules the client's next request after a random think time.
     pub(in crate::simulate) fn think(&mut self, client: ClientId) {
         if self.sessions.is_some() {
             return self.think_in_session(client);
@@ -34,20 +34,19 @@ impl Run<'_> {
         self.schedule(client, self.now + pause);
     }
 
-    /// How long clients wait who wait that long in the storm: not for long once it is over.
+    /// Returns `span`, capped at `HEALED_THINK` after faults stop.
     pub(in crate::simulate) fn pace(&self, span: Span) -> Span {
         if self.stormy { span } else { span.min(HEALED_THINK) }
     }
 
-    /// Puts the next thing that a client does on the agenda, in place of what was there.
+    /// Schedules the client's next action, replacing the previous one.
     pub(in crate::simulate) fn schedule(&mut self, client: ClientId, at: u64) {
         let thought = self.agenda.take_number();
         self.asked[usize::from(client.0)].thought = thought;
         self.agenda.put_as(at, thought, Due::Ask(client));
     }
 
-    /// A client asks its next request, if the node it would go to takes it; else it asks again
-    /// later.
+    /// Sends the client's request if a node accepts it, and schedules the next attempt.
     pub(in crate::simulate) fn ask(&mut self, client: ClientId) {
         if self.sessions.is_some() {
             return self.ask_in_session(client);
@@ -67,7 +66,7 @@ impl Run<'_> {
         }
     }
 
-    /// A node that takes what was just asked: a client that may go anywhere finds out who does.
+    /// Picks a random node among those that accept the current request and are not paused.
     pub(in crate::simulate) fn taker(&mut self) -> Option<NodeId> {
         let places = &self.places;
         self.takers.retain(|node| places[node.index()].paused == 0);
@@ -75,13 +74,13 @@ impl Run<'_> {
         (many > 0).then(|| self.takers[below(&mut self.stream, many) as usize])
     }
 
-    /// A node takes a request.
+    /// Delivers the client's request to `node`.
     pub(in crate::simulate) fn take_request(&mut self, client: ClientId, node: NodeId) {
         self.outcome.tally.requests += 1;
         self.step(node, ClusterEvent::Input(client));
     }
 
-    /// A client goes on to its next request: behind the last of its lane to the first, if it repeats.
+    /// Advances the client to its next request. A repeating client wraps around its script.
     fn go_on(&mut self, client: ClientId) {
         let asking = &mut self.asked[usize::from(client.0)];
         asking.request += 1;
@@ -93,7 +92,8 @@ impl Run<'_> {
         }
     }
 
-    /// Which request a client asks now. One that was taken and not answered it may give up first.
+    /// Returns the index of the request to send. The client may first give up one that was accepted
+    /// but not answered.
     fn asking(&mut self, client: ClientId) -> u32 {
         let asking = &mut self.asked[usize::from(client.0)];
         let waits = asking.taken && self.scenario.storm.answered.is_some();
@@ -109,7 +109,7 @@ impl Run<'_> {
         self.asked[usize::from(client.0)].request
     }
 
-    /// Lets clients whose request was just answered go on to their next.
+    /// Advances the clients whose requests were answered in the last step.
     pub(in crate::simulate) fn note_answers(&mut self) {
         let mut answers = std::mem::take(&mut self.said.answers);
         for (client, request) in answers.drain(..) {

@@ -1,28 +1,28 @@
-//! A node's own clock in a run: virtual time, with offset, drift, jumps and corrections; or stuck.
+//! A node's local clock: virtual time with offset, drift, jumps, corrections and freezes.
 
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 use crate::simulate::plan::Plan;
 
-/// A clock as the simulator keeps it. Its reading is in ticks, never falls, and is never further
-/// from true time than half of what the scenario lets two clocks be apart.
+/// A simulated clock. Its reading is in ticks, never decreases, and differs from true time by at
+/// most half the scenario's maximum skew.
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
-    /// Microseconds ahead of true time, without drift.
+    /// The offset from true time in microseconds, excluding drift.
     ahead: i64,
-    /// Millionths too fast.
+    /// The drift in parts per million.
     drift: i64,
-    /// Microseconds a tick lasts.
+    /// The length of a tick in microseconds.
     tick: u64,
-    /// How many ticks it may be behind true time, and ahead of it.
+    /// How many ticks the clock may lag and lead true time.
     bounds: (u64, u64),
-    /// What it has been corrected by, or is being.
+    /// Finished and ongoing corrections.
     smears: Vec<Smear>,
-    /// How many faults hold it, and where the first of them did.
+    /// The number of faults that freeze the clock, and the time at which it froze.
     stuck: (u16, i64),
 }
 
-/// A correction by so many microseconds, evenly from one moment until another.
+/// A correction of `by` microseconds, spread evenly over `from..until`.
 #[derive(Clone, Debug)]
 struct Smear {
     by: i64,
@@ -31,7 +31,7 @@ struct Smear {
 }
 
 impl Smear {
-    /// How far it is, in microseconds.
+    /// Returns the microseconds applied by `now`.
     fn done(&self, now: u64) -> i64 {
         let (way, length) = (now.min(self.until) - self.from, self.until - self.from);
         match length {
@@ -40,7 +40,7 @@ impl Smear {
         }
     }
 
-    /// How much faster it makes its clock, in millionths: by half of its rate at most, either way.
+    /// Returns the change to the clock's rate in parts per million, capped at ±50%.
     fn rate(&self) -> i64 {
         let length = i128::from(self.until - self.from).max(1);
         (i128::from(self.by) * 1_000_000 / length).clamp(-500_000, 500_000) as i64
@@ -61,7 +61,7 @@ impl Clock {
         }
     }
 
-    /// What it reads at that virtual moment, in ticks; never less than it read before.
+    /// Returns the reading in ticks at virtual time `now`, and at least `before`.
     pub(crate) fn read(&self, now: u64, before: u64) -> u64 {
         let local = if self.stuck.0 > 0 { self.stuck.1 } else { self.local(now) };
         let local = u64::try_from(local).unwrap_or(0) / self.tick;
@@ -70,12 +70,12 @@ impl Clock {
         local.clamp(exact.saturating_sub(behind), exact + ahead).max(before)
     }
 
-    /// Moves it by that many microseconds.
+    /// Moves the clock by `by` microseconds.
     pub(crate) fn jump(&mut self, by: i64) {
         self.ahead += by;
     }
 
-    /// Holds it where it is at that virtual moment, until it is let go as often as it was held.
+    /// Freezes the clock until each call has been matched by `release`.
     pub(crate) fn hold(&mut self, now: u64) {
         if self.stuck.0 == 0 {
             self.stuck.1 = self.local(now);
@@ -83,24 +83,24 @@ impl Clock {
         self.stuck.0 += 1;
     }
 
-    /// Lets it go.
+    /// Undoes one `hold`.
     pub(crate) fn let_go(&mut self) {
         self.stuck.0 -= 1;
     }
 
-    /// Corrects it by that many microseconds, evenly from one moment until another.
+    /// Corrects the clock by `by` microseconds, spread evenly over `from..until`.
     pub(crate) fn smear(&mut self, by: i64, from: u64, until: u64) {
         self.smears.push(Smear { by, from, until });
     }
 
-    /// Microseconds on it.
+    /// Returns the local time in microseconds.
     fn local(&self, now: u64) -> i64 {
         let corrected: i64 = self.smears.iter().map(|smear| smear.done(now)).sum();
         now as i64 + self.gained(now) + self.ahead + corrected
     }
 
-    /// How much virtual time passes while this clock counts that many microseconds, at the rate it
-    /// has now.
+    /// Returns the virtual time in which this clock, at its current rate, advances by `local`
+    /// microseconds.
     pub(crate) fn virtual_span(&self, local: u64, now: u64) -> u64 {
         let under_way = self.smears.iter().filter(|smear| (smear.from..smear.until).contains(&now));
         let rate = self.drift + under_way.map(Smear::rate).sum::<i64>();

@@ -1,4 +1,4 @@
-//! The faults of a run: how each begins and ends, and the end of the storm.
+//! Starts and ends the faults of a run, and ends the fault phase.
 
 use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
@@ -115,7 +115,7 @@ impl Run<'_> {
         }
     }
 
-    /// Counts, for each link that a fault cuts, one fault more or less.
+    /// Applies `count` to the counter of each link that the fault cuts.
     fn cut(&mut self, index: usize, count: fn(&mut u16)) {
         let plan = self.plan;
         let fault = &plan.faults[index].fault;
@@ -142,7 +142,7 @@ impl Run<'_> {
         }
     }
 
-    /// Counts what a crash took from a node's disks, now that it has looked.
+    /// Counts the records that a restarted node found lost or torn.
     pub(in crate::simulate) fn count_lost(&mut self) {
         self.outcome.tally.unsynced += self.said.lost.records;
         self.outcome.tally.torn += self.said.lost.torn;
@@ -200,7 +200,8 @@ impl Run<'_> {
         deferred.chain(arriving).collect()
     }
 
-    /// The storm is over: faults have ended, nothing is lost any more, and progress counts afresh.
+    /// Ends the fault phase: all faults end, messages are no longer lost, and the progress goal
+    /// must be reached again.
     pub(in crate::simulate) fn heal(&mut self) {
         for index in 0..self.active.len() {
             if self.active[index] && self.outcome.violation.is_none() {

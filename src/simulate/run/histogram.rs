@@ -1,47 +1,46 @@
-//! How often each span of time was seen, in buckets that grow with the spans.
+//! A histogram of durations with log-linear buckets.
 
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::time::Span;
 
-/// Buckets for each doubling, as a power of two: no bucket is wider than a thirty-second of what it
-/// holds.
+/// The base-2 logarithm of the number of buckets per doubling. A bucket's width is at most 1/32 of
+/// its values.
 const FINE: u32 = 5;
-/// Spans below that are told apart to the microsecond.
+/// Durations below this are exact to the microsecond.
 const EXACT: u64 = 1 << FINE;
 
-/// How often each span of time was seen.
+/// A histogram of durations.
 ///
-/// Linear within each doubling: a span is known to about 3 %, from a microsecond to the end of
-/// time, in less than two thousand whole numbers. Two histograms are added number by number, so
-/// that it makes no difference who counted what.
+/// Buckets are linear within each power of two, so fewer than 2,000 counters record any duration to
+/// about 3%. Merging adds counters, so the order of merges does not matter.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "Vec<Bucket>", into = "Vec<Bucket>")]
 pub struct Histogram {
-    /// How many there are in each bucket, up to the last that is not empty.
+    /// The count of each bucket, up to the last non-empty one.
     buckets: Vec<u64>,
     most: u64,
 }
 
-/// Some spans of about the same length.
+/// A range of durations and its count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bucket {
-    /// The shortest it may hold, in microseconds.
+    /// The lower bound in microseconds.
     pub from: u64,
-    /// The longest it may hold; in the last bucket the longest there was.
+    /// The inclusive upper bound. In the last bucket, it is the longest recorded duration.
     pub to: u64,
-    /// How many there were.
+    /// The number of durations in the range.
     pub count: u64,
 }
 
 impl Histogram {
-    /// Counts a span.
+    /// Records a duration.
     pub fn add(&mut self, span: Span) {
         self.add_many(span.as_micros(), 1);
     }
 
-    /// Adds another's counts.
+    /// Adds the counts of `other`.
     pub fn merge(&mut self, other: &Histogram) {
         if self.buckets.len() < other.buckets.len() {
             self.buckets.resize(other.buckets.len(), 0);
@@ -52,22 +51,23 @@ impl Histogram {
         self.most = self.most.max(other.most);
     }
 
-    /// How many spans there are.
+    /// Returns the number of recorded durations.
     pub fn count(&self) -> u64 {
         self.buckets.iter().sum()
     }
 
-    /// The longest span.
+    /// Returns the longest recorded duration.
     pub fn most(&self) -> Span {
         Span::micros(self.most)
     }
 
-    /// The span that so many of a hundred thousand are no longer than: 99900 for the 99.9th
-    /// percentile. It is the upper end of a bucket; never longer than the longest there was, and
-    /// nothing where there are none.
+    /// Returns a quantile, given in parts per 100,000: 99900 is the 99.9th percentile.
+    ///
+    /// The result is the upper bound of a bucket, capped at the longest recorded duration, or
+    /// `None` if the histogram is empty.
     pub fn at_most(&self, of_100_000: u64) -> Option<Span> {
         let count = u128::from(self.count());
-        // The place in order of the one that is sought, from 1.
+        // The rank of the quantile, from 1.
         let place = (count * u128::from(of_100_000)).div_ceil(100_000).max(1);
         let mut below = 0;
         for (bucket, count) in self.buckets.iter().enumerate() {
@@ -79,7 +79,7 @@ impl Histogram {
         None
     }
 
-    /// The buckets that are not empty, the shortest first.
+    /// Returns the non-empty buckets in ascending order.
     pub fn buckets(&self) -> Vec<Bucket> {
         let filled = self.buckets.iter().enumerate().filter(|(_, count)| **count > 0);
         let bucket = |(bucket, count): (usize, &u64)| Bucket {
@@ -116,22 +116,22 @@ impl From<Histogram> for Vec<Bucket> {
     }
 }
 
-/// The bucket of a span: spans below [`EXACT`] have their own; above, the highest bits say which
-/// doubling and which part of it.
+/// Returns the bucket of a duration. Durations below [`EXACT`] have their own. For the others, the
+/// highest bits select the power of two and the bucket within it.
 fn bucket_of(micros: u64) -> usize {
     let doubling = (micros | EXACT).ilog2() - FINE;
     let part = micros >> doubling;
     (u64::from(doubling) * EXACT + part) as usize
 }
 
-/// The shortest span in a bucket.
+/// Returns the lower bound of a bucket.
 fn begins_at(bucket: usize) -> u64 {
     let bucket = bucket as u64;
     let doubling = (bucket / EXACT).saturating_sub(1);
     (bucket - doubling * EXACT) << doubling
 }
 
-/// The longest span in a bucket.
+/// Returns the inclusive upper bound of a bucket.
 fn ends_at(bucket: usize) -> u64 {
     let doubling = (bucket as u64 / EXACT).saturating_sub(1);
     begins_at(bucket) + ((1 << doubling) - 1)

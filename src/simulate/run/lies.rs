@@ -1,15 +1,17 @@
-//! The liars of a run: which of their lies are heard, when, and how often.
+//! Decides which forged messages of Byzantine nodes are delivered, when, and how often.
 
 use crate::protocol::{NodeId, Protocol};
 use crate::random::{below, chance};
 use crate::simulate::run::Run;
 
-/// How likely a node is to hear a lie, and to hear it once more, in sixteenths. Each run draws one of
-/// them: silence breaks some protocols, a word to a single node others, and a flood others again.
+/// The probabilities, in sixteenths, that a forged message is delivered, or delivered once more.
+/// Each run samples one: some protocols fail under silence, some under a single message, and some
+/// under a flood.
 const EAGERNESS: [u32; 8] = [0, 2, 4, 8, 8, 12, 12, 15];
 
 impl Run<'_> {
-    /// Draws how eager the liars are, if there are any: other runs draw nothing for it.
+    /// Samples the probability of forged messages. Without Byzantine nodes, it consumes no
+    /// randomness.
     pub(in crate::simulate) fn draw_liars(&mut self) {
         if self.scenario.protocol.liars().is_some() {
             let sixteenths = EAGERNESS[below(&mut self.stream, EAGERNESS.len() as u64) as usize];
@@ -17,10 +19,11 @@ impl Run<'_> {
         }
     }
 
-    /// Draws whether a node hears that lie, and when; never behind the storm.
+    /// Samples whether and when, within the fault phase, a node receives a forged message.
     ///
-    /// Nobody says how fast the protocol is, so the pause is drawn on every scale: a third of the time
-    /// up to the length of the storm, else up to a half of it, a quarter, and so on to a thousandth.
+    /// The protocol's time scale is unknown, so the delay is sampled on every scale. A third of the
+    /// time its bound is the length of the fault phase, and otherwise a half, a quarter, and so on
+    /// down to a thousandth of it.
     #[cold]
     pub(in crate::simulate) fn draw_lie(&mut self, me: NodeId, lie: u32) {
         let stormy = self.plan.stormy.as_micros();

@@ -1,4 +1,4 @@
-//! What is told of a campaign's measures: percentiles, shares and names, as plain data.
+//! The client metrics of a campaign as they are reported: percentiles, ratios and named counts.
 
 use serde::Serialize;
 
@@ -8,67 +8,67 @@ use crate::scenario::storm::Storm;
 use crate::simulate::run::histogram::Bucket;
 use crate::simulate::run::measures::{Measures, SLICE, Slice};
 
-/// What clients saw, over all runs of a campaign.
+/// Client metrics over all runs of a campaign.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Measured {
-    /// What became of the requests of clients that wait; none where no client waits.
+    /// Request statistics, or `None` if clients do not wait for responses.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub requests: Option<Requests>,
-    /// How often what the scenario counts happened, by name.
+    /// The scenario's event counters, by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub counts: Vec<(&'static str, u64)>,
 }
 
-/// What became of requests.
+/// Request statistics.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Requests {
-    /// Requests that clients began to ask.
+    /// Requests that clients issued.
     pub asked: u64,
     /// Requests answered.
     pub answered: u64,
     /// Requests given up; the others were still open when their run ended.
     pub given_up: u64,
-    /// Messages that nodes sent, of all kinds, for each answered request: in tenths.
+    /// Messages sent by nodes per answered request, in tenths.
     pub tenths_of_messages_each: Option<u64>,
-    /// How long answered requests took, from first asking.
+    /// The latency of answered requests, from the first attempt.
     pub latency: Option<Percentiles>,
-    /// When service was there.
+    /// Availability over time.
     pub availability: Availability,
 }
 
-/// How long something took, in microseconds; each is exact to about 3 %.
+/// Latency percentiles in microseconds, accurate to about 3%.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Percentiles {
-    /// How often it was measured.
+    /// The number of samples.
     pub count: u64,
-    /// Half took no longer.
+    /// The median.
     pub p50: u64,
-    /// Nine in ten took no longer.
+    /// The 90th percentile.
     pub p90: u64,
-    /// All but one in a hundred took no longer.
+    /// The 99th percentile.
     pub p99: u64,
-    /// All but one in a thousand took no longer.
+    /// The 99.9th percentile.
     pub p99_9: u64,
-    /// The longest, which is exact.
+    /// The exact maximum.
     pub max: u64,
-    /// All of them.
+    /// The full histogram.
     pub buckets: Vec<Bucket>,
 }
 
-/// When service was there, by slices of the runs' time lines: for each slice the runs in which it
-/// was wanted, and those of them in which it was there ([`Slice`]).
+/// Availability per time slice: how many runs had demand, and how many of them served it. See
+/// [`Slice`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Availability {
-    /// How long a slice is, in microseconds.
+    /// The length of a slice in microseconds.
     pub slice_micros: u64,
-    /// From the beginning of the storm.
+    /// The slices of the fault phase.
     pub stormy: Vec<Slice>,
-    /// From its end.
+    /// The slices after faults stop.
     pub healed: Vec<Slice>,
 }
 
 impl Measured {
-    /// What is told of measures; nothing where nothing is measured.
+    /// Summarizes `measures`, or returns `None` if the scenario measures nothing.
     pub fn of<P: Protocol>(storm: &Storm<P>, measures: &Measures) -> Option<Measured> {
         let counts = storm.counts.iter().zip(&measures.counts);
         let counts: Vec<(&'static str, u64)> =

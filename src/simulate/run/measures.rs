@@ -1,7 +1,7 @@
-//! What clients saw of a run: how long they waited, when they were served, and what it took.
+//! Client metrics of a run: latency, availability and message cost.
 //!
-//! Clients that wait ([`Storm::answered`](crate::simulate::Storm::answered)) are measured, others are not:
-//! nothing says when those are served. Measuring draws nothing and changes nothing in a run.
+//! Only clients that wait for a response ([`Storm::answered`](crate::simulate::Storm::answered))
+//! are measured. Measuring consumes no randomness and does not affect the run.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,47 +10,45 @@ use crate::protocol::{ClientId, Protocol};
 use crate::scenario::storm::Storm;
 use crate::simulate::run::histogram::Histogram;
 
-/// The length of a slice of a run's time line.
+/// The length of a time slice in availability metrics.
 pub const SLICE: Span = Span::seconds(1);
 
-/// The most slices of a phase that are told apart; what comes later counts for the last.
+/// The maximum number of slices per phase. Later times count towards the last slice.
 const MOST_SLICES: usize = 1_000;
 
-/// What clients saw, of one run or of many together.
+/// Client metrics of one run, or summed over several.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Measures {
-    /// Requests that clients began to ask.
+    /// Requests that clients issued.
     pub asked: u64,
     /// Requests that were answered.
     pub answered: u64,
     /// Requests that were given up without an answer. Those neither answered nor given up were
     /// still open when their run ended.
     pub given_up: u64,
-    /// Messages that nodes sent while they ran, of all kinds.
+    /// Messages that nodes sent.
     pub sent: u64,
-    /// How long each answered request took, from when its client first wanted it.
+    /// The latency of answered requests, including time in the client's queue.
     pub latency: Histogram,
     /// Slices of the stormy phase, from its beginning.
     pub stormy: Vec<Slice>,
     /// Slices of the healed phase, from its beginning.
     pub healed: Vec<Slice>,
-    /// How often each of the storm's counts happened, in its order
-    /// ([`Storm::counts`](crate::simulate::Storm::counts)).
+    /// The value of each of the [`Storm::counts`](crate::simulate::Storm::counts), in order.
     pub counts: Vec<u64>,
 }
 
-/// One slice of the time line: in how many runs service was wanted in it, and in how many of
-/// those it was there.
+/// The availability in one time slice, over all runs.
 ///
-/// It is wanted where some request was open for at least half of the slice, or was answered in it.
-/// It is there where at least one was answered.
+/// A run has demand in a slice if a request was open for at least half of it or was answered in it.
+/// The demand is served if at least one request was answered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "(u64, u64)", into = "(u64, u64)")]
 pub struct Slice {
-    /// Runs in which service was wanted.
+    /// Runs with demand.
     pub wanted: u64,
-    /// Runs in which it was there.
+    /// Runs that served it.
     pub served: u64,
 }
 
@@ -67,7 +65,7 @@ impl From<Slice> for (u64, u64) {
 }
 
 impl Slice {
-    /// All slices together.
+    /// Returns the sum of `slices`.
     pub fn sum(slices: &[Slice]) -> Slice {
         let mut sum = Slice::default();
         slices.iter().for_each(|slice| sum.add(*slice));
@@ -81,15 +79,15 @@ impl Slice {
 }
 
 impl Measures {
-    /// Whether clients of this one run waited for a minute or more, and were served in less than a tenth
-    /// of that.
+    /// Returns whether the clients of this run waited for at least a minute and were served in less
+    /// than a tenth of that time.
     pub(crate) fn is_hardly_served(&self) -> bool {
         let mut all = Slice::sum(&self.stormy);
         all.add(Slice::sum(&self.healed));
         all.wanted >= 60 && all.served * 10 < all.wanted
     }
 
-    /// Adds another run's.
+    /// Adds the metrics of another run.
     pub(crate) fn add(&mut self, other: &Measures) {
         self.asked += other.asked;
         self.answered += other.answered;
@@ -110,26 +108,25 @@ impl Measures {
     }
 }
 
-/// Measures a run under way. Nothing is allocated for a message; a request that is answered may
-/// make the histogram longer.
+/// Collects the metrics of a run. It allocates nothing per message, but a response may grow the
+/// histogram.
 pub(in crate::simulate) struct Gauge {
-    /// Whether clients wait.
+    /// Whether clients wait for responses.
     on: bool,
-    /// Since when each client's request is open, if one is.
+    /// The start time of each client's open request.
     since: Vec<Option<u64>>,
-    /// How many are open, and since when at least one is.
+    /// The number of open requests, and since when there has been at least one.
     open: u32,
     open_since: u64,
-    /// When the healed phase began, if it has.
+    /// When the fault phase ended.
     healed_at: Option<u64>,
-    /// The slices of each phase so far: how long some request was open in each, and whether one
-    /// was answered.
+    /// For each slice of each phase, how long a request was open and whether one was answered.
     slices: [Vec<(u64, bool)>; 2],
     pub(in crate::simulate) seen: Measures,
 }
 
 impl Gauge {
-    /// A gauge for a run of so many clients.
+    /// Creates a gauge for `clients` clients.
     pub(in crate::simulate) fn new<P: Protocol>(storm: &Storm<P>, clients: usize) -> Gauge {
         Gauge {
             on: storm.answered.is_some(),
@@ -142,12 +139,12 @@ impl Gauge {
         }
     }
 
-    /// A client asks; nothing new, if its request is open already.
+    /// Records a request, unless the client already has an open one.
     pub(in crate::simulate) fn asks(&mut self, client: ClientId, now: u64) {
         self.asks_late(client, now, now);
     }
 
-    /// A client asks what it has wanted since an earlier moment: until now it waited in its own line.
+    /// Records a request that has been in the client's queue since `wanted`.
     pub(in crate::simulate) fn asks_late(&mut self, client: ClientId, wanted: u64, now: u64) {
         let since = &mut self.since[usize::from(client.0)];
         if !self.on || since.is_some() {
@@ -161,14 +158,14 @@ impl Gauge {
         self.open += 1;
     }
 
-    /// A client gives its request up.
+    /// Records that a client gave up its request.
     pub(in crate::simulate) fn gives_up(&mut self, client: ClientId, now: u64) {
         if self.closes(client, now).is_some() {
             self.seen.given_up += 1;
         }
     }
 
-    /// A client's request is answered.
+    /// Records a response.
     pub(in crate::simulate) fn answers(&mut self, client: ClientId, now: u64) {
         if let Some(since) = self.closes(client, now) {
             self.seen.answered += 1;
@@ -177,13 +174,13 @@ impl Gauge {
         }
     }
 
-    /// The storm is over.
+    /// Records the end of the fault phase.
     pub(in crate::simulate) fn heals(&mut self, now: u64) {
         self.note_open(now);
         self.healed_at = Some(now);
     }
 
-    /// The run is over.
+    /// Ends the run and returns its metrics.
     pub(in crate::simulate) fn ends(mut self, now: u64) -> Measures {
         self.note_open(now);
         let half = SLICE.as_micros() / 2;
@@ -199,7 +196,7 @@ impl Gauge {
         self.seen
     }
 
-    /// A client's request is open no longer. Since when it was, if it was.
+    /// Closes the client's request, if any, and returns its start time.
     fn closes(&mut self, client: ClientId, now: u64) -> Option<u64> {
         let since = self.since[usize::from(client.0)].take()?;
         if self.open == 1 {
@@ -209,7 +206,7 @@ impl Gauge {
         Some(since)
     }
 
-    /// Notes that some request was open until now, if one was.
+    /// Adds the time for which a request has been open to the slices.
     fn note_open(&mut self, now: u64) {
         if self.open == 0 {
             return;
@@ -225,7 +222,7 @@ impl Gauge {
         self.open_since = now;
     }
 
-    /// The slice of a moment.
+    /// Returns the slice that contains `at`.
     fn slice(&mut self, at: u64) -> &mut (u64, bool) {
         let begins = self.healed_at.unwrap_or(0);
         let slices = &mut self.slices[usize::from(self.healed_at.is_some())];
@@ -267,11 +264,11 @@ mod tests {
         gauge.asks(A, 100_000);
         gauge.asks(A, 300_000);
         gauge.answers(A, 400_000);
-        // Open for the last 0.2 s of the second slice: too short to be missed there.
+        // Open for the last 0.2 s of the second slice, too short to count as demand.
         gauge.asks(A, 1_800_000);
         gauge.asks(B, 1_900_000);
         gauge.answers(A, 2_300_000);
-        // Open all through the fourth and the fifth, where nobody is answered.
+        // Open throughout the fourth and fifth slices, without a response.
         gauge.gives_up(B, 5_100_000);
         gauge.answers(B, 5_200_000);
         let seen = gauge.ends(9_000_000);

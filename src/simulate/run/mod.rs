@@ -1,15 +1,16 @@
 //! One run: a discrete-event simulation in virtual time.
 //!
-//! The event queue is the mail. It holds numbers: what they stand for is the [`Cluster`]'s business,
-//! which lets everything happen through the same handlers as `World`, so that a recorded run is a list
-//! of steps that `World` follows one by one.
+//! Messages in flight live in the event queue, as slot numbers. The [`Cluster`] owns the values and
+//! calls the same handlers as `World`, so a recorded run is a list of steps that `World` can
+//! replay.
 //!
-//! - `agenda` is what is due, and `alarms` are the timers of a node;
-//! - `network` sends messages, through the plan's network by `wires`;
-//! - `clients` ask, in `sessions` where the workload says more than how often;
-//! - `faults` begin and end, `lies` are heard, and `clock` is a node's own;
-//! - `outcome` is what happened, `measures` what clients saw of it, with spans of time in a `histogram`;
-//!   `measured` is what is told of that.
+//! - `agenda` is the event queue, and `alarms` holds a node's timers.
+//! - `network` sends messages, and `wires` routes them through the plan's topology.
+//! - `clients` sends requests, and `sessions` handles more complex workloads.
+//! - `faults` starts and ends faults, `byzantine` schedules forged messages, and `clock` is a
+//!   node's local clock.
+//! - `outcome` is the result. `measures` collects client metrics in a `histogram`, and `measured`
+//!   summarizes them for reports.
 
 pub(crate) mod agenda;
 pub(crate) mod alarms;
@@ -49,7 +50,7 @@ use crate::system::untyped::numbered_cluster::{
     Cluster, ClusterEvent, Clusters, Journal, Listener, RecordLevel, Since, StepOutput, StepResult,
 };
 
-/// A scenario that runs are made of.
+/// A scenario with the state that all its runs share.
 pub(crate) struct PreparedScenario<'a> {
     pub(crate) scenario: &'a AnyScenario,
     clusters: Box<dyn Clusters>,
@@ -60,13 +61,13 @@ impl<'a> PreparedScenario<'a> {
         PreparedScenario { scenario, clusters: scenario.protocol.clusters(scenario) }
     }
 
-    /// Makes one run with that plan. `streams` are the seed and the number of its random streams; it
-    /// ends at the first violation, of `only` that invariant, if one is named.
+    /// Executes one run of `plan`. `streams` is the seed and the run number. The run ends at the
+    /// first violation, of the invariant `only` if that is given.
     pub(crate) fn run(&self, plan: &Plan, streams: (u64, u64), only: Option<&str>) -> Outcome {
         self.recorded(plan, streams, only, RecordLevel::Nothing, None).0
     }
 
-    /// The same, with what is written down of it, and somebody who listens.
+    /// Like `run`, but records steps as `keeps` says and notifies `listener`.
     pub(crate) fn recorded(
         &self,
         plan: &Plan,
@@ -82,62 +83,63 @@ impl<'a> PreparedScenario<'a> {
     }
 }
 
-/// A run under way.
+/// A run in progress.
 pub(in crate::simulate) struct Run<'a> {
     pub(in crate::simulate) scenario: &'a AnyScenario,
     pub(in crate::simulate) cluster: &'a mut dyn Cluster,
     pub(in crate::simulate) plan: &'a Plan,
-    /// The only invariant that is looked at, if one is named.
+    /// If set, the only invariant that is checked.
     only: Option<&'a str>,
-    /// Whether something looks at messages on their way.
+    /// Whether anything in the scenario reads the messages in flight.
     pub(in crate::simulate) keeps_mail: bool,
     /// Whether the scenario has an [`Invariant::quiet`](crate::Invariant::quiet).
     checks_quiet: bool,
-    /// What the last step said.
+    /// The output of the last step.
     pub(in crate::simulate) said: StepOutput,
     pub(in crate::simulate) places: Vec<RunNode>,
-    /// How many nodes that run await messages.
+    /// The number of live nodes with messages in flight to them.
     pub(in crate::simulate) awaiting: usize,
     pub(in crate::simulate) stream: Draws,
     pub(in crate::simulate) now: u64,
     pub(in crate::simulate) stormy: bool,
-    /// Whether the storm is over, and it was not asked yet whether the protocol settles.
+    /// Whether faults have stopped and convergence has not been checked yet.
     pub(in crate::simulate) settling: bool,
     pub(in crate::simulate) agenda: Agenda,
-    /// What nodes defer: the delivery of each message, and its slot. On FIFO links it also holds those behind
-    /// a deferred one, even if they will be lost.
+    /// The delivery and slot of each deferred message. On FIFO links this includes the messages
+    /// queued after a deferred one, even if they will be lost.
     pub(in crate::simulate) deferred: Deferred<(Delivery, u32)>,
     /// When the last message of each FIFO link arrives.
     pub(in crate::simulate) last_arrival: BTreeMap<(NodeId, NodeId), u64>,
     pub(in crate::simulate) active: Vec<bool>,
-    /// How many of the plan's faults cut each link just now; `from` by `to`.
+    /// The number of active faults that cut each link, indexed by `Run::link`.
     pub(in crate::simulate) cuts: Vec<u16>,
     pub(in crate::simulate) roads: Roads<'a>,
     pub(in crate::simulate) asked: Vec<Asking>,
-    /// Who would take what is asked just now.
+    /// The nodes that would accept the current request.
     pub(in crate::simulate) takers: Vec<NodeId>,
     pub(in crate::simulate) gauge: Gauge,
-    /// The clients' sessions, where the workload says more than how often they ask.
+    /// The client sessions, unless the workload is plain.
     pub(in crate::simulate) sessions: Option<Sessions>,
-    /// How many lies in a million are heard, where there are liars.
+    /// The probability in parts per million that a forged message is delivered, if there are
+    /// Byzantine nodes.
     pub(in crate::simulate) eagerness: Option<u32>,
     pub(in crate::simulate) outcome: Outcome,
 }
 
-/// What a run keeps of a node.
+/// The simulator's state for one node.
 pub(in crate::simulate) struct RunNode {
     pub(in crate::simulate) up: bool,
-    /// How many messages are on their way to it.
+    /// The number of messages in flight to the node.
     pub(in crate::simulate) waiting: u32,
     pub(in crate::simulate) alarms: Alarms,
     pub(in crate::simulate) clock: Option<Clock>,
-    /// How many faults keep it down, and how many keep it standing still.
+    /// The numbers of active faults that crash the node and that pause it.
     pub(in crate::simulate) down: u16,
     pub(in crate::simulate) paused: u16,
-    /// Whether its disk is wiped, and whether its power failed, while it is down.
+    /// Whether the node's disk was wiped, and whether it lost power, during this crash.
     pub(in crate::simulate) wiped: bool,
     pub(in crate::simulate) powerless: bool,
-    /// What came up while it stood still, each with its number.
+    /// The events that came due during a pause, with their sequence numbers.
     pub(in crate::simulate) late: Vec<(u64, Due)>,
 }
 
@@ -215,10 +217,9 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Runs it to its end: to the first violation, to the boundary, or to progress after the storm, or until
-    /// time is up.
+    /// Runs until a violation, the state constraint, progress after faults stop, or the time limit.
     fn go(mut self) -> Outcome {
-        // Once for all steps: none of them pays for it.
+        // Catch panics once per run, so that steps do not pay for it.
         if let Err(Panicked(sentence)) = caught(|| self.run()) {
             self.outcome.violation = Some(self.cluster.panicked(&sentence, &mut self.said));
             self.count_lost();
@@ -254,7 +255,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Starts every node, and puts the faults and the clients on the agenda.
+    /// Starts every node, and schedules the faults and the clients.
     fn begin(&mut self) {
         self.draw_liars();
         let mut said = Vec::new();
@@ -291,8 +292,8 @@ impl<'a> Run<'a> {
         !self.stormy && self.said.reached.get(self.scenario.goals.len()) == Some(&true)
     }
 
-    /// Goals are looked for where a node takes a step, and those of nodes may have been met before the
-    /// last, in the storm.
+    /// Checks the progress goal when time is up. Goals are evaluated only on steps, so a goal on
+    /// node states that has held since the fault phase must be evaluated here.
     fn judge_progress(&mut self, healed: Span) {
         let sought = |name: &str| self.only.is_none_or(|only| only == name);
         if let Some(progress) = &self.scenario.storm.progress
@@ -305,7 +306,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Something on the agenda comes up.
+    /// Processes an event from the queue.
     #[inline]
     fn come(&mut self, number: u64, due: Due) {
         if let Due::Fire { node, timer } = due {
@@ -344,14 +345,14 @@ impl<'a> Run<'a> {
             return;
         }
         if self.keeps_mail && self.cluster.holds_back(node, timer) {
-            // What it waits for is still on its way: it looks again a little later.
+            // A timing assumption holds the timer back while a message is in flight. Retry soon.
             return self.set_alarm(node, timer, self.now + 1_000);
         }
         self.places[node.index()].alarms.cancel(timer);
         self.step(node, ClusterEvent::Timeout(timer));
     }
 
-    /// Lets something happen at a node, and then what it deferred until then.
+    /// Executes a step at a node, then delivers the deferred messages that it now accepts.
     #[inline(always)]
     pub(in crate::simulate) fn step(&mut self, me: NodeId, what: ClusterEvent) {
         self.take_step(me, what);
@@ -367,7 +368,7 @@ impl<'a> Run<'a> {
         self.digest(me, what);
         let clock = self.places[me.index()].clock.as_ref();
         let clock = clock.map(|clock| clock.read(self.now, self.cluster.clock(me).unwrap_or(0)));
-        // Who looks at mail looks when all that is sent is on its way.
+        // Invariants on messages in flight are checked after this step's messages are sent.
         let judges_at_once = !self.keeps_mail && !self.settling && self.deferred.is_empty();
         let is_quiet = judges_at_once.then_some(self.awaiting == 0);
         self.said.now = self.now;
@@ -396,7 +397,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// A message that has arrived waits: nothing has happened yet.
+    /// Defers a message that has arrived, and undoes the accounting for its step.
     #[cold]
     fn defer(&mut self, me: NodeId, what: ClusterEvent, digest: u64) {
         self.outcome.digest = digest;
@@ -405,7 +406,7 @@ impl<'a> Run<'a> {
             self.outcome.tally.delivered -= 1;
             self.deferred.put(me, from, (Delivery::Arrives, slot));
         }
-        // It may have been the last that was on its way.
+        // It may have been the last message in flight.
         self.judge(Since::Mail);
     }
 
@@ -415,7 +416,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Sends what a handler sent.
+    /// Sends the messages that the handler produced.
     #[inline(always)]
     fn send_all(&mut self, me: NodeId) {
         self.gauge.seen.sent += self.said.sends.len() as u64;
@@ -426,7 +427,7 @@ impl<'a> Run<'a> {
         self.said.sends.clear();
     }
 
-    /// Puts the timers a handler set on the agenda.
+    /// Schedules or cancels the timers that the handler changed.
     fn set_timers(&mut self, me: NodeId) {
         for at in 0..self.said.timers.len() {
             let (timer, delay) = self.said.timers[at];
@@ -468,7 +469,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Checks every invariant and notes the goals reached, after something has changed.
+    /// Checks the invariants and records the goals reached after a change.
     pub(in crate::simulate) fn judge(&mut self, since: Since) {
         let quiet = self.awaiting == 0 && !self.can_deliver_deferred();
         let settling =
@@ -481,7 +482,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Mixes what happens into the run's fingerprint (FNV-1a over moment, place and kind).
+    /// Mixes an event into the run's fingerprint (FNV-1a over time, node and kind).
     #[inline]
     fn digest(&mut self, me: NodeId, what: ClusterEvent) {
         let kind: u64 = match what {

@@ -1,4 +1,4 @@
-//! The network of a run: messages on their way, lost, doubled and arriving.
+//! The network of a run: sends, drops, duplicates and delivers messages.
 
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
@@ -9,12 +9,12 @@ use crate::simulate::run::wires::Trip;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, Since};
 
 impl Run<'_> {
-    /// The place of what is kept of a link.
+    /// Returns the index of a link in per-link tables.
     pub(in crate::simulate) fn link(&self, from: NodeId, to: NodeId) -> usize {
         from.index() * self.scenario.nodes + to.index()
     }
 
-    /// Sends a message on its way: it arrives after its latency, or is lost, or arrives twice.
+    /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
     pub(in crate::simulate) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
         let Trip { delivery, takes, double } = match self.roads.wires.is_some() {
@@ -29,7 +29,7 @@ impl Run<'_> {
         }
     }
 
-    /// What becomes of a message that goes straight to its receiver.
+    /// Samples the delivery and latency of a message when the plan has no topology.
     #[inline(always)]
     fn straight_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let plan = self.plan;
@@ -44,12 +44,12 @@ impl Run<'_> {
         Trip { delivery, takes, double: twice.then(|| self.travel_time(from, to)) }
     }
 
-    /// Whether a message may arrive twice of which that becomes.
+    /// Returns whether a message with this delivery may be duplicated.
     pub(in crate::simulate) fn can_double(&self, delivery: Delivery) -> bool {
         delivery == Delivery::Arrives && self.scenario.links != Links::Fifo
     }
 
-    /// Whether a message has this fate, which so many in a million have. Behind the storm none has.
+    /// Returns true with a probability of `millionths` during the fault phase, and false after it.
     #[inline]
     fn happens_to_mail(&mut self, millionths: u32) -> bool {
         if self.stormy && millionths == 0 {
@@ -97,7 +97,7 @@ impl Run<'_> {
         self.meet(to, from, delivery, slot);
     }
 
-    /// A message arrives while others wait that were deferred.
+    /// Handles an arrival while some messages are deferred.
     #[cold]
     fn arrive_behind(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
         if self.places[to.index()].up && self.deferred.hold_back(to, from) {
@@ -108,7 +108,7 @@ impl Run<'_> {
         self.look_again(to);
     }
 
-    /// Whether some node has deferred a message and does not defer it any more.
+    /// Returns whether a live node would now accept a message that it deferred.
     pub(in crate::simulate) fn can_deliver_deferred(&self) -> bool {
         let taken = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
             self.places[to.index()].up
@@ -117,15 +117,15 @@ impl Run<'_> {
         self.deferred.first(taken).is_some()
     }
 
-    /// The place of the first message that a node has deferred and does not defer any more.
+    /// Returns the index of the first deferred message that `me` now accepts.
     fn first_not_deferred(&self, me: NodeId) -> Option<usize> {
         self.deferred.first(|to, from, (delivery, slot)| {
             to == me && (*delivery != Delivery::Arrives || self.cluster.takes(to, from, *slot))
         })
     }
 
-    /// Delivers what a node deferred and takes now, one message after the other. One that has crashed
-    /// loses all of it.
+    /// Delivers, in order, the deferred messages that `me` now accepts. A crashed node loses all of
+    /// them.
     #[cold]
     pub(in crate::simulate) fn look_again(&mut self, me: NodeId) {
         while self.outcome.violation.is_none() {
@@ -139,7 +139,7 @@ impl Run<'_> {
         }
     }
 
-    /// A message meets its delivery.
+    /// Delivers a message, or drops it if it is lost or its receiver is down.
     #[inline(always)]
     fn meet(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
         match delivery {

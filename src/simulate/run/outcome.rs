@@ -1,4 +1,4 @@
-//! What happened in a run.
+//! The result of a run.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use crate::protocol::time::Span;
 use crate::scenario::invariant::Violation;
 use crate::simulate::run::measures::Measures;
 
-/// What happened in a run.
+/// The result of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// The first violation, and in how much virtual time.
+    /// The first violation.
     pub violation: Option<Violation>,
-    /// How often each kind of thing happened.
+    /// Counts of steps, messages and faults.
     pub tally: Tally,
     /// Which of the scenario's goals were reached, in its order.
     pub goals: Vec<bool>,
@@ -21,29 +21,29 @@ pub struct Outcome {
     pub marks: BTreeMap<&'static str, u64>,
     /// How much virtual time passed.
     pub lasted: Span,
-    /// How often nothing was on its way to a live node.
+    /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
-    /// Whether that was so after a message had arrived.
+    /// Whether the system was ever quiescent after a delivery.
     pub came_to_rest: bool,
-    /// The monitors that noted nothing, by their places among the history invariants.
+    /// The monitors whose state never changed, as indices into the history invariants.
     pub unmoved: Vec<usize>,
-    /// How often it was asked whether the protocol settles: once, or never where no world was at rest
-    /// after the storm.
+    /// How often convergence was checked: once, or never if the system was not quiescent after
+    /// faults stopped.
     pub asked_to_settle: u64,
     /// Whether the schedules that were sampled for a `recovers` invariant reached their limit without an
     /// answer.
     pub recovery_undecided: bool,
-    /// Whether it took so many steps that it was ended before its time.
+    /// Whether the run was truncated at the step limit.
     pub cut_short: bool,
-    /// Whether it ended since it had left the scenario's boundary.
+    /// Whether the run ended because it left the scenario's state constraint.
     pub at_boundary: bool,
-    /// What its clients saw.
+    /// Client metrics.
     pub measures: Measures,
     /// A fingerprint of everything that happened, and when.
     pub digest: u64,
 }
 
-/// How often each kind of thing happened.
+/// Counts of steps, messages and faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tally {
@@ -55,37 +55,37 @@ pub struct Tally {
     pub lost: u64,
     /// Messages lost because a link was cut or the receiver down.
     pub cut: u64,
-    /// Messages that were doubled.
+    /// Messages that were duplicated.
     pub duplicated: u64,
-    /// Requests taken.
+    /// Requests that a node accepted.
     pub requests: u64,
     /// Partitions begun, of all kinds.
     pub partitions: u64,
     /// Pauses begun.
     pub pauses: u64,
-    /// Nodes that stopped.
+    /// Crashes.
     pub crashes: u64,
-    /// Nodes that came back with what they keep.
+    /// Restarts with durable state.
     pub restarts: u64,
-    /// Nodes that came back with an empty disk.
+    /// Restarts with an empty disk.
     pub wipes: u64,
     /// Clocks that jumped, got stuck or were corrected.
     pub jumps: u64,
     /// Nodes and links that became slow.
     #[serde(skip_serializing_if = "is_zero")]
     pub slowed: u64,
-    /// Records that a failure of power took, since they were not synced.
+    /// Unsynced records that a power failure lost.
     #[serde(skip_serializing_if = "is_zero")]
     pub unsynced: u64,
-    /// Those of them that were left half written.
+    /// Lost records that were torn (partly written).
     #[serde(skip_serializing_if = "is_zero")]
     pub torn: u64,
 }
 
 impl Tally {
-    /// Adds another run's.
+    /// Adds the counts of another run.
     pub(crate) fn add(&mut self, other: &Tally) {
-        // Every field is named, so that the compiler asks for a new one.
+        // Destructure exhaustively, so that a new field is a compile error here.
         let Tally {
             steps,
             delivered,
@@ -120,8 +120,8 @@ impl Tally {
         self.torn += torn;
     }
 
-    /// How many kinds of fault happened at all. What comes of them (nodes that run again, records that
-    /// are lost) is none.
+    /// Returns how many kinds of fault occurred. Consequences, such as restarts and lost records,
+    /// do not count.
     pub fn kinds_of_fault(&self) -> usize {
         let Tally { lost, duplicated, partitions, pauses, crashes, wipes, jumps, slowed, .. } =
             *self;

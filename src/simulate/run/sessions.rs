@@ -1,8 +1,8 @@
-//! The clients of a run whose workload says more than how often they ask.
+//! Clients for workloads with keys, operations, retries or open-loop arrivals.
 //!
-//! Each request that is without an answer has a session of its own, which is a client to the model.
-//! In a closed loop a client has one, and thinks of its next request when the last is done. In an
-//! open loop it has several, and requests arrive and wait in line for the next that is free.
+//! Each outstanding request has its own session, which the model sees as a client. In a closed
+//! loop, a client has one session and starts its think time when a request completes. In an open
+//! loop it has several, and arriving requests queue for the next free one.
 
 use std::collections::VecDeque;
 
@@ -19,48 +19,48 @@ use crate::simulate::run::Run;
 use crate::system::untyped::AnyProtocol;
 use crate::system::untyped::numbered_cluster::AnyRequest;
 
-/// The sessions of a run, and what is drawn for them.
+/// The sessions of a run and their random distributions.
 pub(in crate::simulate) struct Sessions {
     stream: ChaCha8Rng,
     keys: Shares,
-    /// How often each of the storm's operations is asked.
+    /// The weights of the operations.
     mix: Shares,
-    /// A client's stand together.
+    /// The sessions, grouped by client.
     sessions: Vec<Session>,
-    /// When the requests that wait in a client's line arrived, in an open loop.
+    /// The arrival times of each client's queued requests, in an open loop.
     lines: Vec<VecDeque<u64>>,
 }
 
-/// A session.
+/// A session, which has at most one outstanding request.
 #[derive(Clone, Default)]
 struct Session {
     /// The number of its request, from 0.
     number: u32,
     /// Its request, if it has one.
     wish: Option<Wish>,
-    /// When the request that it is about to have arrived, in an open loop.
+    /// The arrival time of the request that it is about to send, in an open loop.
     arrived: Option<u64>,
-    /// How many it has given up.
+    /// The number of requests that it has given up.
     given_up: u8,
     /// Whether it has a request, or is about to have one.
     busy: bool,
-    /// Whether there is no more to ask.
+    /// Whether it has run out of requests.
     done: bool,
 }
 
-/// A request under way.
+/// An outstanding request.
 #[derive(Clone, Copy)]
 struct Wish {
     operation: &'static str,
     key: u32,
-    /// How often it was tried.
+    /// The number of attempts.
     tries: u32,
-    /// When some node first took it.
+    /// When a node first accepted it.
     taken: Option<u64>,
 }
 
 impl Sessions {
-    /// Those of a run, if its workload says more than how often they ask.
+    /// Creates the sessions of a run, or returns `None` if the workload is plain.
     pub(in crate::simulate) fn of(
         storm: &Storm<AnyProtocol>,
         plan: &Plan,
@@ -89,22 +89,22 @@ impl Sessions {
         })
     }
 
-    /// How many there are, with the arrivals of each client behind them.
+    /// Returns the number of client ids in use: the sessions, then one arrival queue per client.
     pub(in crate::simulate) fn many(&self) -> usize {
         self.sessions.len() + self.lines.len()
     }
 
-    /// The client whose arrivals that is, if it is no session.
+    /// Returns the queue that `who` stands for, or `None` if it is a session.
     fn line(&self, who: ClientId) -> Option<usize> {
         usize::from(who.0).checked_sub(self.sessions.len())
     }
 
-    /// The client whose session that is.
+    /// Returns the queue that a session serves.
     fn line_of(&self, session: usize) -> usize {
         session * self.lines.len() / self.sessions.len()
     }
 
-    /// Gives a session a request that is drawn.
+    /// Gives a session a random request.
     fn wish(&mut self, session: usize, operations: Option<&Operations<AnyProtocol>>) {
         let (mut operation, mut key) = ("", 0);
         if let Some(operations) = operations {
@@ -119,7 +119,7 @@ impl Sessions {
 }
 
 impl Session {
-    /// It gives its request up, or has its answer.
+    /// Ends the current request, whether answered or given up.
     fn leaves(&mut self) -> Option<Wish> {
         self.number += 1;
         self.wish.take()
@@ -131,8 +131,7 @@ impl Run<'_> {
         self.sessions.as_mut().expect("asked only where there are any")
     }
 
-    /// At the beginning and when the storm is over: those that think, think anew, and so do those
-    /// whose requests arrive.
+    /// Schedules an idle client or an arrival queue, at the start of the run and when faults stop.
     pub(in crate::simulate) fn think_in_session(&mut self, who: ClientId) {
         let closed = self.plan.workload.arrivals.is_none();
         if self.sessions().line(who).is_some() {
@@ -142,19 +141,19 @@ impl Run<'_> {
         }
     }
 
-    /// A span of that mean, not long once the storm is over.
+    /// Samples an exponential delay. The mean is capped after faults stop.
     fn drawn(&mut self, mean: Span) -> u64 {
         let mean = self.pace(mean);
         exponential(&mut self.sessions().stream, mean.as_micros()).max(1)
     }
 
-    /// A client in a closed loop thinks of its next request.
+    /// Schedules the next request of a closed-loop client.
     fn rest(&mut self, who: ClientId) {
         let pause = self.drawn(self.plan.workload.think);
         self.schedule(who, self.now + pause);
     }
 
-    /// The next request arrives at a client in an open loop.
+    /// Schedules the next arrival at an open-loop client.
     fn await_arrival(&mut self, who: ClientId) {
         let pause = match self.plan.workload.arrivals {
             Some(Arrivals::Poisson { every, .. }) => self.drawn(every),
@@ -164,7 +163,7 @@ impl Run<'_> {
         self.schedule(who, self.now + pause);
     }
 
-    /// Something that was put on the agenda for one of them is due.
+    /// Handles a due event of a session or an arrival queue.
     pub(in crate::simulate) fn ask_in_session(&mut self, who: ClientId) {
         if let Some(line) = self.sessions().line(who) {
             let now = self.now;
@@ -192,7 +191,7 @@ impl Run<'_> {
         self.try_in_session(who);
     }
 
-    /// A session that is free takes the next request that waits in line.
+    /// Gives the next queued request to a session, if it is free.
     fn take_next(&mut self, session: usize) {
         let sessions = self.sessions.as_mut().expect("asked only where there are any");
         let line = sessions.line_of(session);
@@ -202,11 +201,12 @@ impl Run<'_> {
         }
         own.busy = true;
         own.arrived = sessions.lines[line].pop_front();
-        // In a moment: it may be free because of the very step that is under way.
+        // Not immediately: the step that freed the session may still be in progress.
         self.schedule(ClientId(session as u8), self.now + 1);
     }
 
-    /// Whether a session gives up a request that was taken and not answered, because it is time to.
+    /// Gives up an accepted but unanswered request if it is time to. Returns whether the session is
+    /// left without a request.
     fn gives_up(&mut self, session: usize) -> bool {
         let (now, workload) = (self.now, &self.plan.workload);
         let sessions = self.sessions.as_mut().expect("asked only where there are any");
@@ -220,7 +220,7 @@ impl Run<'_> {
             (Some(Retries::Anew(_)), _) => {
                 own.given_up += 1;
                 self.gauge.gives_up(ClientId(session as u8), now);
-                // Once more the same, under a new number.
+                // Retry the same operation under a new number.
                 let again = own.leaves().map(|wish| Wish { taken: None, ..wish });
                 own.wish = again;
                 return false;
@@ -236,7 +236,7 @@ impl Run<'_> {
         gone
     }
 
-    /// Asks a session's request, and thinks of when to ask it again.
+    /// Sends a session's request and schedules the retry.
     fn try_in_session(&mut self, who: ClientId) {
         let session = usize::from(who.0);
         if !self.wished(who) {
@@ -262,7 +262,8 @@ impl Run<'_> {
         self.take_request(who, node);
     }
 
-    /// Has a session ask what it wishes. False, if there is no more to ask.
+    /// Builds the session's request and finds the nodes that accept it. Returns false if the client
+    /// has no more requests.
     fn wished(&mut self, client: ClientId) -> bool {
         let Session { number, wish, .. } = self.sessions().sessions[usize::from(client.0)];
         let Some(Wish { operation, key, .. }) = wish else { return false };
@@ -270,7 +271,7 @@ impl Run<'_> {
         self.cluster.ask(AnyRequest::Drawn(asked), &mut self.takers)
     }
 
-    /// When a session asks again, or gives up: whichever comes first.
+    /// Returns when the session retries or gives up, whichever is first.
     fn next_try(&mut self, session: usize) -> u64 {
         let (now, workload) = (self.now, &self.plan.workload);
         let own = &self.sessions().sessions[session];
@@ -288,7 +289,7 @@ impl Run<'_> {
         until.map_or(again, |until| until.min(again))
     }
 
-    /// A session's request is done: it goes on to its next.
+    /// Completes a session's request and moves on to the next.
     fn is_done(&mut self, session: usize) {
         let own = &mut self.sessions().sessions[session];
         own.leaves();
@@ -298,15 +299,15 @@ impl Run<'_> {
         }
     }
 
-    /// A session in an open loop has no request any more.
+    /// Frees an open-loop session.
     fn is_free(&mut self, session: usize) {
         self.sessions().sessions[session].busy = false;
-        // What it had in mind to try is of no account any more.
+        // Cancel the pending retry.
         self.asked[session].thought = 0;
         self.take_next(session);
     }
 
-    /// Lets a session whose request was just answered go on to its next.
+    /// Advances a session whose request was just answered.
     pub(in crate::simulate) fn note_answer_in_session(&mut self, client: ClientId, number: u32) {
         let own = self.sessions().sessions.get(usize::from(client.0));
         if own.is_some_and(|own| own.number == number && own.wish.is_some()) {

@@ -1,5 +1,5 @@
-//! Messages on their way through a [`Network`]: from link to link, each with its queue, its bursts
-//! of loss and its order; and how much slower faults make them.
+//! Routes messages through a [`Network`] link by link, with queueing, burst loss, ordering and
+//! slowdowns from faults.
 
 use rand::rand_core::Rng;
 
@@ -10,7 +10,7 @@ use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::run::Run;
 use crate::simulate::run::agenda::Delivery;
 
-/// What decides how long messages take in a run.
+/// The state that determines message delays in a run.
 pub(in crate::simulate) struct Roads<'a> {
     /// The links of the plan's network, if it has one.
     pub(in crate::simulate) wires: Option<Wires<'a>>,
@@ -25,36 +25,36 @@ impl<'a> Roads<'a> {
     }
 }
 
-/// The links of a network as a run finds them.
+/// The state of a network's links during a run.
 pub(in crate::simulate) struct Wires<'a> {
     nodes: usize,
-    /// To whom a message goes first, by where it is and where it goes.
+    /// The next hop, indexed by current node and destination.
     ways: Vec<Vec<NodeId>>,
-    /// By its two ends.
+    /// The links, indexed by `from * nodes + to`.
     wires: Vec<Option<Wire<'a>>>,
 }
 
 /// A link, in one direction.
 struct Wire<'a> {
     link: &'a Link,
-    /// Microseconds on top of its latency.
+    /// Extra latency in microseconds.
     on_top: u64,
-    /// From when on it takes another message.
+    /// When the link can take another message.
     free: u64,
-    /// When the last message arrives that went over it.
+    /// The arrival time of the last message.
     last: u64,
     /// Whether it is in a burst of loss.
     burst: bool,
 }
 
-/// What becomes of a message, and how long it takes; and its double, if it has one.
+/// The delivery and delay of a message, and the delay of its duplicate, if any.
 pub(in crate::simulate) struct Trip {
     pub(in crate::simulate) delivery: Delivery,
     pub(in crate::simulate) takes: u64,
     pub(in crate::simulate) double: Option<u64>,
 }
 
-/// How links are just now: whether the storm goes on, and which faults do.
+/// The current phase and active faults.
 struct Weather<'a> {
     now: u64,
     stormy: bool,
@@ -63,7 +63,7 @@ struct Weather<'a> {
     cuts: &'a [u16],
     faults: &'a [TimedFault],
     active: &'a [bool],
-    /// Whether any of them slows messages.
+    /// Whether any active fault slows messages.
     slow: bool,
 }
 
@@ -76,16 +76,15 @@ impl Weather<'_> {
         self.cuts[from.index() * self.nodes + to.index()] > 0
     }
 
-    /// How many times as long messages take on a link: what all faults together make of it.
+    /// Returns the factor by which the active faults slow a link.
     fn slowness(&self, from: NodeId, to: NodeId) -> u64 {
         self.product(|fault| fault.slows(from, to))
     }
 
-    /// How many times as long messages take on each link of their way, because of who sends them to
-    /// whom.
+    /// Returns the factor that applies to every hop of a message from `from` to `to`.
     fn slowness_of_way(&self, from: NodeId, to: NodeId) -> u64 {
         self.product(|fault| match fault {
-            // It slows the links at that node, wherever a message on them goes.
+            // This fault slows the node's own links, whatever the destination.
             Fault::SlowNode { .. } => 1,
             _ => fault.slows(from, to),
         })
@@ -99,7 +98,7 @@ impl Weather<'_> {
     }
 }
 
-/// The most by which faults together slow a message down.
+/// The maximum combined slowdown factor.
 const MOST_SLOW: u64 = 1_000_000;
 
 impl<'a> Wires<'a> {
@@ -112,7 +111,7 @@ impl<'a> Wires<'a> {
         Wires { nodes, ways: network.ways(nodes), wires: pairs.map(wire).collect() }
     }
 
-    /// Sends a message from link to link.
+    /// Routes a message hop by hop.
     fn carry(
         &mut self,
         (from, to): (NodeId, NodeId),
@@ -120,7 +119,7 @@ impl<'a> Wires<'a> {
         stream: &mut impl Rng,
     ) -> Trip {
         let (mut here, mut at) = (from, weather.now);
-        // A partition keeps a node's messages from another however they would go.
+        // A partition between the endpoints cuts every route.
         let mut delivery = if weather.cuts(from, to) { Delivery::Cut } else { Delivery::Arrives };
         let mut double: Option<u64> = None;
         let straight = self.ways[from.index()][to.index()] == to;
@@ -145,14 +144,14 @@ impl<'a> Wires<'a> {
             }
             (here, at) = (next, arrives);
         }
-        // What a node sends to itself goes over no link, and yet not at once.
+        // A message to oneself uses no link, but still takes a microsecond.
         let takes = (at - weather.now).max(1);
         Trip { delivery, takes, double: double.map(|double| double - weather.now) }
     }
 }
 
 impl Wire<'_> {
-    /// When a message leaves that is there at that moment: behind those before it.
+    /// Returns the departure time of a message that is queued at `at`.
     fn leave(&mut self, at: u64) -> u64 {
         if self.link.per_second == 0 {
             return at;
@@ -162,7 +161,7 @@ impl Wire<'_> {
         left
     }
 
-    /// When a message arrives that leaves at that moment.
+    /// Samples the arrival time of a message that departs at `left`.
     fn arrival(&mut self, left: u64, slowness: u64, stream: &mut impl Rng) -> u64 {
         let takes = self.link.latency.draw(stream).saturating_add(self.on_top).min(LONGEST);
         let mut at = left + slowed(takes, slowness);
@@ -185,21 +184,20 @@ impl Wire<'_> {
     }
 }
 
-/// How long a message takes that faults make so many times as slow.
+/// Applies a slowdown factor to a delay.
 fn slowed(takes: u64, slowness: u64) -> u64 {
     takes.max(takes.saturating_mul(slowness).min(SLOWEST))
 }
 
-/// What slow nodes and links make a message take at most on one link, in microseconds: five
-/// seconds. Without an end, one message on a link in order could hold up all others for as long as
-/// a run lasts.
+/// The cap on a slowed delay per link, in microseconds: five seconds. Without it, one message on a
+/// FIFO link could block the others for the whole run.
 const SLOWEST: u64 = 5_000_000;
 
-/// The longest a message takes on one link, in microseconds: a thousand hours. No run is as long.
+/// The maximum delay per link, in microseconds: 1,000 hours.
 const LONGEST: u64 = 3_600_000_000_000;
 
 impl Run<'_> {
-    /// What becomes of a message that goes through the plan's network.
+    /// Samples the delivery and latency of a message through the plan's network.
     pub(in crate::simulate) fn trip_by_wire(&mut self, from: NodeId, to: NodeId) -> Trip {
         let weather = Weather {
             now: self.now,
@@ -215,7 +213,7 @@ impl Run<'_> {
         Trip { double: trip.double.filter(|_| self.can_double(trip.delivery)), ..trip }
     }
 
-    /// How long a message that is sent now takes, in microseconds.
+    /// Samples the latency of a message sent now, in microseconds.
     #[inline]
     pub(in crate::simulate) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
         let drawn = self.plan.latency.draw(&mut self.stream);

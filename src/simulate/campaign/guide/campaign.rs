@@ -1,5 +1,5 @@
-//! A guided campaign. Each generation is chosen from what was kept before it, made on all threads and
-//! taken in in order, so that it is the same for any number of threads.
+//! A guided campaign. Each generation is chosen from the corpus so far, executed in parallel and
+//! merged in order, so the result does not depend on the number of threads.
 
 use rand::rand_core::Rng;
 use splitbrain_invariants::interrupt::Interrupt;
@@ -20,10 +20,10 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::numbered_cluster::Listener;
 
-/// How many in a million of the runs that are made from earlier ones have their faults, too.
+/// The probability in parts per million that a derived run keeps its parent's faults.
 const SAME_FAULTS: u32 = 500_000;
 
-/// Makes a guided campaign.
+/// Executes a guided campaign.
 pub(in crate::simulate) fn simulate(
     ready: &PreparedScenario<'_>,
     storms: &Storms,
@@ -31,7 +31,7 @@ pub(in crate::simulate) fn simulate(
     guidance: &Guidance,
     observer: &mut dyn Observer,
 ) -> Simulation {
-    // A campaign that goes on begins behind the last run that it kept.
+    // A resumed campaign starts after the last run in its corpus.
     let own = guidance.corpus.iter().filter(|entry| entry.seed == campaign.seed);
     let behind = own.map(|entry| entry.run.saturating_add(1)).max().unwrap_or(0);
     let scenario = ready.scenario;
@@ -60,21 +60,21 @@ pub(in crate::simulate) fn simulate(
     Simulation { guided: Some(guided), ..simulation }
 }
 
-/// Runs are chosen by what earlier ones showed.
+/// The guided strategy: it prefers the plans of runs with rare features.
 struct ByRarity<'a> {
     ready: &'a PreparedScenario<'a>,
     storms: &'a Storms,
     campaign: &'a Campaign,
     guidance: &'a Guidance,
-    /// What an earlier campaign kept and was not made again yet.
+    /// The entries of an earlier corpus that have not been repeated yet.
     known: std::slice::Iter<'a, Entry>,
-    /// The number of the next run that is not from there.
+    /// The number of the next new run.
     next: u64,
     corpus: Corpus,
     guided: Guided,
-    /// The first of each kind, recorded while it is known what they were made of.
+    /// The first failure of each kind, recorded while its plan is still available.
     failures: Vec<Failure>,
-    /// Ends the recording of a failure.
+    /// Interrupts the recording of a failure.
     interrupt: Interrupt,
 }
 
@@ -141,11 +141,11 @@ struct Made {
 /// Where the plan of a run comes from.
 #[derive(Clone, Copy)]
 enum PlanOrigin {
-    /// An earlier campaign kept it.
+    /// The corpus of an earlier campaign.
     Known,
-    /// It was drawn as in a campaign without guidance.
+    /// Sampled as in an unguided campaign.
     Blind,
-    /// It was made from one that is kept.
+    /// Derived from a corpus entry.
     Kept,
 }
 
@@ -160,7 +160,7 @@ impl Made {
     }
 }
 
-/// Runs that are chosen together, by their place.
+/// A batch of runs, addressed by index.
 struct Generation(Vec<Made>);
 
 impl Source for Generation {
@@ -169,7 +169,7 @@ impl Source for Generation {
     }
 }
 
-/// The runs of a generation: drawn blindly, or made from what is kept.
+/// Chooses the runs of a generation, each with a fresh plan or one derived from the corpus.
 fn choose(
     storms: &Storms,
     seed: u64,
@@ -191,13 +191,12 @@ fn choose(
     numbers.map(one).collect()
 }
 
-/// A plan once more, with its faults or with those of another one; all that it leaves open is drawn
-/// anew.
+/// Returns a copy of `plan`, with its own faults or freshly sampled ones.
 fn again(draws: &mut impl Rng, storms: &Storms, plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     if !chance(draws, SAME_FAULTS) {
         plan.faults = storms.draw(draws).faults;
-        // Its own storm may be over before some of them.
+        // Its fault phase may end before some of the new faults begin.
         plan.faults.retain(|timed| timed.at < plan.stormy);
         plan = storms.keeping(plan);
     }

@@ -1,4 +1,4 @@
-//! What a guided campaign keeps, and which of it is tried next.
+//! The corpus of a guided campaign, and the choice of the next entry to try.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,39 +13,41 @@ use crate::scenario::Scenario;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::fits::PlanError;
 
-/// A run that showed something rare.
+/// A corpus entry: a run that showed a rare feature.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
-    /// The seed of its campaign.
+    /// The campaign's seed.
     pub seed: u64,
-    /// Its number in it. Both together are what everything was drawn from that the plan leaves open.
+    /// The run number. With the seed, it determines all random choices outside the plan.
     pub run: u64,
     /// Its plan.
     pub plan: Plan,
 }
 
-/// What is wrong with an entry that is read.
+/// An error in parsing a corpus entry.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum EntryError {
-    /// Its first line does not say which run it was.
+    /// The first line does not identify the run.
     #[error("line 1: expected `# run 17 of seed 1`, which says what the run drew from")]
     NoRun,
-    /// Its plan is none, or fits another scenario.
+    /// The plan is malformed, or invalid for the scenario.
     #[error("{0}")]
     Plan(PlanError),
 }
 
 impl Entry {
-    /// The entry as a file: which run it was, and its plan in TOML, as `simulate --plan` takes it.
+    /// Returns the entry in TOML: a comment that identifies the run, and the plan as
+    /// `simulate --plan` reads it.
     pub fn to_toml(&self) -> String {
         let Entry { seed, run, plan } = self;
         format!("# run {run} of seed {seed}\n{}", plan.to_toml())
     }
 
-    /// Reads an entry for a scenario. What its first line says behind a comma is of no account.
+    /// Parses an entry for a scenario. Text after a comma in the first line is ignored.
     ///
     /// # Errors
-    /// Its first line does not say which run it was, or its plan does not fit the scenario.
+    ///
+    /// The first line does not identify the run, or the plan is invalid for the scenario.
     pub fn from_toml_for<P: Protocol>(
         text: &str,
         scenario: &Scenario<P>,
@@ -62,37 +64,37 @@ impl Entry {
     }
 }
 
-/// A feature is rare while at most one in so many runs has shown it.
+/// A feature is rare while at most one in this many runs has shown it.
 const RARE: u64 = 10;
 
-/// How many runs are kept for a rare feature: the first that showed it. With one or two, what comes of
-/// them would depend on whether those had a good plan.
+/// The number of runs kept for a rare feature. With only one or two, success would depend on
+/// whether those happened to have good plans.
 const EXAMPLES: usize = 16;
 
-/// How many examples are kept for all features together. Where there is no more room, none is kept until
-/// some feature is rare no longer. The first run that showed a feature is kept beside them: there are no
-/// more features than their hashes tell apart.
+/// The maximum number of examples over all features. At the limit, none is added until a feature
+/// stops being rare. The first run of each feature is kept in addition, which the size of the
+/// feature hash bounds.
 const MOST: usize = 1 << 14;
 
-/// How many are told in the end, and saved.
+/// The maximum number of entries that are reported and saved.
 const TOLD: usize = 256;
 
-/// What is kept.
+/// The features seen so far, with example runs.
 #[derive(Default)]
 pub(in crate::simulate) struct Corpus {
-    /// How many runs were noted.
+    /// The number of runs recorded.
     runs: u64,
     features: BTreeMap<u32, Feature>,
-    /// How many examples all features have together.
+    /// The total number of examples.
     examples: usize,
 }
 
-/// Something that runs show.
+/// The statistics of one feature.
 #[derive(Default)]
 struct Feature {
     /// How many runs have shown it.
     shown: u64,
-    /// How often a plan was drawn because of it.
+    /// How often it was picked to derive a plan.
     tried: u64,
     /// The first run that showed it.
     first: Option<Arc<Entry>>,
@@ -101,7 +103,7 @@ struct Feature {
 }
 
 impl Feature {
-    /// How much it is worth trying: the rarer it is, and the less often it was tried, the more.
+    /// Returns the sampling weight, which falls as the feature is shown or tried more often.
     fn worth(&self, runs: u64) -> u64 {
         match is_rare(self.shown, runs) && !self.examples.is_empty() {
             true => (1 << 20) / (self.shown + self.tried),
@@ -110,19 +112,18 @@ impl Feature {
     }
 }
 
-/// Whether that many runs of so many are few. With less than as many runs as make one in ten,
-/// everything that only one has shown is rare.
+/// Returns whether `shown` of `runs` is rare. In the first `RARE` runs, a feature shown once is.
 fn is_rare(shown: u64, runs: u64) -> bool {
     shown.saturating_mul(RARE) <= runs.max(RARE)
 }
 
 impl Corpus {
-    /// How many different features were seen.
+    /// Returns the number of distinct features.
     pub(in crate::simulate) fn features(&self) -> u64 {
         self.features.len() as u64
     }
 
-    /// Notes what a run showed; it is kept for what of that is rare.
+    /// Records a run's features, and keeps the run as an example of the rare ones.
     pub(in crate::simulate) fn note(&mut self, entry: impl FnOnce() -> Entry, features: &[u32]) {
         self.runs += 1;
         let entry = std::cell::LazyCell::new(|| Arc::new(entry()));
@@ -140,13 +141,13 @@ impl Corpus {
         }
     }
 
-    /// Each feature that is worth trying, and how much.
+    /// Returns the features with a positive weight, and their weights.
     pub(in crate::simulate) fn worths(&self) -> Vec<(u32, u64)> {
         let worth = |(name, feature): (&u32, &Feature)| (*name, feature.worth(self.runs));
         self.features.iter().map(worth).filter(|(_, worth)| *worth > 0).collect()
     }
 
-    /// Draws a feature by what each is worth, and a run that showed it; `None` where nothing is kept.
+    /// Samples a feature by weight, then one of its examples. Returns `None` if there is none.
     pub(in crate::simulate) fn pick(
         &mut self,
         stream: &mut impl Rng,
@@ -168,8 +169,8 @@ impl Corpus {
         feature.examples.get(example).cloned()
     }
 
-    /// The first run that showed each of the rarest features, by seed and number. Of equally rare ones
-    /// the last, for what goes on from them begins behind the last.
+    /// Returns the first run of each of the rarest features, sorted by seed and number. Ties go to
+    /// later runs, because a resumed campaign starts after the last entry.
     pub(in crate::simulate) fn entries(&self) -> Vec<Entry> {
         let first = |feature: &Feature| Some((feature.shown, Arc::clone(feature.first.as_ref()?)));
         let mut firsts: Vec<(u64, Arc<Entry>)> = self.features.values().filter_map(first).collect();

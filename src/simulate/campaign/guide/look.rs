@@ -1,28 +1,28 @@
-//! The shape of a value: its variants, and how much of what it holds, without its numbers.
+//! The shape of a value: its enum variants and its first few numbers.
 
 use std::hash::Hasher;
 
 use crate::system::untyped::numbered_cluster::Hashes;
 
-/// How many variants of a value its kind is made of. What is nested deeper, or further behind in a
-/// list, is left out: with many, next to every run would show something new.
+/// The number of variants that make up a value's kind. With more, nearly every run would show
+/// something new.
 const VARIANTS: u32 = 4;
 
-/// How many numbers of a value are kept for comparing.
+/// The number of integers kept per value.
 pub(in crate::simulate) const NUMBERS: usize = 4;
 
-/// What a value looks like.
+/// The shape of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::simulate) struct ValueLook {
-    /// Its variants, outermost first, as one number.
+    /// A hash of its variants, outermost first.
     pub(in crate::simulate) kind: u64,
     /// Its first numbers and lengths, in the order of its fields.
     pub(in crate::simulate) numbers: [u64; NUMBERS],
 }
 
 impl ValueLook {
-    /// The shape of a value. Every value can say what it is made of through [`Hash`]: an enum gives
-    /// its variant as an `isize`, a list its length as a `usize`, and numbers come in their own widths.
+    /// Computes the shape through [`Hash`], which writes an enum's variant as an `isize`, a length
+    /// as a `usize`, and integers in their own widths.
     pub(in crate::simulate) fn of(value: &dyn Hashes) -> ValueLook {
         let mut reader = Reader { shape: ValueLook::default(), variants: 0, numbers: 0 };
         value.hash_into(&mut reader);
@@ -30,14 +30,14 @@ impl ValueLook {
     }
 }
 
-/// Mixes numbers into one (FNV-1a, with a last turn that spreads what it has).
+/// Hashes integers (FNV-1a with a final mixing step).
 pub(in crate::simulate) fn mix(parts: &[u64]) -> u64 {
     let step = |so_far: u64, part: &u64| (so_far ^ part).wrapping_mul(0x0100_0000_01b3);
     let mixed = parts.iter().fold(0xcbf2_9ce4_8422_2325, step);
     (mixed ^ (mixed >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
-/// Takes a value apart as it hashes itself.
+/// A hasher that records a value's shape.
 struct Reader {
     shape: ValueLook,
     variants: u32,
@@ -58,7 +58,7 @@ impl Hasher for Reader {
         self.shape.kind
     }
 
-    /// Text and bytes: nothing to compare.
+    /// Text and bytes are ignored.
     fn write(&mut self, _: &[u8]) {}
 
     fn write_u8(&mut self, number: u8) {
@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(ValueLook::of(&value).numbers, [7, 9, 0, 5]);
         let long: Vec<Option<u64>> = (1..100).map(Some).collect();
         assert_eq!(ValueLook::of(&long).numbers, [99, 1, 2, 3]);
-        // A list of bare numbers is hashed in one piece: its length is all that shows.
+        // A list of plain integers is hashed as bytes, so only its length is seen.
         assert_eq!(ValueLook::of(&vec![5_u64; 3]).numbers, [3, 0, 0, 0]);
     }
 }

@@ -1,14 +1,14 @@
-//! Guidance: plans of runs that showed something rare are run again, with other draws.
+//! Coverage guidance: reruns the plans of runs that showed rare features, with other random
+//! choices.
 //!
-//! A blind campaign draws every plan anew. A guided one draws most plans from those of earlier runs, the
-//! rarer what they showed, the more often. How likely a run is to go wrong depends on its plan, and
-//! plans under which much that is rare happens are those under which it does.
+//! An unguided campaign samples every plan afresh. A guided one derives most plans from earlier
+//! runs, favouring rare features, because plans that cause rare behaviour also tend to expose bugs.
 //!
-//! - `shape` is what a value looks like without its numbers, `signal` what a run shows;
-//! - `corpus` is what is kept, and which of it is tried next; `campaign` is the campaign.
+//! - `shape` abstracts values, and `signal` extracts a run's features.
+//! - `corpus` keeps runs and picks the next to try, and `campaign` is the strategy.
 //!
-//! What a run shows is told apart by hashes. They decide only what is tried next: a failing run is
-//! made again and replayed step by step like any other.
+//! Features are hashes, but they only decide what is tried next. A failing run is repeated and
+//! replayed like any other.
 
 mod campaign;
 mod corpus;
@@ -20,37 +20,37 @@ use serde::{Serialize, Serializer};
 pub(in crate::simulate) use campaign::simulate;
 pub use corpus::{Entry, EntryError};
 
-/// How a campaign is guided.
+/// The settings of a coverage-guided campaign.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guidance {
-    /// How many runs in a million draw their plan blindly, as in a campaign without guidance.
+    /// How many runs in a million sample a fresh plan, as in an unguided campaign.
     pub blind: u32,
-    /// What an earlier campaign kept. These runs are made first, and count as runs.
+    /// The corpus of an earlier campaign. These runs are executed first and count towards the
+    /// total.
     pub corpus: Vec<Entry>,
 }
 
 impl Default for Guidance {
-    /// A fifth of the runs is blind, and nothing is known yet.
+    /// A fifth of the runs sample a fresh plan, and the corpus is empty.
     fn default() -> Guidance {
         Guidance { blind: 200_000, corpus: Vec::new() }
     }
 }
 
-/// What guidance did in a campaign.
+/// Statistics of a guided campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Guided {
-    /// How many runs drew their plan blindly.
+    /// Runs with a fresh plan.
     pub blind: u64,
-    /// How many had a plan made from one that was kept.
+    /// Runs with a plan derived from the corpus.
     pub mutated: u64,
-    /// How many came from an earlier campaign.
+    /// Runs repeated from an earlier corpus.
     pub known: u64,
-    /// How many different features were seen in all runs.
+    /// The number of distinct features seen.
     pub features: u64,
-    /// How many there were after so many runs: after each power of two, and at the end.
+    /// Pairs of runs executed and features seen, at each power of two and at the end.
     pub grew: Vec<(u64, u64)>,
-    /// What is worth keeping: for each of the rarest features the first run that showed it, in the
-    /// order in which they did. A report says how many.
+    /// The first run that showed each of the rarest features, in run order. Serialized as a count.
     #[serde(serialize_with = "how_many")]
     pub corpus: Vec<Entry>,
 }

@@ -1,49 +1,48 @@
-//! What a run shows: features, each a number of few bits.
+//! Extracts the features of a run, each a small hash.
 
 use crate::protocol::NodeId;
 use crate::simulate::campaign::guide::look::{NUMBERS, ValueLook, mix};
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, HandlerOutput, Hashes, Listener};
 
-/// How many different features there may be: two that fall together are taken for one, and one of
-/// them is then not new.
+/// The size of the feature space. Features that collide count as one.
 const FEATURES: usize = 1 << 18;
 
-/// Writes down what a run shows. Steps it forgets.
+/// A listener that collects the features of a run.
 ///
-/// It looks at what happens to nodes and at what they say, and not at their states: those may hold a
-/// log that grows, and next to every step changes them.
+/// It reads the inputs and outputs of handlers, not node states: a state may hold a growing log,
+/// and changes on nearly every step.
 pub(in crate::simulate) struct Signal {
     nodes: Vec<Past>,
-    /// What happens just now.
+    /// The hash of the current event.
     event: u64,
     seen: Vec<u64>,
-    /// What was seen, in the order in which it was first.
+    /// The features seen, in order of first occurrence.
     features: Vec<u32>,
 }
 
-/// What happened at a node.
+/// The history of one node.
 #[derive(Clone, Default)]
 struct Past {
-    /// The highest numbers that came with each kind of thing so far.
+    /// The highest numbers seen so far for each kind of event.
     highest: Vec<(u64, [u64; NUMBERS])>,
-    /// Its last deed that was another than the one before.
+    /// The hash of its last reaction.
     deed: u64,
 }
 
-/// What sorts of feature there are.
+/// The kinds of feature.
 #[derive(Clone, Copy)]
 enum FeatureKind {
-    /// A deed: something happened to a node, and what it said to that.
+    /// A reaction: an event at a node and the node's output.
     Deed = 1,
-    /// A deed behind another one of the same node.
+    /// Two different consecutive reactions of one node.
     Pair,
     /// A goal that was reached.
     Goal,
 }
 
 impl Signal {
-    /// Nothing seen, in a cluster of that many nodes.
+    /// Creates a listener for `nodes` nodes.
     pub(in crate::simulate) fn new(nodes: usize) -> Signal {
         Signal {
             nodes: vec![Past::default(); nodes],
@@ -53,7 +52,7 @@ impl Signal {
         }
     }
 
-    /// All features of the run, in order.
+    /// Returns the run's features, sorted.
     pub(in crate::simulate) fn features(mut self, outcome: &Outcome) -> Vec<u32> {
         for (goal, _) in outcome.goals.iter().enumerate().filter(|(_, reached)| **reached) {
             self.see(FeatureKind::Goal, &[goal as u64]);
@@ -73,8 +72,7 @@ impl Signal {
 }
 
 impl Past {
-    /// How the first numbers of a thing stand to the highest that came with things of its kind: each is
-    /// less, the same, or more.
+    /// Encodes whether each number is below, equal to or above the highest seen for this kind.
     fn compare(&mut self, kind: u64, numbers: &[u64]) -> u64 {
         let known = self.highest.iter().position(|(of, _)| *of == kind);
         let index = known.unwrap_or_else(|| {
@@ -96,7 +94,7 @@ impl Listener for Signal {
         let sort = match what {
             ClusterEvent::Message { .. } => 1,
             ClusterEvent::Timeout(_) => 2,
-            // What clients ask for is in no order.
+            // The numbers in client requests have no meaningful order.
             ClusterEvent::Input(_) => {
                 self.event = mix(&[3, shape.kind]);
                 return;
@@ -111,7 +109,7 @@ impl Listener for Signal {
     }
 
     fn came(&mut self, me: NodeId, spoken: &dyn HandlerOutput) {
-        // Of what is sent to many, the first and the last say enough.
+        // The first and last messages are enough to characterize a broadcast.
         let sends = spoken.sends();
         let kind = |at: usize| ValueLook::of(spoken.message(at)).kind;
         let (first, last) = if sends == 0 { (0, 0) } else { (kind(0), kind(sends - 1)) };
