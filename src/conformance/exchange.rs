@@ -186,7 +186,7 @@ fn stimulus(protocol: &AnyProtocol, act: &AnyAct) -> Option<Stimulus> {
 pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<TestStep>, String> {
     let scenario = unwatched(scenario);
     let (protocol, mut out) = (&scenario.protocol, scenario.outbox());
-    let told = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
+    let described = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
         node,
         feed,
         clock: after.clock,
@@ -197,7 +197,7 @@ pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<T
     for me in scenario.node_ids() {
         out.choices.chooser = Chooser::Script(taken_in(run)(me));
         match Node::start(protocol, me, scenario.first_clock(me), &mut out) {
-            Ok(node) => steps.push(told(me, Stimulus::Start, &node, &out)),
+            Ok(node) => steps.push(described(me, Stimulus::Start, &node, &out)),
             Err(_) => return Ok(steps),
         }
     }
@@ -209,7 +209,9 @@ pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<T
             break;
         }
         let after = &here.world.nodes[step.node.index()];
-        steps.extend(stimulus(protocol, &step.act).map(|feed| told(step.node, feed, after, &out)));
+        steps.extend(
+            stimulus(protocol, &step.act).map(|feed| described(step.node, feed, after, &out)),
+        );
     }
     Ok(steps)
 }

@@ -184,7 +184,8 @@ pub(super) fn scalar(value: &Json) -> Option<Cow<'_, str>> {
     }
 }
 
-/// Returns the object or array that the text `value` holds as JSON, if `said` is an object or array too.
+/// Returns the object or array that the text `value` holds as JSON, if `said` is an object or array
+/// too.
 fn in_text(said: &Json, value: &Json) -> Option<Json> {
     let text = value.as_str().filter(|_| said.is_object() || said.is_array())?;
     text.starts_with(['{', '[']).then(|| serde_json::from_str(text).ok())?

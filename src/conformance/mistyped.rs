@@ -1,4 +1,5 @@
-//! Recognises a logged value whose type differs from the model's. That is a format problem, not a violation.
+//! Recognises a logged value whose type differs from the model's. That is a format problem, not a
+//! violation.
 
 use serde_json::Value as Json;
 
@@ -49,7 +50,8 @@ impl Mistyped {
             (Json::Object(_), _) => None,
             _ => {
                 let fields = innermost(model).as_object().filter(|fields| fields.len() > 1)?;
-                // Another name may be another variant, unless it is the value of one of these fields.
+                // Another name may be another variant, unless it is the value of one of these
+                // fields.
                 let is_variant = logged.as_str().is_some_and(|name| !name.is_empty())
                     && !fields.values().any(|it| is(&plain(kind(it))));
                 (!is_variant).then(|| expected("an object with fields"))?
@@ -57,8 +59,8 @@ impl Mistyped {
         }
     }
 
-    /// Returns what was expected, if the field's type rules out the logged value. `printed` is the `Debug` output
-    /// of the model's values, which shows more of their types than JSON does.
+    /// Returns what was expected, if the field's type rules out the logged value. `printed` is the
+    /// `Debug` output of the model's values, which shows more of their types than JSON does.
     pub(super) fn expected(self, field: &str, printed: &str) -> Option<&'static str> {
         let label = format!(" {}: ", field.rsplit('.').next().unwrap_or(field));
         let values: Vec<&str> = printed.split(&label).skip(1).collect();

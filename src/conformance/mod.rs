@@ -32,4 +32,5 @@ pub(crate) use follow::followed;
 
 /// A progress callback. It is called regularly with the work done and the total, and returns a
 /// reason to stop early, or `None` to continue.
+#[doc(alias("progress callback"))]
 pub type Oversight<'a> = &'a mut dyn FnMut(usize, usize) -> Option<String>;

@@ -1,5 +1,5 @@
-//! Reads text files in any encoding that identifies itself, and writes them without losing their old
-//! contents on an error.
+//! Reads text files in any encoding that identifies itself, and writes them without losing their
+//! old contents on an error.
 
 use std::fs::{self, File};
 use std::io::{Error, ErrorKind, Read, Result, Seek, Write};
@@ -35,19 +35,22 @@ pub fn decoded(bytes: Vec<u8>) -> Result<String> {
             _ => 0xD800,
         });
         char::decode_utf16(units).collect::<std::result::Result<String, _>>().map_err(|_| {
-            wrong("it begins as UTF-16 and is none; save it as UTF-8 text".to_string())
+            wrong(
+                "it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8 text"
+                    .to_string(),
+            )
         })
     };
     match bytes.as_slice() {
         [0xFF, 0xFE, ..] => utf_16(u16::from_le_bytes),
         [0xFE, 0xFF, ..] => utf_16(u16::from_be_bytes),
         [0x1F, 0x8B, ..] => {
-            Err(wrong("it is packed by gzip; unpack it first (gunzip)".to_string()))
+            Err(wrong("it is compressed with gzip; unpack it first (gunzip)".to_string()))
         }
         [0xEF, 0xBB, 0xBF, text @ ..] => decoded(text.to_vec()),
         _ => String::from_utf8(bytes).map_err(|error| {
             let at = error.utf8_error().valid_up_to() + 1;
-            wrong(format!("its byte {at} is no UTF-8 text; save it as UTF-8"))
+            wrong(format!("byte {at} is not valid UTF-8; save it as UTF-8"))
         }),
     }
 }
@@ -62,9 +65,9 @@ pub(super) fn remedy(source: &Error) -> &'static str {
 
 /// Writes `text` to `path`, and creates missing folders.
 ///
-/// A regular file is replaced atomically and keeps its mode. If it may be written but not replaced (it is
-/// a mount point, or its folder is read-only), it is overwritten in place, which a crash can interrupt. A
-/// pipe or a device is appended to.
+/// A regular file is replaced atomically and keeps its mode. If it may be written but not replaced
+/// (it is a mount point, or its folder is read-only), it is overwritten in place, which a crash can
+/// interrupt. A pipe or a device is appended to.
 ///
 /// # Errors
 /// The file cannot be written. It then keeps its old contents.
@@ -85,8 +88,8 @@ pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError
     replaced.map_err(unwritable(path))?.sync_name()
 }
 
-/// Like [`write_whole`], but never writes in place: even after a crash or a power failure, the file has
-/// either its old or its new contents.
+/// Like [`write_whole`], but never writes in place: even after a crash or a power failure, the file
+/// has either its old or its new contents.
 ///
 /// # Errors
 /// The file cannot be replaced. It then keeps its old contents.
@@ -96,8 +99,8 @@ pub fn write_atomically(path: &Path, text: &str) -> std::result::Result<(), File
     file.sync_name()
 }
 
-/// Saves `text` under the first of `paths` that is free or already holds that text, and returns that
-/// path. It never replaces a file, even one that another process creates at the same moment.
+/// Saves `text` under the first of `paths` that is free or already holds that text, and returns
+/// that path. It never replaces a file, even one that another process creates at the same moment.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -122,8 +125,8 @@ pub fn write_to_first_free(
     panic!("every path is taken");
 }
 
-/// Checks that [`write_whole`] can write to `path`, as far as that is known in advance. Creates missing
-/// folders, and changes nothing else.
+/// Checks that [`write_whole`] can write to `path`, as far as that is known in advance. Creates
+/// missing folders, and changes nothing else.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -217,8 +220,8 @@ impl RegularFile {
         }
     }
 
-    /// Whether `error` says that the file cannot be replaced by another. A full or failing disk does not
-    /// count: writing in place would then put the only copy at risk.
+    /// Whether `error` says that the file cannot be replaced by another. A full or failing disk
+    /// does not count: writing in place would then put the only copy at risk.
     fn allows_only_overwriting(&self, error: &Error) -> bool {
         use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
         let kinds = [CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy];
@@ -265,8 +268,8 @@ impl Draft {
 
     fn rename_to(mut self, path: &Path) -> Result<()> {
         fs::rename(&self.path, path)?;
-        // The name is free again, and a process with the same id in another container may take it. The
-        // draft must not remove that one's file.
+        // The name is free again, and a process with the same id in another container may take it.
+        // The draft must not remove that one's file.
         self.path.clear();
         Ok(())
     }

@@ -50,23 +50,22 @@ pub(crate) fn parse(
 ) -> Result<Counterexample, FileError> {
     Header::parse(text, place)?;
     let fields: Fields = parse_at(text, place)?;
-    let unread = |way: &[&str], error: &serde_json::Error| malformed(text, place, way, error);
+    let unread = |path: &[&str], error: &serde_json::Error| malformed(text, place, path, error);
     let protocol = files.read_protocol(fields.protocol.get());
     let protocol = protocol.map_err(|error| unread(&["protocol"], &error))?;
     let mut steps = fields.steps;
     for (index, step) in steps.iter_mut().enumerate() {
-        let Some((way, sort, value)) = carried(&mut step.act) else { continue };
+        let Some((path, sort, value)) = carried(&mut step.act) else { continue };
         let SavedValue(json) = value.as_typed();
         let read = files.read(sort, json).map_err(|error| {
             let index = index.to_string();
-            let way = [&["steps", &index, "act"], way].concat();
-            unread(&way, &error)
+            let path = [&["steps", &index, "act"], path].concat();
+            unread(&path, &error)
         });
         *value = read?;
     }
     if fields.run.is_some() && !steps.is_empty() {
-        let why = "it has a `run` and `steps`; expected one of the two, for a run takes its own \
-                   steps: leave `steps` empty, or `run` out";
+        let why = "it has both `run` and `steps`; leave `steps` empty, or remove `run`";
         return Err(FileError::Unknown { place: place.to_string(), why: why.to_string() });
     }
     let Fields { format, version, model, scenario, bug, parameters, nodes, links, .. } = fields;
@@ -88,7 +87,7 @@ pub(crate) fn parse(
         run,
         steps,
     };
-    file.each_step(place, |step| file.can_ever_be(step))?;
+    file.each_step(place, |step| file.check_step(step))?;
     Ok(file)
 }
 
@@ -107,8 +106,8 @@ fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut
 }
 
 /// Converts an error in the JSON fragment at `path` to one with a position in the whole text.
-fn malformed(text: &str, place: &str, way: &[&str], error: &serde_json::Error) -> FileError {
-    let begins = place_of(text, way).unwrap_or(0);
+fn malformed(text: &str, place: &str, path: &[&str], error: &serde_json::Error) -> FileError {
+    let begins = place_of(text, path).unwrap_or(0);
     let line_begins = text[..begins].rfind('\n').map_or(0, |end| end + 1);
     let lines_before = text[..begins].matches('\n').count();
     // An error about the whole fragment has line 0.
@@ -123,9 +122,9 @@ fn malformed(text: &str, place: &str, way: &[&str], error: &serde_json::Error) -
 }
 
 /// Returns the byte offset of the JSON fragment at `path`.
-fn place_of(text: &str, way: &[&str]) -> Option<usize> {
+fn place_of(text: &str, path: &[&str]) -> Option<usize> {
     let mut piece: &str = text;
-    for step in way {
+    for step in path {
         piece = match serde_json::from_str::<BTreeMap<String, &RawValue>>(piece) {
             Ok(fields) => fields.get(*step)?.get(),
             Err(_) => {
@@ -185,7 +184,7 @@ fn found_by(by: &FoundBy) -> String {
 }
 
 /// The panic message for a value that cannot be serialized.
-const JSON: &str = "a protocol whose parts are JSON";
+const JSON: &str = "the protocol's values can be serialized as JSON";
 
 fn json<T: Serialize>(value: &T) -> String {
     serde_json::to_string(value).expect(JSON)

@@ -130,8 +130,8 @@ pub enum FileError {
     },
     /// The file is not JSON, or a field is missing or has the wrong type.
     #[error(
-        "{place}, line {line}, column {column}: {what}; expected a counterexample as described by \
-         docs/counterexample.schema.json: mend that place, or save the counterexample again"
+        "{place}, line {line}, column {column}: {what}; expected a counterexample as described \
+         by docs/counterexample.schema.json: fix the file, or save the counterexample again"
     )]
     Malformed {
         /// The file.
@@ -145,8 +145,8 @@ pub enum FileError {
     },
     /// The file is JSON in another format.
     #[error(
-        "{place} is no counterexample: its field `format` says `{found}`, expected `{FORMAT}`; \
-         name a file saved by splitbrain"
+        "{place} is not a counterexample: its field `format` says `{found}`, expected \
+         `{FORMAT}`; name a file saved by splitbrain"
     )]
     OtherFormat {
         /// The file.
@@ -166,7 +166,7 @@ pub enum FileError {
         found: u64,
     },
     /// A step is impossible regardless of the protocol's behaviour.
-    #[error("{place}, step {step} ({text}) can never be: {why}; mend or remove that step")]
+    #[error("{place}, step {step} ({text}) is impossible: {why}; fix or remove that step")]
     ImpossibleStep {
         /// The file.
         place: String,
@@ -235,8 +235,9 @@ pub fn what_is_wrong(error: &serde_json::Error) -> String {
     }
 }
 
-/// Like [`what_is_wrong`], for a saved value of one of the protocol's own types. If the error suggests
-/// that the type has changed, the message names the serde attribute that keeps old files loading.
+/// Like [`what_is_wrong`], for a saved value of one of the protocol's own types. If the error
+/// suggests that the type has changed, the message names the serde attribute that keeps old files
+/// loading.
 pub fn what_has_changed(error: &serde_json::Error) -> String {
     const RENAMED: &str = "if it was renamed, add `#[serde(alias = \"OLD_NAME\")]` to it";
     const ADDED: &str = "if a field was added, mark it `#[serde(default)]`";
@@ -313,18 +314,18 @@ impl<P: Protocol> Counterexample<P> {
             let Counterexample { invariant, scenario: name, .. } = self;
             if !of_progress {
                 return Err(unfit(format!(
-                    "it has a `run`, and `{invariant}` is nothing that runs of `{name}` must come to \
-                     in time; expected steps: save the counterexample again"
+                    "it has a `run`, but `{invariant}` is not the progress goal of `{name}`; \
+                     expected steps: save the counterexample again"
                 )));
             }
             return run
                 .plan
                 .fits(scenario)
-                .map_err(|error| unfit(format!("its run cannot be made: {error}")));
+                .map_err(|error| unfit(format!("its plan does not match the scenario: {error}")));
         }
         if of_progress {
             return Err(unfit(format!(
-                "`{}` is what a run must come to in time, and steps have no time; expected a field \
+                "`{}` is a progress goal, which steps alone cannot violate; expected a field \
                  `run`: save the counterexample again",
                 self.invariant
             )));
@@ -356,7 +357,7 @@ impl<P: Protocol> Counterexample<P> {
         Ok(())
     }
 
-    fn can_ever_be(&self, step: &Step<P>) -> Result<(), String> {
+    fn check_step(&self, step: &Step<P>) -> Result<(), String> {
         let exists = |node: NodeId| match node.index() < self.nodes {
             true => Ok(()),
             false => Err(format!("the cluster has no {node}: it has {}", many(self.nodes, "node"))),
@@ -366,7 +367,7 @@ impl<P: Protocol> Counterexample<P> {
             Act::Deliver { from, .. } => exists(*from),
             Act::Drop { from, .. } | Act::Duplicate { from, .. } => match self.links {
                 Links::Unordered | Links::Fifo => exists(*from),
-                Links::Set => Err("on set links nothing is dropped or doubled".to_string()),
+                Links::Set => Err("on set links nothing is dropped or duplicated".to_string()),
             },
             Act::Timeout(_)
             | Act::Input { .. }
@@ -389,8 +390,8 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the scenario with the message loss that a recovery counterexample was found under.
     ///
-    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files whose reason starts with
-    /// "once calm" were written by releases that always assumed it.
+    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files whose reason
+    /// starts with "once calm" were written by releases that always assumed it.
     fn with_its_losses<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
         let is_own = |it: &Invariant<P>| it.name == self.invariant && it.looks_at() == "recovers";
@@ -472,9 +473,9 @@ impl<P: Protocol> Counterexample<P> {
         let (who, timer) =
             up.find_map(|(who, node)| Some((who, scenario.own_timers(node).next()?)))?;
         Some(format!(
-            "`{}` looks at messages on their way, and not at timers: {} has set {}, and may go on when \
-             it fires; let such a node pass (Node::has_set), or ask what becomes of it \
-             (Invariant::recovers)",
+            "`{}` waits for messages in flight, but not for timers: {} has set {}, and may \
+             continue when it fires; exempt such a node (Node::has_set), or use \
+             Invariant::recovers",
             self.invariant,
             scenario.node_name(who),
             clear(timer)
@@ -492,8 +493,8 @@ impl<P: Protocol> Counterexample<P> {
         let mut again = clients.filter(|(lane, client)| asked(*client) > lane.inputs.len());
         let (_, client) = again.next().filter(|_| scenario.repeats())?;
         Some(format!(
-            "{client} asks the same inputs again, as clients of simulated runs do; if each \
-             input may come but once, say so (Storm::repeats)"
+            "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
+             only once, turn that off (Storm::repeats)"
         ))
     }
 
@@ -504,10 +505,11 @@ impl<P: Protocol> Counterexample<P> {
         steps == self.length()
             && (violation.reason == self.reason
                 || is_impure(&self.invariant) && is_impure(&violation.invariant)
-                || asked_otherwise(&self.reason, &violation.reason))
+                || is_legacy_reason(&self.reason, &violation.reason))
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
+    #[doc(alias("render"))]
     pub fn story(&self, scenario: &Scenario<P>) -> Story {
         match &self.run {
             Some(run) => tell_run(scenario, run, &self.invariant),
@@ -515,8 +517,8 @@ impl<P: Protocol> Counterexample<P> {
         }
     }
 
-    /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system loops
-    /// instead of recovering, `loop` is the index of the first state of the loop.
+    /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system
+    /// loops instead of recovering, `loop` is the index of the first state of the loop.
     pub fn to_itf(&self, scenario: &Scenario<P>) -> String {
         match &self.run {
             Some(run) => run_to_itf(scenario, run, &self.invariant),
@@ -579,13 +581,13 @@ impl Counterexample {
     pub(crate) fn typed<P: Protocol>(self) -> Counterexample<P> {
         let protocol = Embeds::<P>::inner(&self.protocol).clone();
         let steps = typed_steps(&self.steps);
-        in_words_of(self, protocol, steps)
+        with_protocol(self, protocol, steps)
     }
 }
 
 impl<P: Saved> Counterexample<P> {
     pub(crate) fn untyped(&self) -> Counterexample {
-        in_words_of(
+        with_protocol(
             self.clone(),
             AnyProtocol::by_itself(self.protocol.clone()),
             untyped_steps(&self.steps),
@@ -599,7 +601,7 @@ impl<P: Saved> Counterexample<P> {
 /// [`Invariant::settles`]: crate::Invariant::settles
 /// [`Invariant::quiet`]: crate::Invariant::quiet
 /// [`Invariant::recovers`]: crate::Invariant::recovers
-fn asked_otherwise(recorded: &str, reason: &str) -> bool {
+fn is_legacy_reason(recorded: &str, reason: &str) -> bool {
     fn world<'t>(text: &'t str, before: &str) -> Option<&'t str> {
         Some(text.strip_prefix(before)?.split_once(": ")?.1)
     }
@@ -610,7 +612,7 @@ fn asked_otherwise(recorded: &str, reason: &str) -> bool {
 }
 
 /// Returns the counterexample with its protocol and steps replaced by those of another type.
-fn in_words_of<P: Protocol, Q: Protocol>(
+fn with_protocol<P: Protocol, Q: Protocol>(
     file: Counterexample<P>,
     protocol: Q,
     steps: Vec<Step<Q>>,

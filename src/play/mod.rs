@@ -101,6 +101,7 @@ pub struct View {
 
 /// A path found by [`Play::find`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[doc(alias("path"))]
 pub struct WayFound {
     /// Its codes, from the first step on.
     pub way: Vec<String>,
@@ -186,6 +187,7 @@ pub struct PossibleStep {
 
 /// The first step that behaves differently without the injected bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[doc(alias("bug"))]
 pub struct Mistake {
     /// The number of the step, from 1.
     pub step: usize,
@@ -243,7 +245,7 @@ impl Play {
     /// Returns the trace of `way` with the alternatives at each step.
     pub fn record(&self, way: &str) -> Recording {
         let mut menus = Vec::new();
-        let view = self.walk(way, &mut |stand, taken| menus.push(self.menu(stand, taken)));
+        let view = self.walk(way, &mut |position, taken| menus.push(self.menu(position, taken)));
         Recording { view, menus, file: self.save(way) }
     }
 
@@ -287,7 +289,8 @@ impl Play {
 
     /// Serializes the steps as a counterexample file, if the protocol is serializable.
     fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
-        // A run that does not recover shows its losses. On set links they change nothing, and files have none.
+        // A run that does not recover shows its losses. On set links they change nothing, and files
+        // have none.
         if self.scenario.links == Links::Set {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
         }
@@ -303,20 +306,21 @@ impl Play {
     }
 
     /// Takes the steps of `way`, calling `watch` before each.
-    fn walk(&self, way: &str, watch: &mut dyn FnMut(&Stand<'_>, &[AnyStep])) -> View {
+    fn walk(&self, way: &str, watch: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep])) -> View {
         let (way, steps) = self.steps(way);
-        let mut stand = Stand::first(self);
-        let cards = stand.here.world.nodes.iter().map(|node| Card::of(&self.bare, node)).collect();
-        let mut broken = stand.broken(self);
+        let mut position = PlayPosition::first(self);
+        let cards =
+            position.here.world.nodes.iter().map(|node| Card::of(&self.bare, node)).collect();
+        let mut broken = position.broken(self);
         let mut effects = Vec::with_capacity(steps.len());
         for (taken, step) in steps.iter().enumerate() {
-            watch(&stand, &steps[..taken]);
-            effects.extend(stand.take(self, step));
+            watch(&position, &steps[..taken]);
+            effects.extend(position.take(self, step));
         }
-        let menu = self.menu(&stand, &steps);
+        let menu = self.menu(&position, &steps);
         // Where messages were delivered is known only after all steps.
-        let told = stand.teller.steps.iter().skip(self.started.len());
-        for (effect, moment) in effects.iter_mut().zip(told) {
+        let rendered = position.teller.steps.iter().skip(self.started.len());
+        for (effect, moment) in effects.iter_mut().zip(rendered) {
             effect.moment = self.numbered(moment);
         }
         if let Some(whole) = self.unrecovered_by(&steps) {
@@ -335,7 +339,7 @@ impl Play {
                 .flat_map(|(_, why)| contradicting(&moments[..=at], &nodes, why))
                 .collect::<BTreeSet<_>>()
         });
-        let greetings = stand.teller.greetings.iter().map(|sends| self.ending(sends)).collect();
+        let greetings = position.teller.greetings.iter().map(|sends| self.ending(sends)).collect();
         let named = |name: &str, sentence: &str| (name.to_string(), sentence.to_string());
         let Scenario { model, name, bug, invariants, goals, .. } = &self.scenario;
         let once_calm = invariants.iter().filter(|it| matches!(it.scope, Scope::Recovers(..)));
@@ -394,28 +398,28 @@ impl Play {
     }
 
     /// Returns the menu after the steps `taken`.
-    fn menu(&self, stand: &Stand<'_>, taken: &[AnyStep]) -> Menu {
-        let possible = self.possible(&stand.here, taken).into_iter().enumerate();
+    fn menu(&self, position: &PlayPosition<'_>, taken: &[AnyStep]) -> Menu {
+        let possible = self.possible(&position.here, taken).into_iter().enumerate();
         let choices = possible.filter_map(|(place, step)| {
-            let effect = stand.clone().take(self, &step)?;
-            let beyond = stand.here.affordable(&self.scenario, &step).err();
+            let effect = position.clone().take(self, &step)?;
+            let beyond = position.here.affordable(&self.scenario, &step).err();
             let beyond = beyond.map(|bound| self.scenario.bound_in_words(bound));
             Some(PossibleStep { code: code(place, &step), beyond, effect })
         });
-        Menu { next: choices.collect(), held: self.held(stand) }
+        Menu { next: choices.collect(), held: self.held(position) }
     }
 
     /// Returns the messages in flight that cannot be delivered now.
-    fn held(&self, stand: &Stand<'_>) -> Vec<Held> {
+    fn held(&self, position: &PlayPosition<'_>) -> Vec<Held> {
         let Scenario { links, protocol, .. } = &self.scenario;
-        let world = &stand.here.world;
-        let held = stand.teller.on_their_way().filter_map(|(from, me, message)| {
+        let world = &position.here.world;
+        let held = position.teller.on_their_way().filter_map(|(from, me, message)| {
             let (node, mail) = (world.nodes.get(me.index())?, world.mail.get(me.index())?);
             let name = self.scenario.node_name(me);
             let why = if !node.up {
-                format!("{name} is down; on its way there")
+                format!("in flight, but {name} is down")
             } else if mail.ready(*links, from, message).is_none() {
-                "behind others".to_string()
+                "queued after earlier messages".to_string()
             } else if !node.takes(protocol, me, from, message) {
                 format!("{name} defers for now")
             } else {
@@ -540,9 +544,9 @@ impl Play {
 
 /// Describes the effects of a step, one per line.
 fn lines(moment: &Moment) -> Vec<String> {
-    let told = moment.events.iter().map(|event| format!("tells {event}"));
+    let rendered = moment.events.iter().map(|event| format!("emits {event}"));
     let sent = moment.sends.iter().map(|sent| format!("sends {}", sent.message));
-    moment.changes.iter().cloned().chain(told).chain(sent).collect()
+    moment.changes.iter().cloned().chain(rendered).chain(sent).collect()
 }
 
 /// Returns a step's code: its index and a checksum letter.
@@ -554,15 +558,15 @@ fn code(place: usize, step: &AnyStep) -> String {
 
 /// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
 #[derive(Clone)]
-struct Stand<'a> {
+struct PlayPosition<'a> {
     teller: Teller<'a>,
     here: Situation,
 }
 
-impl<'a> Stand<'a> {
+impl<'a> PlayPosition<'a> {
     fn first(play: &'a Play) -> Self {
         let teller = Teller::new(&play.bare, &play.started);
-        Stand { teller, here: play.first(&play.scenario) }
+        PlayPosition { teller, here: play.first(&play.scenario) }
     }
 
     /// Takes an enabled step.
@@ -653,7 +657,7 @@ mod tests {
         assert_eq!(crashes.len(), 2);
         assert_eq!(crashes[0].beyond.as_deref(), Some("crashes ≤ 1"));
         let held = second.menu.held.iter().map(|it| (it.node, it.from, it.why.as_str()));
-        assert_eq!(Vec::from_iter(held), [(0, 2, "n0 is down; on its way there")]);
+        assert_eq!(Vec::from_iter(held), [(0, 2, "in flight, but n0 is down")]);
         let beyond = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
         assert_eq!(beyond.steps.len(), 2, "it can be taken all the same");
     }

@@ -19,7 +19,7 @@ use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Rewriting {
     /// The one most similar to the original.
-    MostAlike,
+    MostSimilar,
     /// The first, by content.
     First,
     /// The last, by content.
@@ -29,7 +29,7 @@ pub(super) enum Rewriting {
 impl Rewriting {
     /// All strategies, the most promising first.
     pub(super) const ALL: [Rewriting; 3] =
-        [Rewriting::MostAlike, Rewriting::First, Rewriting::Last];
+        [Rewriting::MostSimilar, Rewriting::First, Rewriting::Last];
 
     fn pick<'a, M: Data>(
         self,
@@ -38,7 +38,7 @@ impl Rewriting {
         texts: &mut Texts<M>,
     ) -> Option<&'a Letter<M>> {
         match self {
-            Rewriting::MostAlike => {
+            Rewriting::MostSimilar => {
                 let like = texts.of(like);
                 let alike = |letter: &&&Letter<M>| common(&texts.of(&letter.message), &like);
                 among.iter().max_by_key(alike).copied()

@@ -128,6 +128,7 @@ pub struct Shrunk<P: Protocol = AnyProtocol> {
 ///
 /// Returns an error if the trace does not violate the invariant, or its first replay is
 /// interrupted.
+#[doc(alias("minimize"))]
 pub fn shrink<P: Protocol>(
     scenario: &Scenario<P>,
     trace: &[Step<P>],
@@ -253,8 +254,8 @@ impl<'a, F: Failing> Shrinker<'a, F> {
         Shrinker { scenario, failing, violation, texts, tries, effort, observer, stopped, stages }
     }
 
-    /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer
-    /// ends them. `failing` only ever changes to a candidate that was seen to fail, so it stays valid.
+    /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer ends
+    /// them. `failing` only ever changes to a candidate that was seen to fail, so it stays valid.
     fn until_interrupted(&mut self, stages: impl FnOnce(&mut Self) -> Minimality) -> Minimality {
         let interrupt = self.observer.interrupt(Duration::ZERO);
         match interrupt.run(|| stages(self)) {
@@ -287,7 +288,7 @@ impl TraceShrinker<'_> {
     fn shorten(&mut self) -> Minimality {
         loop {
             steps::leave_out_chunks(self);
-            steps::keep_what_led_there(self);
+            steps::keep_causal_past(self);
             self.stage("steps");
             steps::leave_out_pairs(self);
             self.stage("pairs");

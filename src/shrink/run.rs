@@ -80,7 +80,7 @@ pub(super) fn shrink(
 }
 
 /// The number of other random streams with which each plan is tried.
-const REDRAWS: u64 = 10;
+const OTHER_STREAMS: u64 = 10;
 
 impl Failing for Rerun {
     fn steps(&self) -> usize {
@@ -113,7 +113,7 @@ impl Shrinker<'_, Rerun> {
                     false => tree.try_another(),
                 };
             }
-            self.shorten_the_storm(&scenario);
+            self.shorten_fault_phase(&scenario);
             if self.failing.plan == before || self.spent() {
                 return;
             }
@@ -121,7 +121,7 @@ impl Shrinker<'_, Rerun> {
     }
 
     /// Moves the faults earlier, and ends the fault phase as soon after the last one as possible.
-    fn shorten_the_storm(&mut self, scenario: &AnyScenario) {
+    fn shorten_fault_phase(&mut self, scenario: &AnyScenario) {
         for by in [1, 2, 4] {
             let first = self.failing.plan.faults.iter().map(|timed| timed.at).min();
             let by = first.map_or(Span::ZERO, |first| first / by);
@@ -151,7 +151,7 @@ impl Shrinker<'_, Rerun> {
             return false;
         }
         let Rerun { seed, run, .. } = self.failing;
-        let others = (0..REDRAWS).filter(|other| *other != run);
+        let others = (0..OTHER_STREAMS).filter(|other| *other != run);
         for run in std::iter::once(run).chain(others) {
             self.tries += 1;
             let failing = Rerun::failing(scenario, &plan, (seed, run), &self.violation.invariant);

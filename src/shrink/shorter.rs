@@ -18,8 +18,9 @@ use crate::system::untyped::{
 /// The state limit of the search for a trace without samples.
 const UNSAMPLED_STATES: usize = 20_000;
 
-/// Replaces a shortest trace that has samples with one that a search finds, if there is one. That one
-/// shows only the choices that matter, and a search can prove later that its violation is fixed.
+/// Replaces a shortest trace that has samples with one that a search finds, if there is one. That
+/// one shows only the choices that matter, and a search can prove later that its violation is
+/// fixed.
 pub(super) fn without_samples(work: &mut TraceShrinker<'_>) {
     if !may_depend_on_samples(&work.scenario, &work.failing) {
         return;

@@ -20,6 +20,7 @@ use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 /// [`Recheck`](crate::report::Recheck).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
+#[doc(alias("regression status"))]
 pub enum Standing {
     /// Another run violates the same invariant.
     StillBreaks {
@@ -39,13 +40,13 @@ pub enum Standing {
         /// How many runs were sampled.
         runs: u64,
     },
-    /// Nothing in the trace leads to the step that cannot happen. So it is not a run of this protocol,
-    /// with or without the bug.
+    /// Nothing in the trace leads to the step that cannot happen. So it is not a run of this
+    /// protocol, with or without the bug.
     Stale,
 }
 
-/// Returns whether a search of the scenario could contain the trace: the trace fits its budgets, client
-/// scripts, prefix, depth and state constraint.
+/// Returns whether a search of the scenario could contain the trace: the trace fits its budgets,
+/// client scripts, prefix, depth and state constraint.
 pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let steps = &trace[starts_in(trace)..];
     let mut ledger = Ledger::open(scenario);
@@ -80,8 +81,8 @@ pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
 /// Returns whether the trace may depend on a [sample](crate::Outbox::sample) other than the first
 /// alternative, which no search takes.
 ///
-/// A trace does not record which of its choices are samples, so only a replay can distinguish them. If the
-/// protocol samples at all, the choices of steps that no longer replay count as samples.
+/// A trace does not record which of its choices are samples, so only a replay can distinguish them.
+/// If the protocol samples at all, the choices of steps that no longer replay count as samples.
 pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let departs = |step: &AnyStep| step.choices.iter().any(|taken| *taken > 0);
     let Some(last) = trace.iter().rposition(departs) else { return false };
@@ -110,7 +111,8 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
     false
 }
 
-/// Returns whether the trace, as far as it still replays, takes no step from beyond the state constraint.
+/// Returns whether the trace, as far as it still replays, takes no step from beyond the state
+/// constraint.
 fn stays_within_boundary(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let (mut was_within, mut stays) = (true, true);
     if scenario.boundary.is_some() {
@@ -122,8 +124,8 @@ fn stays_within_boundary(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     stays
 }
 
-/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent, and no limit on
-/// depth: after a refactoring, the same bug may take more steps.
+/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent, and no
+/// limit on depth: after a refactoring, the same bug may take more steps.
 pub(crate) fn around(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
     let mut bounded = within_budget_of(scenario, trace);
     // The scenario's own rules still apply, unless they would exclude the trace.
@@ -161,7 +163,8 @@ pub(crate) fn is_led_to(steps: &[AnyStep], at: usize) -> bool {
     steps[..at].iter().any(|step| step.node == by)
 }
 
-/// Whether the budget allows a step of the trace. A random step may have spent its fault or sent its request.
+/// Whether the budget allows a step of the trace. A random step may have spent its fault or sent
+/// its request.
 fn is_unspent(scenario: &AnyScenario, here: &Situation, step: &AnyStep) -> bool {
     let AnyAct::Input { client, input } = &step.act else {
         return here.affordable(scenario, step).is_ok();
@@ -170,8 +173,8 @@ fn is_unspent(scenario: &AnyScenario, here: &Situation, step: &AnyStep) -> bool 
     scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
 }
 
-/// Samples `runs` walks that follow the trace as well as they can, with random steps in between and after
-/// it. Returns the first that violates the invariant, with its steps.
+/// Samples `runs` walks that follow the trace as well as they can, with random steps in between and
+/// after it. Returns the first that violates the invariant, with its steps.
 ///
 /// # Errors
 /// A walk reached a state of which it is not known whether the system recovers.
@@ -188,7 +191,7 @@ pub(crate) fn walk_near(
     let mut texts = Texts::new();
     for run in 0..runs {
         let mut draws = stream(0, run, Purpose::Run);
-        let mut following = Following::new(scenario, Rewriting::MostAlike, &mut texts);
+        let mut following = Following::new(scenario, Rewriting::MostSimilar, &mut texts);
         let Start { mut here, steps: mut taken, .. } = Start::of_trace(scenario, steps);
         let mut rest = steps[starts_in(steps)..].iter();
         for _ in 0..steps.len() + steps.len() / 4 {

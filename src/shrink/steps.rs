@@ -10,7 +10,7 @@ use crate::system::starts::starts_in;
 /// Keeps only the causal past of the conflicting steps or, failing that, of all steps that emitted
 /// events. This helps little before chunks are removed, because in a long exchange nearly every
 /// step precedes the later ones causally.
-pub(super) fn keep_what_led_there(work: &mut TraceShrinker<'_>) {
+pub(super) fn keep_causal_past(work: &mut TraceShrinker<'_>) {
     let scenario = work.scenario.clone();
     let bare = unwatched(&scenario);
     let begun = starts_in(&work.failing);

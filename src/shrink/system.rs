@@ -69,16 +69,16 @@ impl Failing for Vec<AnyStep> {
 /// Returns the steps that involve only nodes in `set`, with the nodes renumbered.
 fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
     let stays = |node: NodeId| set & (1 << node.0) != 0;
-    let anew = |node: NodeId| NodeId((set & ((1 << node.0) - 1)).count_ones() as u8);
+    let renumbered = |node: NodeId| NodeId((set & ((1 << node.0) - 1)).count_ones() as u8);
     let mut kept = Vec::new();
     for step in steps.iter().filter(|step| stays(step.node)) {
         if let AnyAct::Input { client, input } = &step.act
-            && !targets.get(*client, input, step.node).admits(anew(step.node))
+            && !targets.get(*client, input, step.node).admits(renumbered(step.node))
         {
             continue;
         }
         let mut step = step.clone();
-        step.node = anew(step.node);
+        step.node = renumbered(step.node);
         match &mut step.act {
             AnyAct::Deliver { from, .. }
             | AnyAct::Drop { from, .. }
@@ -86,7 +86,7 @@ fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
                 if !stays(*from) {
                     continue;
                 }
-                *from = anew(*from);
+                *from = renumbered(*from);
             }
             AnyAct::Timeout(_)
             | AnyAct::Input { .. }

@@ -1,5 +1,5 @@
-//! The nodes to which the requests of a trace may be sent. A trace does not record them, and a smaller trace
-//! must not send a request where no client would.
+//! The nodes to which the requests of a trace may be sent. A trace does not record them, and a
+//! smaller trace must not send a request where no client would.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +47,8 @@ impl Targets {
         Targets(known)
     }
 
-    /// Returns the target of a request that was sent to `node`. If it is not known, that node is the only one.
+    /// Returns the target of a request that was sent to `node`. If it is not known, that node is
+    /// the only one.
     pub(super) fn get(&self, client: ClientId, input: &Value, node: NodeId) -> To {
         let known = self.0.get(&(client, input.clone())).into_iter().flatten();
         known.copied().find(|to| to.admits(node)).unwrap_or(To::Node(node))

@@ -38,17 +38,17 @@ fn replace_some(work: &mut TraceShrinker<'_>, width: usize) -> bool {
 fn replace_one(work: &mut TraceShrinker<'_>, width: usize, texts: &mut Texts<Value>) -> bool {
     let scenario = within_budget_of(&work.scenario, &work.failing);
     let mut out = scenario.outbox();
-    let mut following = Following::new(&scenario, Rewriting::MostAlike, texts);
+    let mut following = Following::new(&scenario, Rewriting::MostSimilar, texts);
     let mut here = Start::of_trace(&scenario, &work.failing).here;
     for start in starts_in(&work.failing)..work.failing.len().saturating_sub(width - 1) {
         let rest = work.failing[start + width..].to_vec();
-        let way = work.failing[..start].to_vec();
+        let path = work.failing[..start].to_vec();
         for (steps, there) in detours(&scenario, &here, width - 1) {
             if work.spent() {
                 return false;
             }
             work.tries += 1;
-            let taken: Vec<AnyStep> = way.iter().cloned().chain(steps).collect();
+            let taken: Vec<AnyStep> = path.iter().cloned().chain(steps).collect();
             let like = &work.violation;
             if let Some((trace, violation)) =
                 fails_from(&scenario, (there, taken), &rest, like, &mut following)
@@ -75,15 +75,15 @@ fn detours(
     let mut found = vec![(Vec::new(), here.clone())];
     let mut next = 0;
     while next < found.len() && found.len() < MOST_SITUATIONS {
-        let (way, there) = found[next].clone();
+        let (path, there) = found[next].clone();
         next += 1;
-        if way.len() >= most {
+        if path.len() >= most {
             break;
         }
         for act in there.acts(scenario, &mut BTreeSet::new()) {
             there.outcomes(scenario, &act, &mut out, |step, after, _| {
                 if known.insert(after.clone()) {
-                    found.push((way.iter().cloned().chain([step]).collect(), after));
+                    found.push((path.iter().cloned().chain([step]).collect(), after));
                 }
             });
         }

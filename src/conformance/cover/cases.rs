@@ -110,8 +110,8 @@ impl Cases {
 
     /// Returns the effect of a delivery at a node, or `None` if its handler panics.
     ///
-    /// The effect of an outdated message includes what it would do if its numbers were the node's. A missing check
-    /// for staleness shows only where that makes a difference.
+    /// The effect of an outdated message includes what it would do if its numbers were the node's.
+    /// A missing check for staleness shows only where that makes a difference.
     pub(super) fn delivery(
         &mut self,
         protocol: &AnyProtocol,
@@ -208,7 +208,7 @@ fn reaching(protocol: &AnyProtocol, step: &AnyStep) -> (String, Json) {
         Act::Timeout(timer) => ("timeout", ValueRole::Timer, timer),
         Act::Input { input, .. } => ("input", ValueRole::Input, input),
         Act::Drop { .. } => return ("lost message".to_string(), Json::Null),
-        Act::Duplicate { .. } => return ("doubled message".to_string(), Json::Null),
+        Act::Duplicate { .. } => return ("duplicated message".to_string(), Json::Null),
         Act::Wiped => return ("wipe".to_string(), Json::Null),
         other => return (other.to_string(), Json::Null),
     };
@@ -247,7 +247,7 @@ fn outcome(
         let message = saved(ValueRole::Message, message);
         format!("sends {} {:?}", kind(&message), relations(&message, new))
     }));
-    said.extend(out.events.iter().map(|it| format!("tells {}", kind(&fields::printed(it)))));
+    said.extend(out.events.iter().map(|it| format!("emits {}", kind(&fields::printed(it)))));
     said.extend(out.timers.iter().map(|(timer, delay)| {
         format!("sets {} {}", kind(&saved(ValueRole::Timer, timer)), delay.is_some())
     }));

@@ -79,7 +79,7 @@ where
             Stimulus::Crash | Stimulus::Tick => return Ok(Response::default()),
             Stimulus::Receive { from, message } => match typed(message)? {
                 message if node.defers(*from, &message) => {
-                    return Err("the system defers it".into());
+                    return Err("the system defers the message".into());
                 }
                 message => node.react(Occurrence::Message { from: *from, message }),
             },
@@ -89,7 +89,7 @@ where
             },
             Stimulus::Input(input) => match typed(input)? {
                 input if node.accepts(&input) => node.react(Occurrence::Input(input)),
-                _ => return Err("the system does not accept it".into()),
+                _ => return Err("the system does not accept the input".into()),
             },
         };
         Ok(Response::of(node, &did))
@@ -192,7 +192,7 @@ impl Suite {
         }
         assert!(
             compared + found.len() > 0,
-            "nothing was compared: no test had an answer with a part after the nodes started"
+            "nothing was compared: every response after startup was empty, or there are no tests"
         );
         found.sort_by_key(|divergence| divergence.step);
         found
@@ -209,7 +209,7 @@ impl Suite {
         let found = self.replay(new);
         if let Some(first) = found.first() {
             let (failed, all) = (found.len(), many(self.tests.len(), "test"));
-            panic!("the system parts from the model in {failed} of {all}, soonest in\n{first}");
+            panic!("the system diverges from the model in {failed} of {all}, earliest in\n{first}");
         }
         let omitted = self.stopped.iter().cloned().map(Omission::Stopped).collect();
         let covered = format!("only {} generated", many(self.tests.len(), "test"));

@@ -36,6 +36,7 @@ const LONGEST: usize = 100;
 /// Generated tests and their coverage.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
+#[doc(alias("generated tests"))]
 pub struct Covering {
     /// The tests.
     #[serde(skip)]
@@ -46,10 +47,11 @@ pub struct Covering {
     pub cases: usize,
     /// The coverage of each kind of stimulus in each role.
     pub arms: Vec<ArmCover>,
-    /// For each kind of message, the cases in which it arrives late or again. They count towards `cases`.
+    /// For each kind of message, the cases in which it arrives late or again. They count towards
+    /// `cases`.
     pub late: Vec<LateCover>,
-    /// The scenarios that were skipped because they cannot run with these parameters, each with the reason.
-    /// [`cover`] returns an error instead.
+    /// The scenarios that were skipped because they cannot run with these parameters, each with the
+    /// reason. [`cover`] returns an error instead.
     pub skipped: Vec<(String, String)>,
     /// The goals of the scenarios, and whether a test reaches each.
     pub goals: Vec<(String, bool)>,
@@ -70,7 +72,8 @@ impl Covering {
 pub struct ArmCover {
     /// The stimulus, such as `receive vote`, `timeout election` or `crash`.
     pub what: String,
-    /// The variant of the node's state, or of its first field that has several; empty if there is none.
+    /// The variant of the node's state, or of its first field that has several; empty if there is
+    /// none.
     pub role: String,
     /// How many cases it has.
     pub cases: usize,
@@ -82,8 +85,9 @@ pub struct ArmCover {
 pub struct LateCover {
     /// The kind of message: `receive vote`.
     pub what: String,
-    /// It arrives for the first time, but a later message has overtaken it, its receiver has restarted or changed
-    /// its role since it was sent, or one of its numbers is below the receiver's field of the same name.
+    /// It arrives for the first time, but a later message has overtaken it, its receiver has
+    /// restarted or changed its role since it was sent, or one of its numbers is below the
+    /// receiver's field of the same name.
     pub stale: usize,
     /// It has arrived before.
     pub duplicated: usize,
@@ -122,6 +126,7 @@ struct Proposal {
 /// # Errors
 ///
 /// Returns an error if a scenario is invalid, or the scenarios differ in protocol or size.
+#[doc(alias("test generation", "gen-tests"))]
 pub fn cover<P: Saved>(
     scenarios: &[Scenario<P>],
     states: usize,
@@ -155,13 +160,14 @@ pub(crate) fn covering(
     if given.is_empty() && !skipped.is_empty() {
         return Err(skipped.swap_remove(0).1);
     }
-    let first = given.first().ok_or("there is no scenario to make tests from")?;
+    let first = given.first().ok_or("there is no scenario to generate tests from")?;
     if let Some(other) =
         given.iter().find(|it| (it.nodes, &it.protocol) != (first.nodes, &first.protocol))
     {
         let (one, other) = (&first.name, &other.name);
         return Err(format!(
-            "`{one}` and `{other}` differ in their nodes or their protocol; cover each by itself"
+            "`{one}` and `{other}` differ in their nodes or their protocol; generate tests for \
+             each separately"
         ));
     }
     let scenarios: Vec<AnyScenario> = given.iter().map(widened).collect();
@@ -170,7 +176,7 @@ pub(crate) fn covering(
     cases.begin(&first.protocol, &Situation::first(&scenarios[0]));
     for (number, scenario) in scenarios.iter().enumerate() {
         let (mut survey, mut out) =
-            (Survey::behind(scenario, &prefix(scenario)?), scenario.outbox());
+            (Survey::after(scenario, &prefix(scenario)?), scenario.outbox());
         let (before, mut last_new_at) = (steps_among(&cases, &found), 0);
         while !survey.is_done() && survey.visited() < states && stopped.is_none() {
             let mut is_new =
@@ -248,7 +254,7 @@ fn chosen(
         let scenario = &scenarios[run.scenario];
         loop {
             open.retain(|case| !run.cases.contains(case));
-            let (mut survey, mut out) = (Survey::behind(scenario, &run.steps), scenario.outbox());
+            let (mut survey, mut out) = (Survey::after(scenario, &run.steps), scenario.outbox());
             let mut longer = None;
             while longer.is_none()
                 && run.steps.len() < LONGEST

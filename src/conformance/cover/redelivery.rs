@@ -1,9 +1,11 @@
-//! Tests that deliver each kind of message when it is stale, duplicated, and repeated after a restart.
+//! Tests that deliver each kind of message when it is stale, duplicated, and repeated after a
+//! restart.
 //!
-//! Such deliveries often lie beyond a scenario's budgets: a leader gets an answer from an older term only after
-//! it has been elected twice. So they are found by random walks that ignore the budgets, but use only the kinds of
-//! fault that the scenarios allow. A walk delays some messages. Whenever a node changes, the walk tries every old
-//! message at that node, and delivers those that make a new case.
+//! Such deliveries often lie beyond a scenario's budgets: a leader gets an answer from an older
+//! term only after it has been elected twice. So they are found by random walks that ignore the
+//! budgets, but use only the kinds of fault that the scenarios allow. A walk delays some messages.
+//! Whenever a node changes, the walk tries every old message at that node, and delivers those that
+//! make a new case.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,12 +57,14 @@ struct LateWalk<'a> {
     changes: Vec<(usize, usize)>,
     /// By client, the number of requests made.
     asked: BTreeMap<ClientId, u32>,
-    /// Whether requests come from the scenario's simulated clients, and not from its client scripts.
+    /// Whether requests come from the scenario's simulated clients, and not from its client
+    /// scripts.
     is_simulated: bool,
     restarts: bool,
 }
 
-/// Returns runs that have new cases of late deliveries. Every other walk continues one of the `guides`.
+/// Returns runs that have new cases of late deliveries. Every other walk continues one of the
+/// `guides`.
 ///
 /// The walks take about `budget` steps in all, and end early once `goes_on` returns false.
 pub(super) fn late_runs(
@@ -188,7 +192,8 @@ impl<'a> LateWalk<'a> {
         })
     }
 
-    /// Samples a step. Messages that are not delayed arrive soon, so that the protocol makes progress.
+    /// Samples a step. Messages that are not delayed arrive soon, so that the protocol makes
+    /// progress.
     fn random_step(&mut self) -> Option<AnyStep> {
         let scenario = self.scenario;
         let [mut prompt, mut late, mut inputs, mut timeouts, mut others]: [Vec<AnyStep>; 5] =
@@ -224,8 +229,9 @@ impl<'a> LateWalk<'a> {
         Some(outcomes.swap_remove(below(&mut self.random, outcomes.len() as u64) as usize))
     }
 
-    /// Returns the next request of each client that may go to this node. A simulated client makes only requests of
-    /// the kinds that the client scripts have, since the system under test may support no others.
+    /// Returns the next request of each client that may go to this node. A simulated client makes
+    /// only requests of the kinds that the client scripts have, since the system under test may
+    /// support no others.
     fn requests(&self, me: NodeId) -> Vec<AnyStep> {
         let (scenario, mut steps) = (self.scenario, Vec::new());
         let scripted = || scenario.lanes.iter().flat_map(|lane| &lane.inputs);
@@ -252,7 +258,7 @@ impl<'a> LateWalk<'a> {
     fn take_with_copy(&mut self, step: &AnyStep) -> bool {
         if let Act::Deliver { from, message } = step.act.clone()
             && self.scenario.links != Links::Set
-            && LinkFaults::of(self.scenario).doubles
+            && LinkFaults::of(self.scenario).duplicates
             && below(&mut self.random, 3) == 0
         {
             self.take(&Step::new(step.node, Act::Duplicate { from, message }));
@@ -260,7 +266,8 @@ impl<'a> LateWalk<'a> {
         self.take(step)
     }
 
-    /// Takes a step, unless it is impossible, breaks an invariant or leaves the scenario's state constraint.
+    /// Takes a step, unless it is impossible, breaks an invariant or leaves the scenario's state
+    /// constraint.
     fn take(&mut self, step: &AnyStep) -> bool {
         let (scenario, me, mut next) = (self.scenario, step.node, self.here.clone());
         if next.panicked.is_some() || next.world.possible(scenario, step).is_err() {

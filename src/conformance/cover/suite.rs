@@ -110,11 +110,11 @@ impl Test {
 
     fn load(path: &Path) -> Result<Test, FileError> {
         let unfit = |why: String| FileError::Unknown { place: path.display().to_string(), why };
-        let again = "make the tests again (`splitbrain cover`)";
+        let again = "generate the tests again (`splitbrain gen-tests`)";
         let test: Test =
             serde_json::from_str(&read(path)?).map_err(|error| match is_too_deep(&error) {
                 true => unfit(too_deep()),
-                false => unfit(format!("it is no test: {error}; {again}")),
+                false => unfit(format!("it is not a test: {error}; {again}")),
             })?;
         if (test.format.as_str(), test.version) != (FORMAT, VERSION) {
             let Test { format, version, .. } = test;
@@ -123,7 +123,7 @@ impl Test {
             )));
         }
         if test.steps.iter().all(|step| step.expect == Response::default()) {
-            return Err(unfit(format!("no step of it expects anything; {again}")));
+            return Err(unfit(format!("none of its steps expects anything; {again}")));
         }
         let nodes = test.steps.iter().flat_map(|step| {
             let sender =
@@ -152,7 +152,7 @@ impl Suite {
         let files = numbered(&folder)
             .map_err(|source| FileError::Unreadable { path: folder.clone(), source })?;
         if files.is_empty() {
-            let why = "it has no tests; make some (`splitbrain cover`)".to_string();
+            let why = "it has no tests; generate some (`splitbrain gen-tests`)".to_string();
             return Err(FileError::Unknown { place: folder.display().to_string(), why });
         }
         let tests = files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()?;
@@ -179,8 +179,9 @@ impl Suite {
         let own: Vec<PathBuf> =
             old.iter().filter(is_test).flat_map(|it| [it.clone(), run_of(it)]).collect();
         if let Some(other) = old.iter().chain(&played).find(|path| !own.contains(path)) {
-            let why =
-                "it is of no earlier suite, and might be replaced; name another folder".to_string();
+            let why = "it is not part of an earlier suite and could be overwritten; name another \
+                 folder"
+                .to_string();
             return Err(FileError::Unknown { place: other.display().to_string(), why });
         }
         let stays = |path: &PathBuf| {

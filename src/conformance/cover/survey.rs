@@ -30,7 +30,7 @@ pub(super) struct Survey<'a> {
     scenario: &'a AnyScenario,
     states: IndexSet<Situation, FxBuildHasher>,
     /// For each state, the steps from its parent, and the parent.
-    ways: Vec<(Vec<AnyStep>, Option<usize>)>,
+    paths: Vec<(Vec<AnyStep>, Option<usize>)>,
     /// The unvisited states: those after a new step, and all others.
     waiting: [VecDeque<usize>; 2],
     /// The ids of the steps seen so far.
@@ -41,18 +41,18 @@ pub(super) struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     /// Starts a search after the steps `path`, or in every initial state if it is empty.
-    pub(super) fn behind(scenario: &'a AnyScenario, way: &[AnyStep]) -> Survey<'a> {
-        let (states, ways, waiting, calls) = Default::default();
-        let mut survey = Survey { scenario, states, ways, waiting, calls, panics: 0 };
-        for start in Start::of_search(scenario, way).into_iter().filter(|start| start.within) {
-            survey.add(start.here, ([way, &start.steps].concat(), None), true);
+    pub(super) fn after(scenario: &'a AnyScenario, path: &[AnyStep]) -> Survey<'a> {
+        let (states, paths, waiting, calls) = Default::default();
+        let mut survey = Survey { scenario, states, paths, waiting, calls, panics: 0 };
+        for start in Start::of_search(scenario, path).into_iter().filter(|start| start.within) {
+            survey.add(start.here, ([path, &start.steps].concat(), None), true);
         }
         survey
     }
 
-    fn add(&mut self, here: Situation, way: (Vec<AnyStep>, Option<usize>), is_new: bool) {
+    fn add(&mut self, here: Situation, path: (Vec<AnyStep>, Option<usize>), is_new: bool) {
         if let (number, true) = self.states.insert_full(here) {
-            self.ways.push(way);
+            self.paths.push(path);
             self.waiting[usize::from(!is_new)].push_back(number);
         }
     }
@@ -67,11 +67,11 @@ impl<'a> Survey<'a> {
     }
 
     fn run_to(&self, state: usize, last: &AnyStep) -> Vec<AnyStep> {
-        let ways = std::iter::successors(Some(&self.ways[state]), |(_, before)| {
-            Some(&self.ways[(*before)?])
+        let paths = std::iter::successors(Some(&self.paths[state]), |(_, before)| {
+            Some(&self.paths[(*before)?])
         });
         let mut steps: Vec<AnyStep> =
-            ways.flat_map(|(steps, _)| steps.iter().rev().cloned()).collect();
+            paths.flat_map(|(steps, _)| steps.iter().rev().cloned()).collect();
         steps.reverse();
         steps.push(last.clone());
         steps

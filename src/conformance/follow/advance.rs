@@ -117,8 +117,9 @@ impl<'a> Follower<'a> {
         runs
     }
 
-    /// The run in which the node has received an overdue message, if that step needs no line. A node that
-    /// never gets its answers may send larger and larger messages, which slows the search down.
+    /// The run in which the node has received an overdue message, if that step needs no line. A
+    /// node that never gets its answers may send larger and larger messages, which slows the search
+    /// down.
     pub(super) fn caught_up(&mut self, run: &Explanation, me: NodeId) -> Option<Explanation> {
         let own = run.of(me);
         if !own.node.up || own.phase != NodePhase::Started {
@@ -160,9 +161,9 @@ impl<'a> Follower<'a> {
         most: u32,
     ) -> Vec<Offer> {
         let own = run.of(me);
-        let is_behind = line.clock.zip(own.node.clock).is_some_and(|(said, now)| said < now);
-        if is_behind || !own.node.up && !line.ends_a_life() {
-            let why = if is_behind { "'s clock goes back" } else { " is down" };
+        let is_late = line.clock.zip(own.node.clock).is_some_and(|(said, now)| said < now);
+        if is_late || !own.node.up && !line.is_lifecycle() {
+            let why = if is_late { "'s clock goes back" } else { " is down" };
             self.refuse(run, me, || format!("{me}{why}"));
             return Vec::new();
         }
@@ -174,15 +175,15 @@ impl<'a> Follower<'a> {
         let sends = |from: &NodeId| line.peer.is_none_or(|peer| peer == *from);
         for from in self.scenario.node_ids().filter(sends) {
             if self.scenario.is_liar(from) {
-                offers.extend(self.logged_lies(run, (from, me), line).into_iter().map(here));
+                offers.extend(self.logged_forgeries(run, (from, me), line).into_iter().map(here));
                 continue;
             }
             offers.extend(self.logged_arrivals(run, (from, me), (line, 0)).into_iter().map(here));
             if offers.is_empty() {
                 self.miss_message(run, (from, me), line);
             }
-            for (run, spent, behind) in self.senders(run, (from, me), &[me], most) {
-                let causes = self.logged_arrivals(&run, (from, me), (line, behind));
+            for (run, spent, after_stamp) in self.senders(run, (from, me), &[me], most) {
+                let causes = self.logged_arrivals(&run, (from, me), (line, after_stamp));
                 if causes.is_empty() {
                     self.miss_message(&run, (from, me), line);
                 }
@@ -206,10 +207,12 @@ impl<'a> Follower<'a> {
         }
         let here = self.unlogged_causes(run, me).into_iter();
         let mut offers: Vec<Offer> = here.map(|cause| (Rc::clone(run), 0, cause)).collect();
-        if run.of(me).node.up && !(self.speaks(me) && self.lines.kinds.include_all(Verb::Receive)) {
+        if run.of(me).node.up
+            && !(self.has_lines(me) && self.lines.kinds.include_all(Verb::Receive))
+        {
             for from in self.scenario.node_ids() {
-                for (run, spent, behind) in self.senders(run, (from, me), wait, most) {
-                    let causes = self.unlogged_arrivals(&run, (from, me), behind);
+                for (run, spent, after_stamp) in self.senders(run, (from, me), wait, most) {
+                    let causes = self.unlogged_arrivals(&run, (from, me), after_stamp);
                     offers.extend(causes.into_iter().map(|cause| (Rc::clone(&run), spent, cause)));
                 }
             }
@@ -243,13 +246,13 @@ impl<'a> Follower<'a> {
                 }
                 for (run, more, cause) in self.unlogged_offers(&run, from, &wait, most - spent - 1)
                 {
-                    let behind = run.link(from, to).sent;
+                    let after_stamp = run.link(from, to).sent;
                     for reaction in self.react(&run, from, &cause, None) {
                         let Some(next) = self.take_unlogged(&run, &reaction, true) else {
                             continue;
                         };
-                        if next.link(from, to).sent > behind {
-                            found.push((Rc::new(next.clone()), spent + more + 1, behind));
+                        if next.link(from, to).sent > after_stamp {
+                            found.push((Rc::new(next.clone()), spent + more + 1, after_stamp));
                         }
                         detours.push(next, spent + more + 1);
                     }
@@ -289,7 +292,7 @@ impl<'a> Follower<'a> {
         let clocks = own.node.clock.zip(line.as_ref().and_then(|it| it.clock));
         self.cuts.cut_if(clocks.is_some_and(|(now, then)| now < then), SearchCut::EarlierClock);
         let shows = self.needs_lines(reaction);
-        if shows && !line.as_ref().is_some_and(|line| line.ends_a_life()) {
+        if shows && !line.as_ref().is_some_and(|line| line.is_lifecycle()) {
             return None;
         }
         // The step may unblock the next message, or its client's next request.
@@ -315,7 +318,8 @@ impl<'a> Follower<'a> {
 
     /// Returns whether a step sends or emits something that must have a line.
     pub(super) fn needs_lines(&self, reaction: &Reaction) -> bool {
-        self.speaks(reaction.step.node) && reaction.effects.iter().any(|(_, effect)| effect.logged)
+        self.has_lines(reaction.step.node)
+            && reaction.effects.iter().any(|(_, effect)| effect.logged)
     }
 
     /// Names an action as a log line would, such as `timeout election`.
@@ -375,14 +379,14 @@ impl<'a> Follower<'a> {
         };
         let mut at = first + usize::from(cause.is_some());
         let (mut pairing, mut said) = (Pairing::of(effects.len()), Vec::<Rc<LogLine>>::new());
-        let mut owed = effects.iter().filter(|(_, it)| it.logged && self.speaks(me)).count();
+        let mut owed = effects.iter().filter(|(_, it)| it.logged && self.has_lines(me)).count();
         loop {
             let (next, names) = (self.lines.line(me, at), &self.lines.reader.names);
             if next.as_ref().is_some_and(|it| it.verb.is_none() && state.fits(names, it)) {
                 at += 1;
                 continue;
             }
-            let dies = next.as_ref().is_none_or(|line| line.ends_a_life());
+            let dies = next.as_ref().is_none_or(|line| line.is_lifecycle());
             // If every step starts with a logged cause, an effect cannot start the next step.
             let is_effect =
                 next.as_ref().and_then(|it| it.verb).is_some_and(|verb| !verb.is_cause());
@@ -399,7 +403,8 @@ impl<'a> Follower<'a> {
                     ));
                 } else {
                     let sends = |line: usize, effect: usize| {
-                        effects[effect].0.is_some() && tells(names, &said[line], &effects[effect])
+                        effects[effect].0.is_some()
+                            && describes(names, &said[line], &effects[effect])
                     };
                     let pairings = pairing.alternatives(&sends, DEPARTURES + 1);
                     let pairings = self.cuts.keep(pairings, DEPARTURES, SearchCut::Departures);
@@ -427,7 +432,7 @@ impl<'a> Follower<'a> {
                 return;
             };
             said.push(Rc::clone(&next));
-            let fits = |line: usize, effect: usize| tells(names, &said[line], &effects[effect]);
+            let fits = |line: usize, effect: usize| describes(names, &said[line], &effects[effect]);
             let mut add =
                 |wanted: &dyn Fn(usize) -> bool| pairing.add(said.len() - 1, &fits, wanted);
             // Prefer the effects that must have a line.
@@ -448,7 +453,11 @@ impl<'a> Follower<'a> {
 }
 
 /// Returns whether a line may describe this message or event.
-fn tells(names: &NodeNames, line: &LogLine, (to, effect): &(Option<NodeId>, Rc<Viewed>)) -> bool {
+fn describes(
+    names: &NodeNames,
+    line: &LogLine,
+    (to, effect): &(Option<NodeId>, Rc<Viewed>),
+) -> bool {
     line.verb == Some(if to.is_some() { Verb::Send } else { Verb::Event })
         && line.peer.is_none_or(|peer| Some(peer) == *to)
         && effect.fits(names, line)

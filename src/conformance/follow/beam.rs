@@ -14,7 +14,7 @@ use crate::protocol::NodeId;
 const ALL: usize = 64;
 
 /// The number of unlogged steps tried for the earliest line before a later line is tried.
-const PATIENCE: u32 = 3;
+const FIRST_LINE_STEPS: u32 = 3;
 
 /// A message with more JSON values than this slows the search down.
 const LARGE: usize = 256;
@@ -246,7 +246,7 @@ impl<'a> Beam<'a> {
                 break;
             }
             if (advances || is_open) && !put_off {
-                let patience = if all_orders { 1 } else { PATIENCE };
+                let patience = if all_orders { 1 } else { FIRST_LINE_STEPS };
                 if is_open && run.lag as usize >= 4 * self.breadth.rounds() || most < patience {
                     return true;
                 }

@@ -18,18 +18,18 @@ const COMPARED: usize = 256;
 pub(in crate::conformance) struct LinkFaults {
     pub(super) in_order: bool,
     pub(super) loses: bool,
-    pub(in crate::conformance) doubles: bool,
+    pub(in crate::conformance) duplicates: bool,
 }
 
 impl LinkFaults {
     pub(in crate::conformance) fn of(scenario: &AnyScenario) -> LinkFaults {
         let (faults, storm) = (scenario.faults, scenario.storm_kinds());
         let in_order = scenario.links == Links::Fifo;
-        let in_storms = storm.loss || storm.partitions || storm.patterns || storm.crashes;
+        let in_simulation = storm.loss || storm.partitions || storm.patterns || storm.crashes;
         LinkFaults {
             in_order,
-            loses: !in_order || faults.drops > 0 || in_storms,
-            doubles: scenario.links == Links::Set || faults.duplicates > 0 || storm.duplication,
+            loses: !in_order || faults.drops > 0 || in_simulation,
+            duplicates: scenario.links == Links::Set || faults.duplicates > 0 || storm.duplication,
         }
     }
 
@@ -38,7 +38,7 @@ impl LinkFaults {
             "messages arrive {}, {}, {}",
             if self.in_order { "in order" } else { "in any order" },
             if self.loses { "may be lost" } else { "are never lost" },
-            if self.doubles { "and may arrive again" } else { "and arrive once at most" }
+            if self.duplicates { "and may be duplicated" } else { "and are never duplicated" }
         )
     }
 }
@@ -87,7 +87,7 @@ impl Channel {
         earliest: u32,
     ) {
         let lane = &mut self.lanes[lane];
-        if faults.doubles && !faults.in_order {
+        if faults.duplicates && !faults.in_order {
             let mut since = lane.iter().take_while(|posted| posted.stamp >= earliest);
             let same = since.position(|posted| posted.parcel.is(&parcel));
             drop(since);
@@ -106,12 +106,12 @@ impl Channel {
     pub(super) fn take(&mut self, faults: LinkFaults, lane: usize, stamp: u32) {
         self.heard = self.heard.max(stamp);
         let lane = &mut self.lanes[lane];
-        if faults.doubles && !faults.in_order {
+        if faults.duplicates && !faults.in_order {
             return;
         }
         let newer = lane.iter().take_while(|posted| posted.stamp > stamp).count();
         match faults.in_order {
-            true => lane.splice(newer + usize::from(faults.doubles), usize::MAX),
+            true => lane.splice(newer + usize::from(faults.duplicates), usize::MAX),
             false => lane.splice(newer, 1),
         }
     }

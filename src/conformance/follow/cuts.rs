@@ -52,7 +52,8 @@ pub(super) struct SearchCuts {
     made: BTreeSet<SearchCut>,
     /// Whether the nodes' lines were tried in one interleaving only.
     one_order: bool,
-    /// Whether another interleaving might allow other steps. This describes the log, so it is never reset.
+    /// Whether another interleaving might allow other steps. This describes the log, so it is never
+    /// reset.
     order_matters: bool,
     /// Whether a step was postponed until more unlogged steps are allowed.
     postponed: bool,
@@ -73,7 +74,8 @@ impl SearchCuts {
         self.deadline = work;
     }
 
-    /// Records `cut` if `applies`, and returns `applies`, so that the call can guard the `break` or `return`.
+    /// Records `cut` if `applies`, and returns `applies`, so that the call can guard the `break` or
+    /// `return`.
     pub(super) fn cut_if(&mut self, applies: bool, cut: SearchCut) -> bool {
         if applies {
             self.made.insert(cut);
@@ -118,7 +120,8 @@ impl SearchCuts {
         self.postponed
     }
 
-    /// Returns whether a step was postponed. The caller must allow more unlogged steps, or record a cut.
+    /// Returns whether a step was postponed. The caller must allow more unlogged steps, or record a
+    /// cut.
     #[must_use]
     pub(super) fn take_postponed(&mut self) -> bool {
         std::mem::take(&mut self.postponed)
@@ -164,7 +167,8 @@ impl SearchCuts {
         self.all().map(|cut| cut.describe().to_string()).collect()
     }
 
-    /// Returns the violation for a search in which no run explains `place`, unless some runs were not tried.
+    /// Returns the violation for a search in which no run explains `place`, unless some runs were
+    /// not tried.
     pub(super) fn refutation(&self, place: &str) -> Option<Violation> {
         self.is_exhaustive().then(|| Violation {
             invariant: Followed::NO_RUN.to_string(),

@@ -12,11 +12,12 @@ use crate::words::many;
 /// The result of checking a log against a model.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
-#[must_use = "a check that is not asserted shows nothing"]
+#[must_use = "the result must be asserted or inspected"]
+#[doc(alias("conformance report"))]
 pub struct Followed {
-    /// Holds if a run of the model explains the whole log and satisfies the safety invariants after every step.
-    /// Violated if no run explains the log ([`NO_RUN`](Followed::NO_RUN)), or if every run that does violates
-    /// the same invariant. Otherwise inconclusive.
+    /// Holds if a run of the model explains the whole log and satisfies the safety invariants after
+    /// every step. Violated if no run explains the log ([`NO_RUN`](Followed::NO_RUN)), or if every
+    /// run that does violates the same invariant. Otherwise inconclusive.
     #[serde(flatten)]
     pub verdict: Verdict,
     /// The number of lines that are relevant to the model.
@@ -33,8 +34,8 @@ pub struct Followed {
     pub unlogged: Vec<String>,
     /// The fields of the log that were not compared.
     pub ignored: Vec<String>,
-    /// The scenario's liveness invariants (`recovers`, `settles`). A finite log cannot violate them, so they are
-    /// not checked.
+    /// The scenario's liveness invariants (`recovers`, `settles`). A finite log cannot violate
+    /// them, so they are not checked.
     pub unchecked: Vec<String>,
     /// The kinds of run that were not tried, if no run was found.
     pub untried: Vec<String>,
@@ -103,12 +104,12 @@ impl Followed {
     /// Returns the verdict in a few words.
     pub fn headline(&self) -> String {
         match &self.verdict {
-            Verdict::Holds { .. } => "the log fits".to_string(),
+            Verdict::Holds { .. } => "the log conforms".to_string(),
             Verdict::Violated { invariant, .. } if invariant == Followed::NO_RUN => {
-                "the log does not fit".to_string()
+                "the log does not conform".to_string()
             }
             Verdict::Violated { invariant, .. } => {
-                format!("the log fits a run that breaks {invariant}")
+                format!("the log matches a run that breaks {invariant}")
             }
             Verdict::Inconclusive { .. } => "inconclusive".to_string(),
             Verdict::Vacuous { .. } => "vacuous".to_string(),
@@ -133,7 +134,7 @@ impl Followed {
             Verdict::Holds { .. } | Verdict::Violated { .. } => {}
         }
         let (lines, steps) = (many(self.lines, "line"), many(self.steps, "step"));
-        row("fits", &[format!("{} of {lines}, by a run of {steps}", self.explained)]);
+        row("explained", &[format!("{} of {lines}, by a run of {steps}", self.explained)]);
         if let Some(Mismatch { file, line, text, could, hints, others, .. }) = &self.mismatch {
             row("stops at", &[format!("{file}, line {line}")]);
             row("the log", std::slice::from_ref(text));
@@ -150,10 +151,7 @@ impl Followed {
         }
         row(
             "names",
-            self.names
-                .as_ref()
-                .map(|it| format!("where the run is drawn or saved, {it}"))
-                .as_slice(),
+            self.names.as_ref().map(|it| format!("in diagrams and saved traces, {it}")).as_slice(),
         );
         row("would help", &self.advice.iter().map(|it| format!("· {it}")).collect::<Vec<_>>());
         row("not tried", &[self.untried.join("; ")]);
@@ -179,6 +177,7 @@ impl Followed {
     ///
     /// Panics with the full report unless the verdict is that it holds.
     #[track_caller]
+    #[doc(alias("assert_conforms"))]
     pub fn assert_fits(&self) {
         assert!(self.verdict.holds(), "{self}");
     }
@@ -192,7 +191,7 @@ impl Followed {
     pub fn assert_does_not_fit(&self) -> &Mismatch {
         let is_refuted = matches!(&self.verdict, Verdict::Violated { invariant, .. } if invariant == Followed::NO_RUN);
         let mismatch = self.mismatch.as_ref().filter(|_| is_refuted);
-        mismatch.unwrap_or_else(|| panic!("the log should not fit\n{self}"))
+        mismatch.unwrap_or_else(|| panic!("the log should not conform\n{self}"))
     }
 }
 

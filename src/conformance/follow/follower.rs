@@ -166,7 +166,7 @@ impl<'a> Follower<'a> {
     }
 
     /// Returns whether the node has any lines. A node without lines may take any step unlogged.
-    pub(super) fn speaks(&self, node: NodeId) -> bool {
+    pub(super) fn has_lines(&self, node: NodeId) -> bool {
         self.lines.count(node.index()) > 0
     }
 
@@ -289,7 +289,7 @@ impl<'a> Follower<'a> {
             self.cuts.order_matters_if(alike.mixed && alike.guessed);
             earliest = alike.earliest;
         }
-        let logged = parcel.logged && self.speaks(to);
+        let logged = parcel.logged && self.has_lines(to);
         self.cuts.order_matters_if(!logged);
         let lane = usize::from(logged && !self.faults.in_order);
         run.link_mut(from, to).put(self.faults, Rc::clone(parcel), lane, earliest);

@@ -1,12 +1,13 @@
 //! Decides whether every run that explains a log violates an invariant.
 //!
-//! A log leaves things open: unlogged steps, the message that a partial line means, the moment of a crash, and
-//! the interleaving of concurrent steps. A violation in one run may come from such a guess. This search
-//! enumerates all runs breadth first, by the number of lines that they explain, with the invariant's monitor as
-//! part of the state. Steps that the invariant cannot observe are tried in one order only.
+//! A log leaves things open: unlogged steps, the message that a partial line means, the moment of a
+//! crash, and the interleaving of concurrent steps. A violation in one run may come from such a
+//! guess. This search enumerates all runs breadth first, by the number of lines that they explain,
+//! with the invariant's monitor as part of the state. Steps that the invariant cannot observe are
+//! tried in one order only.
 //!
-//! A logged step counts as having happened, unless the run that was found needs a crash to undo it. Otherwise a
-//! node could retract anything that it logs by crashing.
+//! A logged step counts as having happened, unless the run that was found needs a crash to undo it.
+//! Otherwise a node could retract anything that it logs by crashing.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -76,7 +77,8 @@ struct Enumeration<'f, 'a> {
 }
 
 impl Follower<'_> {
-    /// Decides whether every run that explains the log violates `invariant`, as the run `found` does.
+    /// Decides whether every run that explains the log violates `invariant`, as the run `found`
+    /// does.
     pub(super) fn inevitability(
         &mut self,
         invariant: &Invariant<AnyProtocol>,
@@ -103,12 +105,12 @@ impl Follower<'_> {
         }
     }
 
-    /// Returns whether a run of this search determines everything that `invariant` can read. It does not say
-    /// when other nodes' clocks tick, or when messages are lost or duplicated.
+    /// Returns whether a run of this search determines everything that `invariant` can read. It
+    /// does not say when other nodes' clocks tick, or when messages are lost or duplicated.
     fn determines_inputs_of(&self, invariant: &Invariant<AnyProtocol>) -> bool {
         let (scenario, faults) = (self.scenario, self.faults);
         let loses = scenario.faults.drops > 0 || faults.in_order && faults.loses;
-        let knows_messages = scenario.links == Links::Set || !(loses || faults.doubles);
+        let knows_messages = scenario.links == Links::Set || !(loses || faults.duplicates);
         matches!(invariant.scope, Scope::Node(_) | Scope::History(_))
             || scenario.clocks.of.is_empty() && (knows_messages || !reads_messages(invariant))
     }
@@ -146,7 +148,8 @@ impl Enumeration<'_, '_> {
     }
 
     fn add(&mut self, tracked: Tracked, run: Explanation) {
-        // The reduction is sound only if the order never matters, and a violating run may still reveal that.
+        // The reduction is sound only if the order never matters, and a violating run may still
+        // reveal that.
         if tracked.is_broken && !self.reduces {
             return;
         }
@@ -244,7 +247,8 @@ impl Enumeration<'_, '_> {
         })
     }
 
-    /// Calls the handler of a step again, which refills the outbox. Returns whether monitors see the step.
+    /// Calls the handler of a step again, which refills the outbox. Returns whether monitors see
+    /// the step.
     fn repeat(&mut self, run: &Explanation, Move { step, clock, .. }: &Move) -> bool {
         let (protocol, out) = (&self.follower.scenario.protocol, &mut self.follower.out);
         let mut node = run.of(step.node).node.clone();
@@ -265,7 +269,8 @@ impl Enumeration<'_, '_> {
         }
     }
 
-    /// Shows the step in the outbox to a monitor: once for each client, if an input does not name its own.
+    /// Shows the step in the outbox to a monitor: once for each client, if an input does not name
+    /// its own.
     fn monitors_after(
         &mut self,
         monitor: &Rc<Watch<AnyProtocol>>,

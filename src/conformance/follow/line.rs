@@ -99,11 +99,11 @@ pub(super) struct LogLine {
 impl LogLine {
     /// Returns whether it says that the node starts, with or without its disk.
     pub(super) fn is_restart(&self) -> bool {
-        self.ends_a_life() && self.kind != "crash"
+        self.is_lifecycle() && self.kind != "crash"
     }
 
     /// Returns whether the line is a lifecycle event: a start, crash, restart or wipe.
-    pub(super) fn ends_a_life(&self) -> bool {
+    pub(super) fn is_lifecycle(&self) -> bool {
         self.verb == Some(Verb::Life)
     }
 }
@@ -261,7 +261,7 @@ impl LineReader {
 fn object(text: &str) -> Result<(Map<String, Json>, Vec<String>), String> {
     match repeated_keys::parse(text) {
         Ok((Json::Object(fields), repeated)) => Ok((fields, repeated)),
-        Ok(_) => Err("it is no JSON object; write one object on each line".to_string()),
+        Ok(_) => Err("it is not a JSON object; write one object on each line".to_string()),
         Err(error) if fields::is_too_deep(&error) => Err(too_deep()),
         Err(error) => Err(format!(
             "{}; write one object on each line, and take other lines out (grep '{{\"')",
@@ -421,8 +421,7 @@ fn value_of(
             Ok((Json::Object(Map::from_iter([(name, beside)])), kind))
         }
         (_, Some(field)) => Err(format!(
-            "its field `{field}` belongs to nothing; put it into `{}`, or leave it out (--ignore \
-             {field})",
+            "unexpected field `{field}`; put it into `{}`, or leave it out (--ignore {field})",
             verb.filter(|verb| *verb != Verb::Life).map_or("state", Verb::name)
         )),
     }

@@ -26,9 +26,9 @@ const FORMS: usize = 64;
 /// The log of a real system in JSON Lines, with options for reading it.
 ///
 /// Each line is an object with a `node` and one of the fields `receive`, `timeout`, `input`,
-/// `life`, `send` or `event`, such as
-/// `{"node":"n0","send":{"vote":{"term":1}},"to":"n1"}`. A line may also have a `clock` and a `state`, or only a `state`. Values may omit fields. [`log_of`](crate::conformance::log_of)
-/// generates a complete example.
+/// `life`, `send` or `event`, such as `{"node":"n0","send":{"vote":{"term":1}},"to":"n1"}`. A line
+/// may also have a `clock` and a `state`, or only a `state`. Values may omit fields.
+/// [`log_of`](crate::conformance::log_of) generates a complete example.
 ///
 /// A kind of message, timer, input or event that appears anywhere in the log is assumed to be
 /// logged every time. All others may happen unlogged.
@@ -224,7 +224,7 @@ impl<'a> NodeLines<'a> {
                         self.vocabulary.check(&line).map_err(at_line)?;
                         let (time, own) =
                             (line.time.take().or(record.time), &mut written[line.node.index()]);
-                        let is_start = line.ends_a_life() && line.kind == "start";
+                        let is_start = line.is_lifecycle() && line.kind == "start";
                         own.push(WrittenAt { index: own.len(), position, file, time, is_start });
                         position += 1;
                         self.add(place, line);
@@ -254,7 +254,8 @@ impl<'a> NodeLines<'a> {
         Ok(written)
     }
 
-    /// Returns whether a line is about what a Byzantine node does or is sent. The model has neither.
+    /// Returns whether a line is about what a Byzantine node does or is sent. The model has
+    /// neither.
     fn is_byzantine(&self, line: &LogLine) -> bool {
         let receiver = line.peer.filter(|_| line.verb == Some(Verb::Send));
         self.reader.liars.iter().any(|liar| *liar == line.node || Some(*liar) == receiver)
@@ -437,7 +438,9 @@ fn named(given: &[String]) -> Result<BTreeSet<(Verb, String)>, String> {
         if found.is_empty() {
             let verbs = [&["all"], &Verb::ALL.map(Verb::name)[..]].concat();
             let choose = choose_among(&verbs, name);
-            return Err(format!("no line has `{name}`; {choose}; a kind is written `send:KIND`"));
+            return Err(format!(
+                "`{name}` is not a type of line; {choose}; a kind is written `send:KIND`"
+            ));
         }
         kinds.extend(found);
     }

@@ -1,6 +1,7 @@
 //! The order of a node's files, and a guess at how the nodes' lines interleave.
 //!
-//! Times order whole files, never the lines within one: a clock may step back, but a file is written in order.
+//! Times order whole files, never the lines within one: a clock may step back, but a file is
+//! written in order.
 
 use super::log_records::LogTime;
 
@@ -19,7 +20,8 @@ pub(super) struct WrittenAt {
 
 /// Sorts the files of one node by their times, if those do not overlap.
 ///
-/// If the resulting order is doubtful, returns the [`index`](WrittenAt::index) of a line that shows it, and why.
+/// If the resulting order is doubtful, returns the [`index`](WrittenAt::index) of a line that shows
+/// it, and why.
 pub(super) fn order_files(lines: &mut Vec<WrittenAt>) -> Option<(usize, &'static str)> {
     let known = |line: &WrittenAt| line.time.as_ref()?.known();
     let files: Vec<&[WrittenAt]> = lines.chunk_by(|one, other| one.file == other.file).collect();
@@ -50,8 +52,8 @@ pub(super) fn order_files(lines: &mut Vec<WrittenAt>) -> Option<(usize, &'static
 
 /// Returns by node the rank of each line in the order in which all lines were probably written.
 ///
-/// That is the order of their times, or else the order in which they were read. If the nodes were read one after
-/// another, each is assumed to have written at an even pace.
+/// That is the order of their times, or else the order in which they were read. If the nodes were
+/// read one after another, each is assumed to have written at an even pace.
 pub(super) fn ranks(written: &[Vec<WrittenAt>]) -> Vec<Vec<u32>> {
     let of_node = |node: usize| (0..written[node].len()).map(move |at| (node, at));
     let line = |(node, at): &(usize, usize)| &written[*node][*at];

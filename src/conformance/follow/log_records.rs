@@ -43,7 +43,7 @@ pub(super) fn records(text: &str) -> Result<Vec<LogRecord<'_>>, String> {
 pub(super) fn not_json(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let what = text.split(" at line ").next().unwrap_or_default();
-    format!("it is no JSON ({what}, at column {})", error.column())
+    format!("it is not JSON ({what}, at column {})", error.column())
 }
 
 fn lines(text: &str) -> Vec<LogRecord<'_>> {
@@ -56,7 +56,8 @@ fn lines(text: &str) -> Vec<LogRecord<'_>> {
     records.filter(|record| !record.text.is_empty()).collect()
 }
 
-/// Removes what `docker compose logs`, `docker logs -t` and `kubectl logs --prefix` print before a line.
+/// Removes what `docker compose logs`, `docker logs -t` and `kubectl logs --prefix` print before a
+/// line.
 fn without_prefix(line: &str) -> (&str, Option<LogTime>) {
     let (prefix, rest) = line.split_at(line.find('{').unwrap_or(line.len()));
     let mut pieces = prefix.split("\u{1b}[");

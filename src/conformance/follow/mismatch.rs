@@ -22,7 +22,7 @@ use crate::shape::{Shape, folded};
 use crate::system::untyped::AnyStep;
 
 /// The maximum number of alternatives reported.
-const TOLD: usize = 4;
+const MAX_ALTERNATIVES: usize = 4;
 
 /// The column limit for a value or step.
 const WIDEST: usize = 200;
@@ -58,7 +58,7 @@ fn short(value: &impl std::fmt::Debug) -> String {
 fn effect_in_words((to, effect): &(Option<NodeId>, Rc<Viewed>)) -> String {
     match to {
         Some(to) => format!("sends {} to {to}", short(&effect.parcel.message)),
-        None => format!("tells {}", short(&effect.parcel.message)),
+        None => format!("emits {}", short(&effect.parcel.message)),
     }
 }
 
@@ -104,8 +104,8 @@ impl Follower<'_> {
         };
         let differences = state.differences(&self.lines.reader.names, &line);
         let why = match step {
-            Some(_) => "then its state is another".to_string(),
-            None => format!("{me} is in another state"),
+            Some(_) => "then its state differs".to_string(),
+            None => format!("{me} is in a different state"),
         };
         self.miss(run, (me, at), false, (step, why, differences));
     }
@@ -176,7 +176,7 @@ impl Follower<'_> {
         let lacks = match (owed, line.verb.is_some_and(Verb::is_cause)) {
             (Some(owed), true) => format!("{owed}, and the log lacks that before this line"),
             (Some(owed), false) => format!("{owed}, and nothing of this line's kind"),
-            (None, _) => "sends and tells nothing of this line's kind".to_string(),
+            (None, _) => "sends and emits nothing of this line's kind".to_string(),
         };
         let far = nearest.is_none();
         let (why, differences) =
@@ -184,7 +184,8 @@ impl Follower<'_> {
         self.miss(run, (me, at), far, (Some(reaction), why, differences));
     }
 
-    /// Returns the line at which these runs end and why, and the index of that line among its node's.
+    /// Returns the line at which these runs end and why, and the index of that line among its
+    /// node's.
     pub(super) fn mismatch(
         &mut self,
         runs: &[Explanation],
@@ -215,7 +216,7 @@ impl Follower<'_> {
         let is_near = misses.first().is_some_and(|miss| !miss.far);
         for miss in misses.into_iter().filter(|miss| miss.at == at && !(miss.far && is_near)) {
             let Alternative { why, differences, .. } = &miss.alternative;
-            if could.len() < TOLD
+            if could.len() < MAX_ALTERNATIVES
                 && could.iter().all(|it| (&it.why, &it.differences) != (why, differences))
             {
                 could.push(miss.alternative);
@@ -226,14 +227,14 @@ impl Follower<'_> {
             could.splice(..0, without_a_step(first, &line, could.is_empty()));
         }
         // If a line is missing, the line after it is not at fault.
-        let is_behind = at > first.of(node).at && line.verb.is_some_and(Verb::is_cause);
+        let is_late = at > first.of(node).at && line.verb.is_some_and(Verb::is_cause);
         let lacks_a_step = could.iter().all(|it| it.step.is_none());
-        let mut hints = if is_behind { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
+        let mut hints = if is_late { Vec::new() } else { self.hints(first, &line, lacks_a_step) };
         if could.first().is_some_and(|it| it.differences.iter().any(|it| it.model.is_none())) {
             hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
         }
-        let told = could.iter_mut().flat_map(|it| it.step.iter_mut().chain([&mut it.why]));
-        told.chain(&mut hints).for_each(|text| *text = self.lines.log.in_names(text));
+        let described = could.iter_mut().flat_map(|it| it.step.iter_mut().chain([&mut it.why]));
+        described.chain(&mut hints).for_each(|text| *text = self.lines.log.in_names(text));
         let (file, number, text) = self.lines.place(node, at)?;
         let others = stuck.iter().filter_map(|(me, _)| {
             let (other, number, _) = self.lines.place(*me, first.of(*me).at)?;
@@ -289,16 +290,16 @@ impl Follower<'_> {
             let choose = if shown.is_empty() { String::new() } else { format!("; {choose}") };
             hints.push(format!("up to there, the model has done no `{verb} {kind}`{choose}"));
         }
-        if line.ends_a_life() && run.of(line.node).phase == NodePhase::Dying {
+        if line.is_lifecycle() && run.of(line.node).phase == NodePhase::Dying {
             hints.push(format!(
-                "{} died within its last step, and the model keeps all of a step or none; does your node keep \
-                 one in several writes?",
+                "{} crashed during its last step, and the model persists all of a step or none; \
+                 does your node use several writes for one step?",
                 line.node
             ));
         }
         let sender = line.peer.filter(|_| lacks_a_step && line.verb == Some(Verb::Receive));
-        if let Some(from) =
-            sender.filter(|it| self.speaks(*it) && self.lines.rank(*it, run.of(*it).at).is_none())
+        if let Some(from) = sender
+            .filter(|it| self.has_lines(*it) && self.lines.rank(*it, run.of(*it).at).is_none())
         {
             hints.push(format!("{from} has no more lines; does its log end too early?"));
         }
@@ -340,10 +341,8 @@ fn without_a_step(run: &Explanation, line: &LogLine, is_all: bool) -> Option<Alt
     let last = last.filter(|it| it.evidence != Basis::Undone);
     let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
     let why = match (is_all, last.is_some_and(|it| it.evidence == Basis::Cause) && is_effect) {
-        (true, _) => {
-            "that step sends and tells no more, and nothing reaches the node without a line"
-        }
-        (false, true) => "that step sends and tells no more",
+        (true, _) => "that step sends and emits nothing more, and no unlogged step is possible",
+        (false, true) => "that step sends and emits nothing more",
         (false, false) => return None,
     };
     let step = last.map(|it| step_in_words(&it.step));

@@ -75,6 +75,7 @@ const LAST_STEPS: usize = 6;
 ///
 /// Returns an error message, with the file and the line, if the log cannot be parsed or does not
 /// use the model's vocabulary.
+#[doc(alias("trace validation", "check-log"))]
 pub fn follow<P: Saved>(
     scenario: &Scenario<P>,
     log: &Log,
@@ -90,7 +91,8 @@ pub(crate) fn followed(
 ) -> Result<Followed, String> {
     let mut attempt = read_and_search(scenario, log, &BTreeSet::new(), watch)?;
     if let Some((verb, kind, field)) = attempt.shadowed.first().filter(|_| attempt.fits()) {
-        // The model has a field that was taken for the logger's. If it matches too, both readings agree.
+        // The model has a field that was taken for the logger's. If it matches too, both readings
+        // agree.
         let compared = read_and_search(scenario, log, &attempt.shadowed, watch);
         if let Some(compared) = compared.ok().filter(Attempt::fits) {
             return Ok(compared.report);
@@ -112,7 +114,8 @@ struct Attempt {
     evidence: Evidence,
     /// Whether it used up its effort without an answer.
     is_spent: bool,
-    /// The fields that were taken for the logger's although the model's value has a field of that name.
+    /// The fields that were taken for the logger's although the model's value has a field of that
+    /// name.
     shadowed: BTreeSet<EnvelopeField>,
 }
 
@@ -143,15 +146,16 @@ fn read_and_search(
         return Ok(strict);
     }
     if strict.evidence.violation.is_some() && strict.report.explained >= found.report.explained {
-        let sure =
-            "--always receive,timeout,input, if those all have lines: then the log does not fit";
+        let sure = "--always receive,timeout,input, if those are all logged: then the log does not \
+             conform";
         found.report.advice.insert(0, sure.to_string());
         found.report.mismatch = strict.report.mismatch;
     }
     Ok(found)
 }
 
-/// Searches for a run and judges it. `has_all_runs` is false if `lines` assumes more than the user said.
+/// Searches for a run and judges it. `has_all_runs` is false if `lines` assumes more than the user
+/// said.
 fn search(
     scenario: &AnyScenario,
     lines: NodeLines<'_>,
@@ -267,7 +271,8 @@ impl Follower<'_> {
             return Ok(judged);
         };
         if length.is_none() && matches!(witness.truncated, Some(Truncation::Long)) {
-            // A counterexample is saved up to its violation, unless nearly all of it would be ticks.
+            // A counterexample is saved up to its violation, unless nearly all of it would be
+            // ticks.
             let extent = Extent::Trace(SAVED_STEPS + 4 * moves.len());
             let mut longer =
                 Witness::of(scenario, moves, extent, &mut || (self.watch)(lines, lines));
@@ -290,12 +295,13 @@ impl Follower<'_> {
         let why = format!("the run that was found breaks {invariant} ({reason}), but {others}");
         evidence.omitted.push(Omission::Pruned(why));
         if !has_all_runs || !self.lines.kinds.include_causes() {
-            advice.push("--always receive,timeout,input, if those all have lines".to_string());
+            advice.push("--always receive,timeout,input, if those are all logged".to_string());
         }
         Ok(judged)
     }
 
-    /// Judges a search that found no run for the whole log. `runs` got furthest, and `moves` is the first of them.
+    /// Judges a search that found no run for the whole log. `runs` got furthest, and `moves` is the
+    /// first of them.
     fn judge_failure(
         &mut self,
         end: &SearchEnd,
@@ -307,7 +313,8 @@ impl Follower<'_> {
         self.cuts.cut_if(torn.is_some(), SearchCut::TornWrite);
         let is_uncertain = matches!(end, SearchEnd::Uncertain | SearchEnd::Stopped(_, true));
         let advice = if is_uncertain { self.advice(runs) } else { Vec::new() };
-        // Describing the mismatch calls handlers under limits of its own, which must not count as cuts.
+        // Describing the mismatch calls handlers under limits of its own, which must not count as
+        // cuts.
         let cuts = self.cuts.clone();
         let is_stuck = !matches!(end, SearchEnd::Stopped(_, false));
         let stuck = is_stuck.then(|| self.mismatch(runs, log.unlogged)).flatten();
@@ -376,8 +383,7 @@ impl Follower<'_> {
             assumed.push("nodes restart only where a line says so".to_string());
         }
         if !self.lines.kinds.include_all(Verb::Input) {
-            assumed
-                .push("inputs that no line tells are those of the scenario's clients".to_string());
+            assumed.push("unlogged inputs come from the scenario's clients".to_string());
         }
         assumed.extend(self.lines.reader.liars.iter().map(|liar| {
             log.in_names(&format!(
@@ -401,8 +407,10 @@ impl Follower<'_> {
 
     fn notes(&self, moves: &[&Move], witness: &Witness) -> Vec<String> {
         let mut notes = self.lines.notes.clone();
-        let silent =
-            self.scenario.node_ids().filter(|it| !self.speaks(*it) && !self.scenario.is_liar(*it));
+        let silent = self
+            .scenario
+            .node_ids()
+            .filter(|it| !self.has_lines(*it) && !self.scenario.is_liar(*it));
         notes.extend(silent.map(|node| {
             self.lines.log.in_names(&format!("{node} has no lines, so it may have done anything"))
         }));
@@ -430,7 +438,8 @@ impl Follower<'_> {
         };
         of_last_steps(
             true,
-            "a crash has undone the step before it, which is right only if nodes log a step before they keep it",
+            "a crash undid the step before it, which is valid only if nodes log a step before \
+             they persist it",
         );
         of_last_steps(false, "a node's last step, before a crash or the log's end, lacks lines");
         let wipes = |it: &&Move| it.evidence != Basis::Start && it.step.act == Act::Wiped;

@@ -16,7 +16,8 @@ use crate::system::untyped::{Value, ValueRole};
 /// A message is overdue once this many were sent after it and none of them has arrived.
 const OVERDUE: u32 = 8;
 
-/// At least this many requests of each simulated client are inspected, so that the report can list their kinds.
+/// At least this many requests of each simulated client are inspected, so that the report can list
+/// their kinds.
 const LISTED_REQUESTS: usize = 64;
 
 /// The number of parts of an input that are tried as text.
@@ -33,16 +34,16 @@ struct ClientInput {
 impl Follower<'_> {
     /// Returns the stimuli that are available now and need no line.
     pub(super) fn unlogged_causes(&mut self, run: &Explanation, me: NodeId) -> Vec<StepCause> {
-        let (node, speaks, mut causes) = (&run.of(me).node, self.speaks(me), Vec::new());
+        let (node, has_lines, mut causes) = (&run.of(me).node, self.has_lines(me), Vec::new());
         let may = |kind| !self.lines.kinds.include(Verb::Life, kind) && self.scenario.can_crash(me);
         let lives = [("restart", Act::Restart), ("wipe", Act::Wiped)].into_iter();
         let lives =
             lives.filter(|(kind, act)| may(kind) && (*act == Act::Restart || self.has_wipes()));
         causes.extend(lives.map(|(_, act)| StepCause { cost: cost::DYING, ..StepCause::of(act) }));
         // If every step is logged, a line without a clock means that the step did not read it.
-        let is_told = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
+        let is_logged = self.lines.timed.contains(&me) && self.lines.kinds.include_causes();
         if node.clock.is_some()
-            && !is_told
+            && !is_logged
             && self.next_line(run, me).is_none_or(|it| it.clock.is_none())
         {
             causes.push(StepCause::of(Act::Tick));
@@ -54,13 +55,13 @@ impl Follower<'_> {
             causes.extend(self.unlogged_arrivals(run, (from, me), 0));
         }
         for (timer, _) in &node.timers {
-            if !(speaks && self.is_logged_timer(timer)) {
+            if !(has_lines && self.is_logged_timer(timer)) {
                 causes.push(StepCause::of(Act::Timeout(timer.clone())));
             }
         }
-        if !(speaks && self.lines.kinds.include_all(Verb::Input)) {
+        if !(has_lines && self.lines.kinds.include_all(Verb::Input)) {
             for asked in self.client_inputs(run, me) {
-                if !(speaks && self.view(Verb::Input, &asked.input).logged) {
+                if !(has_lines && self.view(Verb::Input, &asked.input).logged) {
                     causes.extend(self.guessed_input(run, me, asked));
                 }
             }
@@ -68,8 +69,8 @@ impl Follower<'_> {
         causes
     }
 
-    /// Returns whether a timer has a line each time it fires. The model receives a Byzantine node's message as a
-    /// timeout, which a log may write as that or as a `receive`.
+    /// Returns whether a timer has a line each time it fires. The model receives a Byzantine node's
+    /// message as a timeout, which a log may write as that or as a `receive`.
     fn is_logged_timer(&mut self, timer: &Value) -> bool {
         let lie = self
             .scenario
@@ -82,7 +83,7 @@ impl Follower<'_> {
     }
 
     /// Returns the messages of the Byzantine node `from` that fit a `receive` line.
-    pub(super) fn logged_lies(
+    pub(super) fn logged_forgeries(
         &mut self,
         run: &Explanation,
         (from, me): (NodeId, NodeId),
@@ -100,7 +101,10 @@ impl Follower<'_> {
         }
         if causes.is_empty() {
             self.refuse(run, me, || {
-                format!("{me} takes no such message of those that the scenario lets the Byzantine node {from} send")
+                format!(
+                    "{me} accepts no matching message that the scenario lets the Byzantine \
+                 node {from} send"
+                )
             });
         }
         causes
@@ -116,12 +120,12 @@ impl Follower<'_> {
         &mut self,
         run: &Explanation,
         (from, me): (NodeId, NodeId),
-        behind: u32,
+        after_stamp: u32,
     ) -> Vec<StepCause> {
         let link = run.link(from, me);
-        let waiting = link.lanes[0].iter().take_while(|posted| posted.stamp > behind);
-        let (speaks, faults) = (self.speaks(me), self.faults);
-        let waiting = waiting.filter(|posted| may_arrive_unlogged(link, posted, speaks, faults));
+        let waiting = link.lanes[0].iter().take_while(|posted| posted.stamp > after_stamp);
+        let (has_lines, faults) = (self.has_lines(me), self.faults);
+        let waiting = waiting.filter(|posted| may_arrive_unlogged(link, posted, has_lines, faults));
         let newest = self.cuts.within_window(waiting.map(|it| (0, it)));
         self.arrivals(run, (from, me), newest)
     }
@@ -135,7 +139,7 @@ impl Follower<'_> {
         let link = run.link(from, me);
         let unheard = link.lanes[0].iter().take_while(|posted| posted.stamp > link.heard);
         let posted = { unheard }.nth(OVERDUE as usize)?;
-        let may = may_arrive_unlogged(link, posted, self.speaks(me), self.faults);
+        let may = may_arrive_unlogged(link, posted, self.has_lines(me), self.faults);
         may.then(|| self.arrivals(run, (from, me), vec![(0, posted)]).pop())?
     }
 
@@ -171,7 +175,7 @@ impl Follower<'_> {
         &mut self,
         run: &Explanation,
         (from, me): (NodeId, NodeId),
-        (line, behind): (&LogLine, u32),
+        (line, after_stamp): (&LogLine, u32),
     ) -> Vec<StepCause> {
         let is_indexed = self.lines.forms.contains_key(&(form_of(&line.value), line.printed));
         let form = if is_indexed { &line.value } else { &Json::Object(Default::default()) };
@@ -182,7 +186,7 @@ impl Follower<'_> {
         let (link, mixed, earliest) = (run.link(from, me), alike.mixed, alike.earliest);
         let (mut found, mut vague, mut looked) = (Vec::new(), false, 0);
         'lanes: for (lane, chain) in link.lanes.iter().enumerate() {
-            let since = chain.iter().take_while(|it| it.stamp >= earliest.max(behind + 1));
+            let since = chain.iter().take_while(|it| it.stamp >= earliest.max(after_stamp + 1));
             for posted in since.filter(|posted| posted.parcel.keys.contains(&key)) {
                 if !link.is_ready(self.faults, posted.stamp) {
                     continue;
@@ -194,7 +198,7 @@ impl Follower<'_> {
                 let viewed = self.view(Verb::Receive, &posted.parcel.message);
                 if viewed.fits(&self.lines.reader.names, line) {
                     found.push((lane, posted));
-                    vague = !viewed.is_told_whole(line);
+                    vague = !viewed.is_fully_given(line);
                     if !(self.faults.in_order || mixed && vague) {
                         break 'lanes;
                     }
@@ -253,8 +257,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Parses the input of a line, or returns why it is incomplete. Where the model expects a text, the log may
-    /// have any JSON value.
+    /// Parses the input of a line, or returns why it is incomplete. Where the model expects a text,
+    /// the log may have any JSON value.
     pub(super) fn whole_input(&mut self, line: &LogLine) -> Result<Value, String> {
         let files = self.scenario.protocol.files();
         let read = |value: &Json| files.read(ValueRole::Input, &value.to_string());
@@ -291,9 +295,12 @@ impl Follower<'_> {
         self.cuts.cut_if(!known.is_empty(), SearchCut::PartialInput);
         if known.is_empty() {
             self.refuse(run, me, || {
-                let like = example.map(|it| format!("; one asks {}", shown(&it.json)));
+                let like = example.map(|it| format!("; an example is {}", shown(&it.json)));
                 let like = like.unwrap_or_default();
-                format!("it is no whole input ({why}), and no client of the scenario asks it{like}")
+                format!(
+                    "it is not a complete input ({why}), and no client of the scenario sends \
+                 it{like}"
+                )
             });
         } else {
             self.guess(true, format!("all fields of `input {}`", kind(&line.value)));
@@ -304,11 +311,13 @@ impl Follower<'_> {
 
     /// Returns whether a client of the scenario makes several requests, of which some need no line.
     ///
-    /// A simulated client never runs out of requests. But if its first `n` requests all need a line, and the log
-    /// has fewer than `n` input lines, no run that explains the log reaches a later one.
+    /// A simulated client never runs out of requests. But if its first `n` requests all need a
+    /// line, and the log has fewer than `n` input lines, no run that explains the log reaches a
+    /// later one.
     pub(super) fn has_unlogged_series(&mut self) -> bool {
         let scenario = self.scenario;
-        let all_speak = scenario.node_ids().all(|node| self.speaks(node) || scenario.is_liar(node));
+        let all_speak =
+            scenario.node_ids().all(|node| self.has_lines(node) || scenario.is_liar(node));
         let reachable =
             if self.lines.kinds.include_all(Verb::Input) { 0 } else { self.lines.inputs + 1 };
         let requests = reachable.max(LISTED_REQUESTS) as u32;
@@ -364,12 +373,19 @@ impl Follower<'_> {
     }
 }
 
-/// Returns whether a message can arrive next without a line, at a node that has lines if it `speaks`.
-fn may_arrive_unlogged(link: &Channel, posted: &Posted, speaks: bool, faults: LinkFaults) -> bool {
-    !(speaks && posted.parcel.logged) && link.is_ready(faults, posted.stamp)
+/// Returns whether a message can arrive next without a line, given whether its receiver
+/// `has_lines`.
+fn may_arrive_unlogged(
+    link: &Channel,
+    posted: &Posted,
+    has_lines: bool,
+    faults: LinkFaults,
+) -> bool {
+    !(has_lines && posted.parcel.logged) && link.is_ready(faults, posted.stamp)
 }
 
-/// Returns copies of `value`, each with one of its parts replaced by that part's JSON text, outermost first.
+/// Returns copies of `value`, each with one of its parts replaced by that part's JSON text,
+/// outermost first.
 fn with_texts(value: &Json) -> impl Iterator<Item = Json> {
     let mut waiting = std::collections::VecDeque::from([String::new()]);
     let copies = std::iter::from_fn(move || {

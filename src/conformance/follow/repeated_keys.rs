@@ -1,4 +1,5 @@
-//! Parses JSON, and reports the keys that an object repeats with another value. `serde_json` alone keeps the last.
+//! Parses JSON, and reports the keys that an object repeats with another value. `serde_json` alone
+//! keeps the last.
 
 use std::fmt;
 

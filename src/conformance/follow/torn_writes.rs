@@ -1,8 +1,9 @@
 //! Crashes that may have persisted only part of a step.
 //!
-//! The model keeps all of a step or none of it. A real node may write its term, crash, and never write its vote.
-//! That is safe as long as none of the step's messages has left, but the model has no such state, and states are
-//! opaque to the search. A log that may contain such a crash is therefore never refuted.
+//! The model keeps all of a step or none of it. A real node may write its term, crash, and never
+//! write its vote. That is safe as long as none of the step's messages has left, but the model has
+//! no such state, and states are opaque to the search. A log that may contain such a crash is
+//! therefore never refuted.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -63,8 +64,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Returns a node after a crash and a restart. Returns `None` if the restart chooses what survives: such a
-    /// model describes partial writes itself.
+    /// Returns a node after a crash and a restart. Returns `None` if the restart chooses what
+    /// survives: such a model describes partial writes itself.
     fn restarted(&mut self, me: NodeId, node: &AnyNode) -> Option<AnyNode> {
         let mut node = node.clone();
         self.out.choices.chooser = Chooser::Script(Vec::new());
@@ -74,7 +75,8 @@ impl Follower<'_> {
         self.out.choices.made.is_empty().then_some(node)
     }
 
-    /// Returns whether a node with the `logged` fields may hold some, but not all, of the changes between two states.
+    /// Returns whether a node with the `logged` fields may hold some, but not all, of the changes
+    /// between two states.
     fn may_lie_between(&self, logged: &Map<String, Json>, nodes: [&AnyNode; 2]) -> bool {
         let (protocol, names) = (&self.scenario.protocol, &self.lines.reader.names);
         let [old, new] = nodes.map(|it| fields::state(protocol, &it.state));
@@ -122,7 +124,8 @@ impl Follower<'_> {
         Some((torn.step.node, torn.lines.start))
     }
 
-    /// Returns whether the log shows that a message of the step has left its node. The step must then be durable.
+    /// Returns whether the log shows that a message of the step has left its node. The step must
+    /// then be durable.
     fn was_received(&mut self, torn: &TornStep) -> bool {
         let me = torn.step.node;
         torn.sends.iter().any(|(to, message)| {

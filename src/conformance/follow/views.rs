@@ -46,7 +46,7 @@ impl Viewed {
     }
 
     /// Returns whether the line gives the whole value, so that it matches no other.
-    pub(super) fn is_told_whole(&self, line: &LogLine) -> bool {
+    pub(super) fn is_fully_given(&self, line: &LogLine) -> bool {
         line.value == *self.json_for(line.printed)
     }
 
@@ -137,7 +137,8 @@ impl Views {
 
 /// Returns the events of a step, but only the first in a series of one kind that no line can mean.
 ///
-/// A node that applies its whole log after each restart emits far more events than the log has lines.
+/// A node that applies its whole log after each restart emits far more events than the log has
+/// lines.
 pub(super) fn worth_viewing<'v>(
     events: &'v [Value],
     kinds: &LoggedKinds,

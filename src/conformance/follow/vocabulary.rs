@@ -50,7 +50,8 @@ impl Vocabulary {
         Some((noun, known.as_ref()?))
     }
 
-    /// Returns an error message if a line names a message, timer or input that the model does not have.
+    /// Returns an error message if a line names a message, timer or input that the model does not
+    /// have.
     pub(super) fn check(&self, line: &LogLine) -> Result<(), String> {
         let Some((verb, (noun, known))) = line.verb.and_then(|it| Some((it, self.of_verb(it)?)))
         else {
@@ -86,7 +87,8 @@ impl Follower<'_> {
         let of_state = format!("{state:?}");
         let printed = format!("{of_state} {nearest}");
         let summary = fields::summary(&self.scenario.protocol, state);
-        // `Debug` prints the fields of a struct without quotes. A map that lacks a key is a real difference.
+        // `Debug` prints the fields of a struct without quotes. A map that lacks a key is a real
+        // difference.
         let is_field = |name: &String| {
             summary.contains_key(name)
                 || name.starts_with(char::is_lowercase) && printed.contains(&format!(" {name}: "))
@@ -115,7 +117,8 @@ impl Follower<'_> {
     fn unreadable_input(&mut self, line: &LogLine) -> Option<String> {
         let why = self.whole_input(line).err()?;
         Some(format!(
-            "it is no whole input ({why}), and no client of the scenario asks it; give all its fields"
+            "it is not a complete input ({why}), and no client of the scenario sends it; give \
+             all its fields"
         ))
     }
 
@@ -131,8 +134,8 @@ impl Follower<'_> {
         })
     }
 
-    /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold, and fields of
-    /// a timer that has none.
+    /// Rejects a plain value, such as a duration, that no variant of the model's timers can hold,
+    /// and fields of a timer that has none.
     fn unreadable_timer(&self, line: &LogLine) -> Option<String> {
         let known = self.lines.vocabulary.timers.as_ref()?;
         let files = self.scenario.protocol.files();
@@ -152,8 +155,8 @@ impl Follower<'_> {
         })
     }
 
-    /// Rejects a sentence or a misspelling in place of an event. The events of a model cannot be listed, so any
-    /// other name may be one that the model does not emit at this point.
+    /// Rejects a sentence or a misspelling in place of an event. The events of a model cannot be
+    /// listed, so any other name may be one that the model does not emit at this point.
     fn unknown_event(&self, line: &LogLine) -> Option<String> {
         let emitted = self.views.kinds.iter().filter(|((verb, _), _)| *verb == Verb::Event);
         let (own, emitted): (_, Vec<_>) = (plain(&line.kind), emitted.collect());

@@ -1,8 +1,9 @@
-//! Replays the run that was found on `World`, and checks the scenario's safety invariants after every step.
+//! Replays the run that was found on `World`, and checks the scenario's safety invariants after
+//! every step.
 //!
-//! The replay adds the losses, duplications, crashes and ticks that the run implies. Its first steps are recorded
-//! as a trace. After those, mailboxes are kept only if an invariant reads them: they never lose a message, so
-//! they would make the replay quadratic.
+//! The replay adds the losses, duplications, crashes and ticks that the run implies. Its first
+//! steps are recorded as a trace. After those, mailboxes are kept only if an invariant reads them:
+//! they never lose a message, so they would make the replay quadratic.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -38,7 +39,8 @@ pub(super) struct Witness {
     pub(super) steps: Vec<AnyStep>,
     /// Why the trace ends before the run does.
     pub(super) truncated: Option<Truncation>,
-    /// The first violation of each invariant, in order, with the length of the trace to it if that is recorded.
+    /// The first violation of each invariant, in order, with the length of the trace to it if that
+    /// is recorded.
     pub(super) broken: Vec<(Violation, Option<usize>)>,
     /// Why the invariants were not checked to the end of the run.
     pub(super) unchecked: Option<Omission>,
@@ -49,7 +51,8 @@ pub(super) struct Witness {
 /// Why a trace is shorter than its run.
 pub(super) enum Truncation {
     Long,
-    /// The next step contradicts an assumption of the scenario, so a saved file could not replay it.
+    /// The next step contradicts an assumption of the scenario, so a saved file could not replay
+    /// it.
     Assumption(String),
 }
 
@@ -77,7 +80,8 @@ struct Retaking<'a> {
     strict: &'a AnyScenario,
     /// The scenario without them: the log shows what happened, whatever was assumed.
     relaxed: &'a AnyScenario,
-    /// The invariants that still hold, each with its checks, and with its monitor's index if it has one.
+    /// The invariants that still hold, each with its checks, and with its monitor's index if it has
+    /// one.
     holding: Vec<(&'a Invariant<AnyProtocol>, Checks<'a, AnyProtocol>, Option<usize>)>,
     here: Situation,
     out: AnyOutbox,
@@ -129,7 +133,8 @@ fn unreplayable(why: String) -> Omission {
     Omission::Unchecked(format!("the invariants were not checked to the end of the run: {why}"))
 }
 
-/// Returns the scenario with only its safety invariants, and without assumptions that rule out steps.
+/// Returns the scenario with only its safety invariants, and without assumptions that rule out
+/// steps.
 fn relaxed(strict: &AnyScenario) -> AnyScenario {
     let mut scenario = strict.clone();
     scenario.invariants.retain(is_safety);
@@ -148,7 +153,7 @@ fn arrives_again(moves: &[&Move], faults: LinkFaults) -> Vec<bool> {
         Act::Deliver { from, .. } if faults.in_order => {
             next_stamps.insert((*from, step.node), *stamp) == Some(*stamp)
         }
-        Act::Deliver { .. } => faults.doubles && !later.insert((step.node, &step.act)),
+        Act::Deliver { .. } => faults.duplicates && !later.insert((step.node, &step.act)),
         _ => false,
     });
     let mut again: Vec<bool> = again.collect();
@@ -262,7 +267,8 @@ impl<'a> Retaking<'a> {
         self.upcoming[node.index()].front().copied().flatten().unwrap_or(u64::MAX)
     }
 
-    /// Advances a clock. If the scenario bounds clock skew, the slowest clocks advance first where they can.
+    /// Advances a clock. If the scenario bounds clock skew, the slowest clocks advance first where
+    /// they can.
     fn tick(&mut self, me: NodeId) -> Result<(), String> {
         for other in self.strict.node_ids().filter(|other| *other != me) {
             let slowest = self.strict.node_ids().filter_map(|node| self.clock(node)).min();
@@ -276,7 +282,8 @@ impl<'a> Retaking<'a> {
         self.act(me, Act::Tick)
     }
 
-    /// Sets a clock forward at once: a log may count in nanoseconds. The other clocks keep up where they can.
+    /// Sets a clock forward at once: a log may count in nanoseconds. The other clocks keep up where
+    /// they can.
     fn skip_ticks(&mut self, me: NodeId, target: u64) {
         for node in self.strict.node_ids() {
             let skew = if node == me { 0 } else { self.strict.clocks.apart };
@@ -288,7 +295,8 @@ impl<'a> Retaking<'a> {
         }
     }
 
-    /// Drops the messages that block a delivery, and duplicates its message if that must arrive again.
+    /// Drops the messages that block a delivery, and duplicates its message if that must arrive
+    /// again.
     fn make_way(
         &mut self,
         (from, me): (NodeId, NodeId),

@@ -23,6 +23,7 @@ use crate::words::many;
 /// It covers consecutive runs from the campaign's first, so `runs` determines the next one.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[doc(alias("checkpoint", "campaign file"))]
 pub struct Books {
     /// Runs executed.
     pub runs: u64,
@@ -88,8 +89,8 @@ fn yes() -> bool {
 }
 
 /// Extends a campaign's fingerprint with that of one more run.
-pub(super) fn chained(so_far: u64, run: u64) -> u64 {
-    (so_far ^ run).wrapping_mul(0x0100_0000_01b3)
+pub(super) fn chained(totals: u64, run: u64) -> u64 {
+    (totals ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
 impl Books {
@@ -101,15 +102,15 @@ impl Books {
 
 /// The running totals of a campaign. The fingerprints and failures in `books` are not kept up to
 /// date: they live in the fields below and in `Kinds`.
-pub(in crate::simulate) struct SoFar {
+pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) books: Books,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
 }
 
-impl SoFar {
+impl CampaignTotals {
     /// Returns the totals before the first run.
-    pub(in crate::simulate) fn none(scenario: &AnyScenario) -> SoFar {
+    pub(in crate::simulate) fn none(scenario: &AnyScenario) -> CampaignTotals {
         let counts = vec![0; scenario.storm.counts.len()];
         let books = Books {
             unmoved: Unmoved::first(scenario).left,
@@ -118,7 +119,7 @@ impl SoFar {
             as_allowed: !scenario.names_kinds(),
             ..Books::default()
         };
-        SoFar { books, digest: 0, first_digest: 0 }
+        CampaignTotals { books, digest: 0, first_digest: 0 }
     }
 
     /// Returns the state to save.
@@ -138,7 +139,7 @@ impl SoFar {
         evidence: Evidence,
         untested: Vec<String>,
     ) -> Simulation {
-        let SoFar { books, digest, .. } = self;
+        let CampaignTotals { books, digest, .. } = self;
         let goals = scenario.goals.iter().zip(&books.goals);
         Simulation {
             verdict: evidence.verdict(),
@@ -172,7 +173,7 @@ impl SoFar {
     /// # Errors
     ///
     /// The state belongs to another campaign, or the model has changed.
-    pub(in crate::simulate) fn go_on(
+    pub(in crate::simulate) fn resume(
         &mut self,
         books: &Books,
         (ready, storms): (&PreparedScenario<'_>, &Storms),
@@ -199,8 +200,8 @@ impl SoFar {
         let again = |run| one(ready, storms, campaign, run, None).1;
         let changed = |run| {
             format!(
-                "its run {run} went otherwise when it was made again: the model or the program has \
-                 changed since; name another file"
+                "run {run} gave a different result when it was repeated: the model or the \
+                 program has changed; name another file"
             )
         };
         let compared = interrupt.run(|| {
@@ -215,7 +216,7 @@ impl SoFar {
             Ok(())
         });
         self.books.goals.clone_from(&books.goals);
-        kinds.go_on(&books.kept);
+        kinds.resume(&books.kept);
         match compared {
             Ok(unchanged) => unchanged.map(|()| None),
             Err(why) => Ok(Some(why)),
@@ -228,8 +229,7 @@ impl SoFar {
     ///
     /// The state is inconsistent, or covers other runs.
     pub(super) fn take(&mut self, books: &Books, campaign: &Campaign) -> Result<(), String> {
-        let end =
-            campaign.first.checked_add(books.runs).ok_or("it has more runs than there are")?;
+        let end = campaign.first.checked_add(books.runs).ok_or("its run numbers overflow")?;
         let ours = |kept: &Kept| (campaign.first..end).contains(&kept.run);
         if let Some(other) = books.kept.iter().find(|kept| !ours(kept)) {
             let (first, run) = (campaign.first, other.run);
@@ -246,7 +246,7 @@ impl SoFar {
         }
         let hexadecimal = |digest: &str| {
             u64::from_str_radix(digest, 16)
-                .map_err(|_| format!("its digest `{digest}` is no hexadecimal number"))
+                .map_err(|_| format!("its digest `{digest}` is not a hexadecimal number"))
         };
         self.digest = hexadecimal(&books.digest)?;
         self.first_digest = hexadecimal(&books.first_digest)?;
@@ -263,10 +263,10 @@ pub(crate) fn as_it_stood(
     campaign: &Campaign,
     (books, why): (&Books, &str),
 ) -> Result<Simulation, String> {
-    let mut so_far = SoFar::none(scenario);
-    so_far.take(books, campaign)?;
+    let mut totals = CampaignTotals::none(scenario);
+    totals.take(books, campaign)?;
     let broken = books.kept.first().map(Kept::violation);
-    let evidence = so_far.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
+    let evidence = totals.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
     let untested = broken.map(|_| why.to_string()).into_iter().collect();
-    Ok(so_far.simulation(scenario, evidence, untested))
+    Ok(totals.simulation(scenario, evidence, untested))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::simulate::campaign::books::SoFar;
+use crate::simulate::campaign::books::CampaignTotals;
 use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::{BATCH, Campaign, Failure, Simulation, Source, Until, run_batch};
 use crate::simulate::plan::strategy::Storms;
@@ -20,9 +20,9 @@ pub(in crate::simulate) trait Choosing {
     /// The source of a batch's runs.
     type Source: Source;
     /// What the strategy collects during each run.
-    type Heard: Send;
+    type Observed: Send;
     /// Whether run numbers determine the runs, so that the campaign can be saved and resumed.
-    const KEEPS_BOOKS: bool;
+    const IS_RESUMABLE: bool;
 
     /// Returns the source, first number and count of the next batch of at most `many` runs. `made`
     /// is the number of runs so far.
@@ -33,13 +33,13 @@ pub(in crate::simulate) trait Choosing {
     fn next(&mut self, made: u64, many: u64) -> Result<(Self::Source, u64, u64), String>;
 
     /// Returns an empty collector for a run with `nodes` nodes.
-    fn begins(nodes: usize) -> Self::Heard;
+    fn begins(nodes: usize) -> Self::Observed;
 
     /// Returns the run's listener, if any.
-    fn listener(heard: &mut Self::Heard) -> Option<&mut dyn Listener>;
+    fn listener(heard: &mut Self::Observed) -> Option<&mut dyn Listener>;
 
     /// Records a finished run.
-    fn note(&mut self, from: &Self::Source, run: u64, outcome: &Outcome, heard: Self::Heard);
+    fn note(&mut self, from: &Self::Source, run: u64, outcome: &Outcome, heard: Self::Observed);
 
     /// Records the first failing run of a kind.
     fn failed(&mut self, from: &Self::Source, run: u64, violation: &Violation);
@@ -49,7 +49,7 @@ pub(in crate::simulate) trait Choosing {
 }
 
 /// The unguided strategy: a run depends only on its number.
-pub(in crate::simulate) struct Blindly<'a> {
+pub(in crate::simulate) struct Unguided<'a> {
     pub(in crate::simulate) storms: &'a Storms,
     /// The number of the first run.
     pub(in crate::simulate) first: u64,
@@ -59,10 +59,10 @@ pub(in crate::simulate) struct Blindly<'a> {
     pub(in crate::simulate) on_failure: &'a mut dyn FnMut(u64, &Violation),
 }
 
-impl<'a> Choosing for Blindly<'a> {
+impl<'a> Choosing for Unguided<'a> {
     type Source = &'a Storms;
-    type Heard = ();
-    const KEEPS_BOOKS: bool = true;
+    type Observed = ();
+    const IS_RESUMABLE: bool = true;
 
     fn next(&mut self, made: u64, many: u64) -> Result<(&'a Storms, u64, u64), String> {
         Ok((self.storms, self.first + made, many))
@@ -87,7 +87,7 @@ impl<'a> Choosing for Blindly<'a> {
     }
 }
 
-impl SoFar {
+impl CampaignTotals {
     /// Executes runs until the campaign is over. Returns the reason if it stopped early.
     pub(in crate::simulate) fn make<C: Choosing>(
         &mut self,
@@ -126,7 +126,7 @@ impl SoFar {
                     break;
                 }
             }
-            if C::KEEPS_BOOKS {
+            if C::IS_RESUMABLE {
                 observer.keep(&|| self.books(kinds), false);
             }
             if campaign.is_over(&self.books) {
@@ -141,7 +141,7 @@ impl SoFar {
                 ));
             }
         }
-        if C::KEEPS_BOOKS {
+        if C::IS_RESUMABLE {
             observer.keep(&|| self.books(kinds), true);
         }
         stopped
@@ -175,7 +175,7 @@ impl SoFar {
         }
         if let Some(boundary) = scenario.boundary.as_ref().filter(|_| books.at_boundary > 0) {
             untested.push(format!(
-                "{} of {} ended at the boundary: {}",
+                "{} of {} ended at the state constraint: {}",
                 books.at_boundary,
                 words::many(books.runs, "run"),
                 boundary.sentence

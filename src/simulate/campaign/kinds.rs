@@ -49,7 +49,7 @@ impl Kinds<'_> {
     }
 
     /// Restores the kinds of a saved campaign.
-    pub(in crate::simulate) fn go_on(&mut self, kept: &[Kept]) {
+    pub(in crate::simulate) fn resume(&mut self, kept: &[Kept]) {
         for one in kept {
             self.known.push(self.kind(&one.violation()));
             self.kept.push(one.clone());

@@ -1,7 +1,7 @@
 //! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
 //! - `choosing` is the main loop, and `guide` adds coverage guidance.
-//! - `totals` holds the results and saved state, and `kinds` groups failures.
+//! - `books` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `twice` checks determinism.
 
@@ -28,8 +28,8 @@ use crate::protocol::time::Span;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
-use crate::simulate::campaign::books::{Books, SoFar, chained};
-use crate::simulate::campaign::choosing::{Blindly, Choosing};
+use crate::simulate::campaign::books::{Books, CampaignTotals, chained};
+use crate::simulate::campaign::choosing::{Choosing, Unguided};
 use crate::simulate::campaign::guide::{Guidance, Guided};
 use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::twice::twice;
@@ -126,10 +126,10 @@ impl Campaign {
     }
 
     /// Returns whether the campaign is over after these runs.
-    pub(in crate::simulate) fn is_over(&self, so_far: &Books) -> bool {
-        let failed = so_far.failures > 0 && !self.keep_going;
-        let lasted = matches!(self.until, Until::Lasted(asked) if so_far.lasted() >= asked);
-        failed || lasted || so_far.runs >= self.end() - self.first
+    pub(in crate::simulate) fn is_over(&self, totals: &Books) -> bool {
+        let failed = totals.failures > 0 && !self.keep_going;
+        let lasted = matches!(self.until, Until::Lasted(asked) if totals.lasted() >= asked);
+        failed || lasted || totals.runs >= self.end() - self.first
     }
 }
 
@@ -223,7 +223,7 @@ pub(in crate::simulate) trait Source: Sync {
 
 impl Source for Storms {
     fn planned(&self, campaign: &Campaign, run: u64) -> Planned {
-        let plan = self.draw(&mut stream(campaign.seed, run, Purpose::Plan));
+        let plan = self.sample(&mut stream(campaign.seed, run, Purpose::Plan));
         Planned { seed: campaign.seed, run, plan }
     }
 }
@@ -245,18 +245,18 @@ pub(in crate::simulate) fn simulate(
         && !books.as_allowed
         && !matches!(campaign.plans, Plans::Given(_))
     {
-        return look_back(scenario, (campaign, books), observer);
+        return report_legacy_campaign(scenario, (campaign, books), observer);
     }
     let (ready, storms) = campaign.prepare(scenario)?;
     if let Some(guidance) = &campaign.guided {
         return Ok(guide::simulate(&ready, &storms, campaign, guidance, observer));
     }
-    let mut so_far = SoFar::none(scenario);
+    let mut totals = CampaignTotals::none(scenario);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
     let mut stopped = None;
     if let Some(books) = &campaign.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        stopped = so_far.go_on(books, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
+        stopped = totals.resume(books, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
     let (mut failures, interrupt) = (Vec::new(), observer.interrupt(GRACE));
@@ -266,23 +266,23 @@ pub(in crate::simulate) fn simulate(
     kinds.kept.iter().for_each(|kept| on_failure(kept.run, &kept.violation()));
     if stopped.is_none() {
         let (first, on_digest) = (campaign.first, &mut |_| {});
-        let mut blindly = Blindly { storms: &storms, first, on_digest, on_failure };
-        stopped = so_far.make(&ready, campaign, &mut blindly, &mut kinds, observer);
+        let mut unguided = Unguided { storms: &storms, first, on_digest, on_failure };
+        stopped = totals.make(&ready, campaign, &mut unguided, &mut kinds, observer);
     }
-    Ok(so_far.close(scenario, campaign, failures, &kinds, stopped))
+    Ok(totals.close(scenario, campaign, failures, &kinds, stopped))
 }
 
 /// Reports a campaign saved by an older release, which sampled every basic fault kind if the
 /// scenario named none. It cannot be extended, because new runs would sample differently.
-fn look_back(
+fn report_legacy_campaign(
     scenario: &AnyScenario,
     (campaign, books): (&Campaign, &Books),
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     if !(campaign.is_over(books) || campaign.until == Until::Enough && observer.enough()) {
         return Err(format!(
-            "its {} drew every kind of fault, and further ones draw only what the scenario allows \
-             ({}): ask for no more than it has, or name another file",
+            "its {} sampled every kind of fault, but new runs sample only what the scenario \
+             allows ({}): request no more runs than it has, or name another file",
             many(books.runs, "run"),
             scenario.storm_kinds().in_words()
         ));
@@ -311,7 +311,7 @@ pub(in crate::simulate) fn record(
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
-    Storms::of(scenario).draw(&mut stream(seed, run, Purpose::Plan))
+    Storms::of(scenario).sample(&mut stream(seed, run, Purpose::Plan))
 }
 
 /// Executes run number `run`.
@@ -342,7 +342,7 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
     campaign: &Campaign,
     (first, many): (u64, u64),
     interrupt: &Interrupt,
-) -> (Vec<FinishedRun<C::Heard>>, Option<String>) {
+) -> (Vec<FinishedRun<C::Observed>>, Option<String>) {
     let taken = AtomicUsize::new(0);
     let end = AtomicU64::new(first + many);
     let work = || {
@@ -364,7 +364,7 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
             done.push((run, outcome, heard));
         }
     };
-    let mut outcomes: Vec<(u64, Result<Outcome, String>, C::Heard)> = if campaign.threads <= 1 {
+    let mut outcomes: Vec<(u64, Result<Outcome, String>, C::Observed)> = if campaign.threads <= 1 {
         work()
     } else {
         thread::scope(|scope| {
@@ -383,8 +383,8 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
     (finished, None)
 }
 
-/// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and its
-/// seed and number are the witness.
+/// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
+/// its seed and number are the witness.
 pub(in crate::simulate) fn record_failure(
     ready: &PreparedScenario<'_>,
     source: &impl Source,
@@ -479,7 +479,7 @@ fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnySc
     }
 }
 
-impl SoFar {
+impl CampaignTotals {
     /// Adds a run to the totals.
     pub(in crate::simulate) fn add(&mut self, outcome: &Outcome) {
         let books = &mut self.books;
@@ -529,9 +529,9 @@ impl SoFar {
             many(books.runs, "run"),
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
             match (campaign.guided.is_some(), campaign.twice) {
-                (true, true) => ", guided, each made twice",
+                (true, true) => ", guided, each executed twice",
                 (true, false) => ", guided",
-                (false, true) => ", each made twice",
+                (false, true) => ", each executed twice",
                 (false, false) => "",
             },
             campaign.seed,
@@ -547,7 +547,7 @@ impl SoFar {
                 _ => continue,
             };
             if seen == 0 {
-                missing.push(format!("a quiet world, where `{}` is checked", held.name));
+                missing.push(format!("a quiescent state, where `{}` is checked", held.name));
             }
         }
         if books.runs == 0 {

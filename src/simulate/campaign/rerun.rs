@@ -34,6 +34,7 @@ pub struct Rerun {
 /// The outcome of a run that missed its progress goal, when it is given ten times the timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[doc(alias("stuck", "slow"))]
 pub enum Later {
     /// It still makes no progress.
     Stuck,
@@ -47,15 +48,17 @@ impl Later {
     /// Returns a description, such as `stuck: no progress, even with ten times the timeout`.
     pub fn in_words(self) -> &'static str {
         match self {
-            Later::Stuck => "stuck: in ten times as long it does not come about either",
-            Later::Slow => "slow: in ten times as long it comes about",
-            Later::Unknown => "unknown: in ten times as long the run ends in another way",
+            Later::Stuck => "stuck: no progress, even with ten times the timeout",
+            Later::Slow => "slow: it makes progress with ten times the timeout",
+            Later::Unknown => {
+                "unknown: with ten times the timeout, the run ends for another reason"
+            }
         }
     }
 }
 
 /// The factor by which the timeout is extended to distinguish stuck runs from slow ones.
-const PATIENCE: u64 = 10;
+const TIMEOUT_FACTOR: u64 = 10;
 
 impl Rerun {
     /// How many random streams [`Rerun::still_failing`] tries.
@@ -79,7 +82,7 @@ impl Rerun {
     /// Returns the outcome with ten times the timeout.
     pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> Later {
         let mut patient = scenario.clone();
-        patient.storm.healed = scenario.storm.healed * PATIENCE;
+        patient.storm.healed = scenario.storm.healed * TIMEOUT_FACTOR;
         let streams = (self.seed, self.run);
         let outcome = PreparedScenario::of(&patient).run(&self.plan, streams, Some(goal));
         match outcome.violation {
@@ -100,9 +103,11 @@ impl Rerun {
             }
             Some(other) => other.reason,
             None if outcome.cut_short => {
-                format!("the run is ended after {}", many(scenario.storm.steps, "step"))
+                format!("the run is truncated after {}", many(scenario.storm.steps, "step"))
             }
-            None if outcome.at_boundary => "the run ends at the scenario's boundary".to_string(),
+            None if outcome.at_boundary => {
+                "the run ends at the scenario's state constraint".to_string()
+            }
             None => return Replay::RanToEnd,
         };
         match journal.steps.into_iter().next_back() {

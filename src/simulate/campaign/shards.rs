@@ -11,8 +11,8 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::books::{Books, SoFar, chained};
-use crate::simulate::campaign::choosing::Blindly;
+use crate::simulate::campaign::books::{Books, CampaignTotals, chained};
+use crate::simulate::campaign::choosing::Unguided;
 use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
@@ -26,17 +26,18 @@ pub(crate) fn run(
     observer: &mut dyn Observer,
 ) -> Result<(Books, Option<String>), String> {
     let (ready, storms) = prepare(scenario, shard)?;
-    let (mut so_far, mut kinds) = (SoFar::none(scenario), Kinds::none(scenario, usize::MAX));
+    let (mut totals, mut kinds) =
+        (CampaignTotals::none(scenario), Kinds::none(scenario, usize::MAX));
     if let Some(books) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        if let Some(why) = so_far.go_on(books, (&ready, &storms), shard, &mut kinds, &interrupt)? {
-            return Ok((so_far.books(&kinds), Some(why)));
+        if let Some(why) = totals.resume(books, (&ready, &storms), shard, &mut kinds, &interrupt)? {
+            return Ok((totals.books(&kinds), Some(why)));
         }
     }
-    let mut blindly =
-        Blindly { storms: &storms, first: shard.first, on_digest, on_failure: &mut |_, _| {} };
-    let stopped = so_far.make(&ready, shard, &mut blindly, &mut kinds, observer);
-    Ok((so_far.books(&kinds), stopped))
+    let mut unguided =
+        Unguided { storms: &storms, first: shard.first, on_digest, on_failure: &mut |_, _| {} };
+    let stopped = totals.make(&ready, shard, &mut unguided, &mut kinds, observer);
+    Ok((totals.books(&kinds), stopped))
 }
 
 /// Returns a campaign's state with the next shard appended.
@@ -47,20 +48,21 @@ pub(crate) fn append(
     digests: &[u64],
 ) -> Result<Books, String> {
     let (ready, storms) = prepare(scenario, campaign)?;
-    let (mut all, mut kinds) = (SoFar::none(scenario), Kinds::none(scenario, campaign.keeps));
+    let (mut all, mut kinds) =
+        (CampaignTotals::none(scenario), Kinds::none(scenario, campaign.keeps));
     if let Some(books) = &campaign.from {
         all.take(books, campaign)?;
         all.books.goals.clone_from(&books.goals);
-        kinds.go_on(&books.kept);
+        kinds.resume(&books.kept);
     }
     // The machine that made the shard may have run other code.
     let range = Campaign { first: campaign.first + all.books.runs, ..campaign.clone() };
-    let mut part = SoFar::none(scenario);
+    let mut part = CampaignTotals::none(scenario);
     let its_kinds = &mut Kinds::none(scenario, usize::MAX);
-    part.go_on(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default())?;
+    part.resume(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default())?;
     let chain = |start| digests.iter().copied().fold(start, chained);
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
-        return Err("the fingerprints of its runs do not fit its books".to_string());
+        return Err("the fingerprints of its runs do not match its totals".to_string());
     }
     if all.books.runs == 0 {
         all.first_digest = part.first_digest;

@@ -66,13 +66,13 @@ pub(super) fn twice(
     let mut second = Contents::default();
     let again = one(ready, source, campaign, run, Some(&mut second)).1;
     if again != outcome || first.fingerprint() != second.fingerprint() {
-        outcome.violation = Some(went_otherwise(planned.seed, planned.run, &outcome, &again));
+        outcome.violation = Some(nondeterminism(planned.seed, planned.run, &outcome, &again));
     }
     outcome
 }
 
 /// Describes how two executions differ: in their steps, or only in their contents.
-fn went_otherwise(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Violation {
+fn nondeterminism(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Violation {
     let in_words = |outcome: &Outcome| {
         let Outcome { tally, digest, .. } = outcome;
         format!("{} with the fingerprint {digest:016x}", many(tally.steps, "step"))

@@ -7,21 +7,21 @@ use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::words::many;
 
 /// A cluster and the number of nodes that must stay alive.
-struct Ground {
+struct AliveRule {
     nodes: u8,
     least: u8,
     /// The next hop by current node and destination, if the plan has a network.
-    ways: Option<Vec<Vec<NodeId>>>,
+    next_hops: Option<Vec<Vec<NodeId>>>,
 }
 
-impl Ground {
-    fn of(plan: &Plan, keeps: Keeps, nodes: u8) -> Ground {
-        let ways = plan.network.as_ref().map(|network| network.ways(usize::from(nodes)));
-        Ground { nodes, least: keeps.of(nodes), ways }
+impl AliveRule {
+    fn of(plan: &Plan, keeps: Keeps, nodes: u8) -> AliveRule {
+        let next_hops = plan.network.as_ref().map(|network| network.next_hops(usize::from(nodes)));
+        AliveRule { nodes, least: keeps.of(nodes), next_hops }
     }
 
     /// Returns whether enough nodes are alive under the `active` faults.
-    fn bears(&self, active: &[&Fault]) -> bool {
+    fn tolerates(&self, active: &[&Fault]) -> bool {
         let stopped = |node: &NodeId| {
             active.iter().any(|fault| match fault {
                 Fault::Crash(down)
@@ -39,15 +39,15 @@ impl Ground {
                 (reach[one][other], reach[other][one]) = (both, both);
             }
         }
-        grows(&reach, usize::from(self.least), (0..up.len()).collect())
+        has_clique(&reach, usize::from(self.least), (0..up.len()).collect())
     }
 
     fn reaches(&self, active: &[&Fault], from: NodeId, to: NodeId) -> bool {
         let cut = |from, to| active.iter().any(|fault| fault.cuts(from, to));
-        let Some(ways) = &self.ways else { return !cut(from, to) };
+        let Some(next_hops) = &self.next_hops else { return !cut(from, to) };
         let mut here = from;
         while here != to {
-            let next = ways[here.index()][to.index()];
+            let next = next_hops[here.index()][to.index()];
             if cut(here, next) {
                 return false;
             }
@@ -59,7 +59,7 @@ impl Ground {
 
 /// Returns whether `among` contains a clique of size `least`. The search is exact: it branches on
 /// the least connected node.
-fn grows(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
+fn has_clique(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
     if among.len() < least {
         return false;
     }
@@ -71,7 +71,7 @@ fn grows(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
         Some(worst) => {
             let without = among.iter().copied().filter(|other| *other != worst).collect();
             let with = among.iter().copied().filter(|other| !apart(worst, *other)).collect();
-            grows(reach, least, without) || grows(reach, least, with)
+            has_clique(reach, least, without) || has_clique(reach, least, with)
         }
     }
 }
@@ -88,28 +88,28 @@ impl Fault {
 impl Plan {
     /// Returns for each fault, in order, whether enough nodes stay alive when it is added to the
     /// earlier ones. A rejected fault does not count against later ones.
-    fn borne(&self, keeps: Keeps, nodes: u8) -> Vec<bool> {
-        let ground = Ground::of(self, keeps, nodes);
+    fn tolerated(&self, keeps: Keeps, nodes: u8) -> Vec<bool> {
+        let rule = AliveRule::of(self, keeps, nodes);
         let mut going: Vec<&TimedFault> = Vec::new();
-        let mut borne = Vec::with_capacity(self.faults.len());
+        let mut tolerated = Vec::with_capacity(self.faults.len());
         for timed in &self.faults {
             going.retain(|other| other.at + other.lasts > timed.at);
             let mut active: Vec<&Fault> = going.iter().map(|other| &other.fault).collect();
             active.push(&timed.fault);
-            let bears = !timed.fault.takes_nodes() || ground.bears(&active);
-            if bears && timed.fault.takes_nodes() {
+            let tolerates = !timed.fault.takes_nodes() || rule.tolerates(&active);
+            if tolerates && timed.fault.takes_nodes() {
                 going.push(timed);
             }
-            borne.push(bears);
+            tolerated.push(tolerates);
         }
-        borne
+        tolerated
     }
 
     /// Removes each fault that would leave too few nodes alive.
     pub(in crate::simulate) fn keeping(mut self, keeps: Keeps, nodes: u8) -> Plan {
         if keeps != Keeps::Nothing {
-            let mut borne = self.borne(keeps, nodes).into_iter();
-            self.faults.retain(|_| borne.next() == Some(true));
+            let mut tolerated = self.tolerated(keeps, nodes).into_iter();
+            self.faults.retain(|_| tolerated.next() == Some(true));
         }
         self
     }
@@ -125,13 +125,13 @@ impl Plan {
         }
         let mut sorted = self.clone();
         sorted.faults.sort_by_key(|timed| timed.at);
-        let first = sorted.borne(keeps, nodes).into_iter().position(|bears| !bears)?;
+        let first = sorted.tolerated(keeps, nodes).into_iter().position(|tolerates| !tolerates)?;
         let timed = &sorted.faults[first];
         let index = self.faults.iter().position(|other| other == timed)?;
         let (at, least): (Span, u8) = (timed.at, keeps.of(nodes));
         let why = format!(
-            "{}: from {at} on no {least} of the {} would be up and reach each other, \
-             and the scenario's storm keeps as many alive; leave it out, or let others end before",
+            "{}: from {at} on, no {least} of the {} would be up and connected, which the \
+             scenario requires (Storm::keeps); remove this fault, or end others earlier",
             timed.fault,
             many(nodes, "node")
         );
@@ -183,7 +183,7 @@ mod tests {
             let plan = faults
                 .into_iter()
                 .fold(Plan::calm(9.s()), |plan, fault| plan.fault(1.s(), 1.s(), fault));
-            assert_eq!(plan.borne(keeps, nodes), expected, "{nodes} nodes, {keeps:?}\n{plan}");
+            assert_eq!(plan.tolerated(keeps, nodes), expected, "{nodes} nodes, {keeps:?}\n{plan}");
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
         }
         let (index, why) = plan(1_500.ms()).takes_too_many(Keeps::Majority, 3).expect("too many");
         assert_eq!(index, 1);
-        assert!(why.starts_with("n1 is down: from 1.5s on no 2 of the 3 nodes"), "{why}");
+        assert!(why.starts_with("n1 is down: from 1.5s on, no 2 of the 3 nodes"), "{why}");
     }
 
     #[test]
@@ -213,8 +213,8 @@ mod tests {
         network.topology = Topology::Star(n(0));
         let plan = Plan { network: Some(network), ..Plan::calm(9.s()) };
         let cut = |plan: Plan, node| plan.fault(1.s(), 1.s(), Fault::Isolate(n(node)));
-        assert_eq!(cut(plan.clone(), 1).borne(Keeps::Majority, 5), [true]);
-        assert_eq!(cut(plan, 0).borne(Keeps::Majority, 5), [false], "the centre");
-        assert_eq!(cut(Plan::calm(9.s()), 0).borne(Keeps::Majority, 5), [true], "a mesh");
+        assert_eq!(cut(plan.clone(), 1).tolerated(Keeps::Majority, 5), [true]);
+        assert_eq!(cut(plan, 0).tolerated(Keeps::Majority, 5), [false], "the centre");
+        assert_eq!(cut(Plan::calm(9.s()), 0).tolerated(Keeps::Majority, 5), [true], "a mesh");
     }
 }

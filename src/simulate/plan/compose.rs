@@ -156,13 +156,13 @@ mod tests {
                 ),
                 vec![
                     line(1_000, 100, "n1 is down"),
-                    line(2_000, 1_000, "n0 stands still"),
+                    line(2_000, 1_000, "n0 is paused"),
                     line(4_000, 100, "n0 is down"),
                 ],
             ),
             (
                 calm().clock_step(1.s(), a, -5_000),
-                vec![line(1_000, 0, "n0's clock is set by -5ms")],
+                vec![line(1_000, 0, "n0's clock is adjusted by -5ms")],
             ),
         ] {
             assert_eq!(timeline(&plan), expected);

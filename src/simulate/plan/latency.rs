@@ -104,14 +104,14 @@ impl Latency {
 
     /// Samples a latency in microseconds.
     #[inline]
-    pub(crate) fn draw(&self, stream: &mut impl Rng) -> u64 {
+    pub(crate) fn sample(&self, stream: &mut impl Rng) -> u64 {
         match self {
             Latency::Constant(span) => span.as_micros(),
-            drawn => drawn.draw_one(stream),
+            drawn => drawn.sample_random(stream),
         }
     }
 
-    fn draw_one(&self, stream: &mut impl Rng) -> u64 {
+    fn sample_random(&self, stream: &mut impl Rng) -> u64 {
         match self {
             Latency::Constant(span) => span.as_micros(),
             Latency::Uniform { least, most } => {
@@ -143,7 +143,7 @@ impl Latency {
     }
 
     /// Returns an error message if the parameters are invalid.
-    pub(in crate::simulate) fn mistake(&self) -> Option<String> {
+    pub(in crate::simulate) fn error(&self) -> Option<String> {
         let spans: Vec<Span> = match self {
             Latency::Constant(span) => vec![*span],
             Latency::Uniform { least, most } if least > most => {
@@ -207,21 +207,21 @@ impl fmt::Display for Latency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Latency::Constant(span) => write!(f, "{span}"),
-            Latency::Uniform { least, most } => write!(f, "{least} to {most}, evenly"),
+            Latency::Uniform { least, most } => write!(f, "{least} to {most}, uniform"),
             Latency::Exponential { least, rest } => {
-                write!(f, "{least} and more, {rest} on average")
+                write!(f, "{least} plus an exponential delay of {rest} on average")
             }
             Latency::Spiky { usual, slow } => {
                 write!(f, "{usual} on average, one in ten {slow}")
             }
             Latency::Normal { mean, spread, least } => {
-                write!(f, "{mean} give or take {spread}, at least {least}")
+                write!(f, "{mean} ± {spread} (normal), at least {least}")
             }
             Latency::LogNormal { median, spread } => {
-                write!(f, "{median} for half, log-normal by {}", thousandths(*spread))
+                write!(f, "{median} (median), log-normal with sigma {}", thousandths(*spread))
             }
             Latency::Pareto { least, shape } => {
-                write!(f, "{least} and more, a Pareto tail of {}", thousandths(*shape))
+                write!(f, "{least} or more, Pareto with shape {}", thousandths(*shape))
             }
             Latency::Percentiles(table) => {
                 f.write_str("as measured")?;
@@ -256,7 +256,7 @@ mod tests {
 
     fn drawn(latency: &Latency, many: usize) -> Vec<u64> {
         let mut draws = stream(6, 1, Purpose::Run);
-        (0..many).map(|_| latency.draw(&mut draws)).collect()
+        (0..many).map(|_| latency.sample(&mut draws)).collect()
     }
 
     #[test]
@@ -319,19 +319,19 @@ mod tests {
     fn each_kind_says_what_it_is_and_what_is_wrong_with_it() {
         let words = [
             "1ms",
-            "1ms to 9ms, evenly",
-            "1ms and more, 4ms on average",
+            "1ms to 9ms, uniform",
+            "1ms plus an exponential delay of 4ms on average",
             "2ms on average, one in ten 40ms",
-            "10ms give or take 4ms, at least 5ms",
-            "10ms for half, log-normal by 0.5",
-            "10ms and more, a Pareto tail of 3",
+            "10ms ± 4ms (normal), at least 5ms",
+            "10ms (median), log-normal with sigma 0.5",
+            "10ms or more, Pareto with shape 3",
             "as measured, 0 % within 1ms, 50 % within 3ms, 99 % within 20ms, 100 % within 100ms",
         ];
         for (latency, words) in each_kind().iter().zip(words) {
             assert_eq!(latency.to_string(), words);
-            assert_eq!(latency.mistake(), None, "{latency}");
+            assert_eq!(latency.error(), None, "{latency}");
         }
-        for (latency, mistake) in [
+        for (latency, error) in [
             (Latency::Constant(3_601.s()), "3601s is too long; write at most 3600s"),
             (
                 Latency::Uniform { least: 2.s(), most: 1.s() },
@@ -344,8 +344,8 @@ mod tests {
             (Latency::measured(&[(5, 2.s()), (6, 1.s())]), "rows in rising order"),
             (Latency::measured(&[(1_001, 2.s())]), "permille at most 1000"),
         ] {
-            let found = latency.mistake().expect("it is wrong");
-            assert!(found.contains(mistake), "{latency}: {found}");
+            let found = latency.error().expect("it is wrong");
+            assert!(found.contains(error), "{latency}: {found}");
         }
     }
 

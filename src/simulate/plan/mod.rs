@@ -12,8 +12,7 @@ pub(crate) mod alive;
 pub(crate) mod compose;
 pub(crate) mod curves;
 #[cfg(test)]
-mod drawn;
-pub(crate) mod fits;
+mod figures;
 mod json;
 pub(crate) mod latency;
 pub(crate) mod networks;
@@ -25,6 +24,7 @@ pub(crate) mod shares;
 pub(crate) mod spans;
 pub(crate) mod strategy;
 pub(crate) mod topology;
+pub(crate) mod validate;
 pub(crate) mod workload;
 
 use std::fmt;
@@ -43,6 +43,7 @@ use crate::simulate::plan::workload::Workload;
 /// [`Storms`](crate::simulate::Storms).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[doc(alias("nemesis", "fault schedule"))]
 pub struct Plan {
     /// The length of the fault phase.
     #[serde(with = "spans")]
@@ -276,15 +277,15 @@ impl fmt::Display for Fault {
             }
             Fault::OneWay { from, to } => write!(f, "{from} no longer reaches {to}"),
             Fault::Circle { nodes, reach } => {
-                write!(f, "in a circle of {nodes:?} each reaches {reach} on either side")
+                write!(f, "in a ring of {nodes:?} each reaches {reach} on either side")
             }
             Fault::SlowNode { node, times } => {
-                write!(f, "messages of {node} and to it take {times} times as long")
+                write!(f, "messages to and from {node} take {times} times as long")
             }
             Fault::SlowLink { from, to, times } => {
                 write!(f, "messages from {from} to {to} take {times} times as long")
             }
-            Fault::Pause(node) => write!(f, "{node} stands still"),
+            Fault::Pause(node) => write!(f, "{node} is paused"),
             Fault::Crash(node) => write!(f, "{node} is down"),
             Fault::Wipe(node) => write!(f, "{node} is down, and loses its disk"),
             Fault::PowerCut(node) => write!(f, "{node} is without power"),
@@ -293,7 +294,7 @@ impl fmt::Display for Fault {
             Fault::Smear { node, by } => {
                 let sign = if *by < 0 { "-" } else { "" };
                 let by = Span::micros(by.unsigned_abs());
-                write!(f, "{node}'s clock is set by {sign}{by}")
+                write!(f, "{node}'s clock is adjusted by {sign}{by}")
             }
         }
     }
@@ -304,10 +305,10 @@ impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |millionths: u32| f64::from(millionths) / 10_000.0;
         if let Some(network) = &self.network {
-            writeln!(f, "storm {}, through {network}", self.stormy)?;
+            writeln!(f, "fault phase {}, through {network}", self.stormy)?;
         } else {
             let (loss, duplication) = (percent(self.loss), percent(self.duplication));
-            writeln!(f, "storm {}, latency {}", self.stormy, self.latency)?;
+            writeln!(f, "fault phase {}, latency {}", self.stormy, self.latency)?;
             writeln!(f, "loss {loss} %, duplication {duplication} %")?;
         }
         write!(f, "{}", self.workload)?;

@@ -24,21 +24,21 @@ impl<P: Protocol> Storm<P> {
 
 impl Workload {
     /// Returns an error message if the workload conflicts with the simulation settings.
-    pub(in crate::simulate) fn misfit<P: Protocol>(&self, storm: &Storm<P>) -> Option<String> {
+    pub(in crate::simulate) fn conflict<P: Protocol>(&self, storm: &Storm<P>) -> Option<String> {
         let (open, again) = (self.arrivals.is_some(), self.retries.is_some());
         if !storm.says_requests() && !self.is_plain() {
-            let why = "the scenario's clients ask what it says, one after another; leave out \
-                       all but clients, think, gives_up and repeats";
+            let why = "the scenario's clients follow fixed scripts; leave out all but clients, \
+             think, gives_up and repeats";
             return Some(why.to_string());
         }
         if storm.says_requests() && self.repeats {
-            let why = "the scenario's clients ask what its storm says, and have no list to repeat; \
-                       leave out repeats";
+            let why = "the scenario's clients generate their requests, and have no script to \
+             repeat; leave out repeats";
             return Some(why.to_string());
         }
         if storm.answered.is_none() && (again || self.waits.is_some()) {
-            let why = "the scenario's clients wait for no answer, so that nothing is asked again; \
-                       leave out waits and retries";
+            let why = "the scenario's clients do not wait for responses, so they never retry; \
+             leave out waits and retries";
             return Some(why.to_string());
         }
         let Some(Operations { names, keys, .. }) = &storm.operations else {
@@ -53,7 +53,7 @@ impl Workload {
             return Some(format!("there is no operation `{name}`; choose from: {names}"));
         }
         if let Some(of) = self.keys.map(Keys::of).filter(|of| of > keys) {
-            return Some(format!("there are {of} keys, and the scenario has {keys}; write less"));
+            return Some(format!("there are {of} keys, but the scenario has {keys}; use fewer"));
         }
         self.crowd(storm.clients, open)
     }
@@ -65,8 +65,8 @@ impl Workload {
         let room = usize::from(most).min(255 - usize::from(self.clients));
         (open && sessions > room).then(|| {
             format!(
-                "{} with {} outstanding each are {sessions} at once, and the scenario has {room}; \
-                 write less",
+                "{} with {} outstanding each need {sessions} sessions, but the scenario has \
+                 {room}; use fewer",
                 many(self.clients, "client"),
                 many(sessions / usize::from(self.clients.max(1)), "request")
             )
@@ -87,7 +87,7 @@ pub(in crate::simulate) struct Demand {
 
 impl Demand {
     /// Samples the keys, operation mix, arrivals and retry policy.
-    pub(in crate::simulate) fn draw(&self, stream: &mut impl Rng, workload: &mut Workload) {
+    pub(in crate::simulate) fn sample(&self, stream: &mut impl Rng, workload: &mut Workload) {
         let (of, every) = (self.keys, workload.think);
         let exponent = pick(stream, &[700, 1_000, 1_500]);
         let share = pick(stream, &[500_000, 900_000]);

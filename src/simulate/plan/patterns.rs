@@ -30,7 +30,7 @@ impl Storms {
     }
 
     /// Samples one fault, which may consist of several.
-    pub(in crate::simulate) fn draw_pattern(
+    pub(in crate::simulate) fn sample_pattern(
         &self,
         stream: &mut impl Rng,
         kind: FaultChoice,
@@ -42,10 +42,10 @@ impl Storms {
         let several = |plan: Plan| plan.faults;
         let calm = Plan::calm(Span::ZERO);
         match kind {
-            FaultChoice::Minority => one(Fault::minority(self.nodes, self.draw_node(stream))),
-            FaultChoice::Ring => one(Fault::ring_of_majorities(self.draw_circle(stream))),
+            FaultChoice::Minority => one(Fault::minority(self.nodes, self.sample_node(stream))),
+            FaultChoice::Ring => one(Fault::ring_of_majorities(self.sample_ring(stream))),
             FaultChoice::Flapping => {
-                let partition = self.draw_fault(stream, FaultChoice::OneWay);
+                let partition = self.sample_fault(stream, FaultChoice::OneWay);
                 let partition = match (below(stream, 2), &partition) {
                     (0, Fault::OneWay { from, .. }) => Fault::Isolate(*from),
                     (_, _) => partition,
@@ -53,30 +53,30 @@ impl Storms {
                 several(calm.flapping(
                     at,
                     partition,
-                    [draw_short(stream), draw_short(stream)],
+                    [sample_short(stream), sample_short(stream)],
                     times,
                 ))
             }
             FaultChoice::SlowNode => {
                 let times = pick(stream, &[3, 10, 50]);
-                one(Fault::SlowNode { node: self.draw_node(stream), times })
+                one(Fault::SlowNode { node: self.sample_node(stream), times })
             }
             FaultChoice::SlowLink => {
                 let times = pick(stream, &[3, 10, 50]);
-                let Fault::OneWay { from, to } = self.draw_fault(stream, FaultChoice::OneWay)
+                let Fault::OneWay { from, to } = self.sample_fault(stream, FaultChoice::OneWay)
                 else {
-                    unreachable!("it was asked for a direction")
+                    unreachable!("a one-way fault was requested")
                 };
                 one(Fault::SlowLink { from, to, times })
             }
             FaultChoice::AllCrash => several(calm.crash_of_all(at, &self.may_crash, lasts)),
             FaultChoice::Rolling => {
-                let every = lasts + draw_short(stream);
+                let every = lasts + sample_short(stream);
                 several(calm.rolling_restart(at, &self.may_crash, lasts, every))
             }
             FaultChoice::CrashLoop => {
-                let (node, down) = (pick(stream, &self.may_crash), draw_short(stream));
-                several(calm.crash_loop(at, node, [down, draw_short(stream)], times))
+                let (node, down) = (pick(stream, &self.may_crash), sample_short(stream));
+                several(calm.crash_loop(at, node, [down, sample_short(stream)], times))
             }
             FaultChoice::Stuck => one(Fault::Stuck(pick(stream, &self.clocks))),
             FaultChoice::Smear | FaultChoice::Step => {
@@ -93,16 +93,16 @@ impl Storms {
             | FaultChoice::Crash
             | FaultChoice::Wipe
             | FaultChoice::PowerCut
-            | FaultChoice::Jump => one(self.draw_fault(stream, kind)),
+            | FaultChoice::Jump => one(self.sample_fault(stream, kind)),
         }
     }
 
-    fn draw_node(&self, stream: &mut impl Rng) -> NodeId {
+    fn sample_node(&self, stream: &mut impl Rng) -> NodeId {
         NodeId(below(stream, u64::from(self.nodes)) as u8)
     }
 
     /// Returns all nodes in random order.
-    fn draw_circle(&self, stream: &mut impl Rng) -> Vec<NodeId> {
+    fn sample_ring(&self, stream: &mut impl Rng) -> Vec<NodeId> {
         let mut circle: Vec<NodeId> = (0..self.nodes).map(NodeId).collect();
         for last in (1..circle.len()).rev() {
             circle.swap(last, below(stream, last as u64 + 1) as usize);
@@ -113,7 +113,7 @@ impl Storms {
     /// Samples a network preset and a topology. It loses or duplicates messages only if `kinds`
     /// allows that. Slow presets are excluded, because a correct protocol might miss its progress
     /// deadline on them.
-    pub(in crate::simulate) fn draw_network(
+    pub(in crate::simulate) fn sample_network(
         &self,
         stream: &mut impl Rng,
         kinds: FaultKinds,
@@ -122,7 +122,7 @@ impl Storms {
         let mut network = Network::preset(name).expect("it is listed");
         let laid = match below(stream, 6) {
             0 => Some(Topology::Ring),
-            1 => Some(Topology::Star(self.draw_node(stream))),
+            1 => Some(Topology::Star(self.sample_node(stream))),
             2 => Some(Topology::Tree(between(stream, 1, 3) as u8)),
             _ => None,
         };
@@ -150,6 +150,6 @@ impl Storms {
 const DRAWN: [&str; 6] = ["local", "datacentre", "cross-region", "internet", "4g", "lossy"];
 
 /// Samples a duration with a mean of half a second.
-fn draw_short(stream: &mut impl Rng) -> Span {
+fn sample_short(stream: &mut impl Rng) -> Span {
     whole_millis(exponential(stream, 500.ms().as_micros()))
 }

@@ -119,8 +119,8 @@ impl Plans {
     pub fn in_words(&self) -> Option<String> {
         match self {
             Plans::Drawn => None,
-            Plans::Preset(preset) => Some(format!("drawn as preset {preset}")),
-            Plans::Given(_) => Some("with the plan that was given".to_string()),
+            Plans::Preset(preset) => Some(format!("sampled from preset {preset}")),
+            Plans::Given(_) => Some("with the given plan".to_string()),
         }
     }
 }
@@ -154,7 +154,7 @@ pub fn plan_under<P: Protocol>(
     run: u64,
 ) -> Result<Plan, String> {
     let storms = Storms::of(scenario).under(plans, scenario)?;
-    Ok(storms.draw(&mut stream(seed, run, Purpose::Plan)))
+    Ok(storms.sample(&mut stream(seed, run, Purpose::Plan)))
 }
 
 #[cfg(test)]

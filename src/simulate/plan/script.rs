@@ -10,10 +10,10 @@ use toml::ser::ValueSerializer;
 use crate::protocol::Protocol;
 use crate::protocol::time::Span;
 use crate::scenario::Scenario;
-use crate::simulate::plan::fits::{PlanError, PlanPart, most_clients};
 use crate::simulate::plan::json::Json;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::Network;
+use crate::simulate::plan::validate::{PlanError, PlanPart, most_clients};
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 
@@ -102,14 +102,14 @@ struct Read {
 
 impl Read {
     fn of(text: &str) -> Result<Read, PlanError> {
-        let mistake = |line: Option<usize>, why: &str| PlanError {
+        let invalid = |line: Option<usize>, why: &str| PlanError {
             line,
             why: format!(
                 "{}; `splitbrain simulate MODEL --print-plan` shows how plans are written",
                 why.trim_end().replace('\n', ", ")
             ),
         };
-        let mut json = Json::of(text).map_err(|(line, error)| mistake(line, error.message()))?;
+        let mut json = Json::of(text).map_err(|(line, error)| invalid(line, error.message()))?;
         let script: Script = serde_json::from_str(&json.text).map_err(|error| {
             let why = error.to_string();
             // Remove the position, which refers to the JSON.
@@ -119,7 +119,7 @@ impl Read {
             // table.
             let why =
                 if why == "expected value" { "expected a name, or one `name = …`" } else { why };
-            mistake(Some(line), why)
+            invalid(Some(line), why)
         })?;
         let Script { stormy, latency, loss, duplication, network, workload, clocks, faults } =
             script;
@@ -155,7 +155,7 @@ impl Read {
         }
         all.sort_by_key(|(_, timed)| timed.at);
         (read.faults, read.plan.faults) = all.into_iter().unzip();
-        read.checked(read.plan.mistake())?;
+        read.checked(read.plan.error())?;
         Ok(read)
     }
 
@@ -217,7 +217,7 @@ impl Plan {
         if let Some(most) = most_clients(scenario).filter(|_| !read.says_clients) {
             read.plan.workload.clients = read.plan.workload.clients.min(most);
         }
-        read.checked(read.plan.misfit(scenario))?;
+        read.checked(read.plan.conflict(scenario))?;
         Ok(read.plan)
     }
 
@@ -408,15 +408,15 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_told_with_its_line_and_what_to_do() {
+    fn each_error_has_its_line_and_a_remedy() {
         let fault = |fault: &str| {
             format!("stormy = \"9s\"\n\n[[faults]]\nat = \"1s\"\nlasts = \"1s\"\nfault = {fault}\n")
         };
         let table: [(String, Option<usize>, &[&str]); 33] = [
             ("".into(), Some(1), &["missing field `stormy`", "--print-plan"]),
             ("stormy = ".into(), Some(1), &["--print-plan"]),
-            ("stormy = \"9 s\"".into(), Some(1), &["no span of time", "write \"150ms\""]),
-            ("stormy = true".into(), Some(1), &["expected a span of time such as"]),
+            ("stormy = \"9 s\"".into(), Some(1), &["not a duration", "write \"150ms\""]),
+            ("stormy = true".into(), Some(1), &["expected a duration such as"]),
             ("stormy = -5".into(), Some(1), &["-5 has no unit"]),
             ("stormy = 20".into(), Some(1), &["20 has no unit", "write \"20ms\", \"20s\""]),
             ("stormy = \"9s\"\nfault = 1".into(), Some(2), &["unknown field `fault`, expected"]),
@@ -455,7 +455,7 @@ mod tests {
                  think = \"5\"\n[network]\ntopology = \"ring\""
                     .into(),
                 Some(5),
-                &["`5` is no span of time"],
+                &["`5` is not a duration"],
             ),
             (
                 "stormy = \"9s\"\n[[clocks]]\ndrift = 5\nnode = \"1\"".into(),
@@ -484,7 +484,7 @@ mod tests {
             (
                 fault("{ jump = { node = \"n0\", by = \"soon\" } }"),
                 Some(6),
-                &["`soon` is no span", "-3ms"],
+                &["`soon` is not a duration", "-3ms"],
             ),
             (
                 fault("{ jump = { node = \"n0\", by = \"-90m\" } }"),
@@ -499,7 +499,7 @@ mod tests {
             (
                 "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2h\"".into(),
                 Some(4),
-                &["no span of time"],
+                &["not a duration"],
             ),
             (fault("{ pause = \"n0\" }\nrepeat = 3"), Some(7), &["expected struct Repeat"]),
             (

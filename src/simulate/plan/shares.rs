@@ -40,7 +40,7 @@ impl Shares {
     }
 
     /// Samples an index.
-    pub(in crate::simulate) fn draw(&self, stream: &mut impl Rng) -> usize {
+    pub(in crate::simulate) fn sample(&self, stream: &mut impl Rng) -> usize {
         let drawn = below(stream, self.sums.last().copied().unwrap_or(1).max(1));
         self.sums.partition_point(|sum| *sum <= drawn)
     }
@@ -63,7 +63,7 @@ mod tests {
         let mut draws = stream(8, 0, Purpose::Workload);
         let mut counts = vec![0; of];
         for _ in 0..100_000 {
-            counts[shares.draw(&mut draws)] += 1;
+            counts[shares.sample(&mut draws)] += 1;
         }
         counts
     }
@@ -101,7 +101,7 @@ mod tests {
         assert!(found[1].abs_diff(75_000) < 600, "{found:?}");
         let mut draws = stream(1, 2, Purpose::Workload);
         let shares = Shares::of_keys(Keys::Zipf { of: 1_000, exponent: 900 });
-        let drawn: Vec<usize> = (0..8).map(|_| shares.draw(&mut draws)).collect();
+        let drawn: Vec<usize> = (0..8).map(|_| shares.sample(&mut draws)).collect();
         assert_eq!(drawn, GOLDEN, "every saved seed depends on these");
     }
 

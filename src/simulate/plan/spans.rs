@@ -23,12 +23,12 @@ impl Visitor<'_> for SpanVisitor {
     type Value = Span;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a span of time such as \"150ms\", \"1.5s\" or \"20us\"")
+        f.write_str("a duration such as \"150ms\", \"1.5s\" or \"20us\"")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
         read(text).ok_or_else(|| {
-            E::custom(format!("`{text}` is no span of time: write \"150ms\", \"1.5s\" or \"20us\""))
+            E::custom(format!("`{text}` is not a duration: write \"150ms\", \"1.5s\" or \"20us\""))
         })
     }
 
@@ -66,14 +66,14 @@ pub(crate) mod signed {
         type Value = i64;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a span of time such as \"3ms\" or \"-3ms\"")
+            f.write_str("a duration such as \"3ms\" or \"-3ms\"")
         }
 
         fn visit_str<E: Error>(self, text: &str) -> Result<i64, E> {
             let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
             let micros = read(span).and_then(|span| i64::try_from(span.as_micros()).ok());
             micros.map(|micros| sign * micros).ok_or_else(|| {
-                E::custom(format!("`{text}` is no span of time: write \"3ms\" or \"-3ms\""))
+                E::custom(format!("`{text}` is not a duration: write \"3ms\" or \"-3ms\""))
             })
         }
 

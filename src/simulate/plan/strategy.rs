@@ -36,6 +36,7 @@ use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 /// });
 /// ```
 #[derive(Clone, Debug)]
+#[doc(alias("strategy", "swarm testing"))]
 pub struct Storms {
     pub(in crate::simulate) nodes: u8,
     pub(in crate::simulate) may_crash: Vec<NodeId>,
@@ -95,8 +96,8 @@ impl Storms {
                 let nothing = self.kinds == FaultKinds::NONE && *preset != Preset::Calm;
                 if nothing && !scenario.names_kinds() {
                     return Err(format!(
-                        "it allows no fault of the preset `{preset}`: let its faults allow some \
-                         (Scenario::faults), or name the kinds of its storm (Storm::kinds)"
+                        "it allows no fault of the preset `{preset}`: allow some \
+                         (Scenario::faults), or name the kinds to simulate (Storm::kinds)"
                     ));
                 }
             }
@@ -108,7 +109,7 @@ impl Storms {
 
     /// Samples a plan. As in swarm testing (Groce et al., ISSTA 2012), each run samples which kinds
     /// of fault it has, their rates, and the intensity of its workload.
-    pub(crate) fn draw(&self, stream: &mut impl Rng) -> Plan {
+    pub(crate) fn sample(&self, stream: &mut impl Rng) -> Plan {
         let swarm = match &self.plans {
             Plans::Given(plan) => return (**plan).clone(),
             Plans::Drawn | Plans::Preset(Preset::Storm) => true,
@@ -132,7 +133,7 @@ impl Storms {
             // Consume randomness only if enabled, so that existing seeds keep their plans.
             power: self.kinds.power && on(true),
         };
-        let latency = draw_latency(stream);
+        let latency = sample_latency(stream);
         let loss = pick(stream, &[10_000, 50_000, 200_000, 400_000]);
         let duplication = pick(stream, &[10_000, 50_000, 200_000]);
         let think = pick(stream, &[2, 10, 50, 200, 500, 1_000, 2_000, 4_000]).ms();
@@ -147,7 +148,7 @@ impl Storms {
             latency,
             loss: if kinds.loss { loss } else { 0 },
             duplication: if kinds.duplication { duplication } else { 0 },
-            network: through.then(|| self.draw_network(stream, kinds)),
+            network: through.then(|| self.sample_network(stream, kinds)),
             workload: Workload {
                 clients: clients.min(self.clients),
                 think,
@@ -155,11 +156,11 @@ impl Storms {
                 repeats: self.repeats,
                 ..Workload::default()
             },
-            clocks: if kinds.clocks { self.draw_clocks(stream) } else { Vec::new() },
-            faults: self.draw_faults(stream, kinds, stormy),
+            clocks: if kinds.clocks { self.sample_clocks(stream) } else { Vec::new() },
+            faults: self.sample_faults(stream, kinds, stormy),
         };
         if let Some(demand) = &self.demand {
-            demand.draw(stream, &mut plan.workload);
+            demand.sample(stream, &mut plan.workload);
         }
         self.keeping(plan)
     }
@@ -169,7 +170,7 @@ impl Storms {
         plan.keeping(self.keeps, self.nodes)
     }
 
-    fn draw_clocks(&self, stream: &mut impl Rng) -> Vec<ClockError> {
+    fn sample_clocks(&self, stream: &mut impl Rng) -> Vec<ClockError> {
         let mut error = |node: &NodeId| ClockError {
             node: *node,
             offset: either_way(stream, self.clock_error),
@@ -180,7 +181,7 @@ impl Storms {
 
     /// Samples faults at exponential intervals. The mean interval is either independent of their
     /// duration, or equal to it, so that faults move from node to node.
-    fn draw_faults(
+    fn sample_faults(
         &self,
         stream: &mut impl Rng,
         kinds: FaultKinds,
@@ -217,12 +218,12 @@ impl Storms {
         while !drawn.is_empty() && at < stormy.as_micros() {
             let kind = pick(stream, &drawn);
             if kind.is_plain() {
-                let fault = self.draw_fault(stream, kind);
+                let fault = self.sample_fault(stream, kind);
                 let lasts = whole_millis(exponential(stream, lasts.as_micros()));
                 faults.push(TimedFault { at: whole_millis(at), lasts, fault });
             } else {
                 let lasts = whole_millis(exponential(stream, lasts.as_micros()));
-                faults.extend(self.draw_pattern(stream, kind, whole_millis(at), lasts));
+                faults.extend(self.sample_pattern(stream, kind, whole_millis(at), lasts));
             }
             at += exponential(stream, between_two).max(1);
         }
@@ -246,14 +247,14 @@ impl Storms {
         let mut at = lasts;
         while !kinds.is_empty() && at < stormy {
             let kind = pick(stream, kinds);
-            plan = plan.with(self.draw_pattern(stream, kind, at, lasts));
+            plan = plan.with(self.sample_pattern(stream, kind, at, lasts));
             at = at + lasts * 2;
         }
         plan.faults.retain(|timed| timed.at < stormy);
         plan.faults
     }
 
-    pub(in crate::simulate) fn draw_fault(
+    pub(in crate::simulate) fn sample_fault(
         &self,
         stream: &mut impl Rng,
         kind: FaultChoice,
@@ -261,9 +262,9 @@ impl Storms {
         let any = |stream: &mut _| NodeId(below(stream, u64::from(self.nodes)) as u8);
         match kind {
             FaultChoice::Isolate => Fault::Isolate(any(stream)),
-            FaultChoice::Split => Fault::Split(self.draw_side(stream)),
+            FaultChoice::Split => Fault::Split(self.sample_side(stream)),
             FaultChoice::Bridge => {
-                let (side, bridge) = (self.draw_side(stream), any(stream));
+                let (side, bridge) = (self.sample_side(stream), any(stream));
                 Fault::Bridge { side, bridge }
             }
             FaultChoice::OneWay => {
@@ -288,12 +289,12 @@ impl Storms {
             | FaultChoice::CrashLoop
             | FaultChoice::Stuck
             | FaultChoice::Smear
-            | FaultChoice::Step => unreachable!("{kind:?} is no plain fault"),
+            | FaultChoice::Step => unreachable!("{kind:?} is not a basic fault"),
         }
     }
 
     /// Samples one side of a partition: at least one node, and not all.
-    fn draw_side(&self, stream: &mut impl Rng) -> Vec<NodeId> {
+    fn sample_side(&self, stream: &mut impl Rng) -> Vec<NodeId> {
         let first = below(stream, u64::from(self.nodes)) as u8;
         let size = between(stream, 1, (u64::from(self.nodes) / 2).max(1)) as u8;
         let mut side: Vec<NodeId> =
@@ -339,7 +340,7 @@ impl FaultChoice {
     }
 }
 
-fn draw_latency(stream: &mut impl Rng) -> Latency {
+fn sample_latency(stream: &mut impl Rng) -> Latency {
     let usual = Span::micros(pick(stream, &[200, 1_000, 5_000, 20_000, 60_000, 150_000]));
     let [constant, uniform, exponential] = [
         Latency::Constant(usual),
@@ -369,7 +370,7 @@ impl Strategy for Storms {
     type Value = Plan;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        Ok(PlanTree::new(self.draw(runner.rng())))
+        Ok(PlanTree::new(self.sample(runner.rng())))
     }
 }
 

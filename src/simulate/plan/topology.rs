@@ -131,14 +131,14 @@ impl Link {
         Link { latency, loss: Loss::default(), duplication: 0, per_second: 0, fifo: false }
     }
 
-    fn mistake(&self) -> Option<String> {
+    fn error(&self) -> Option<String> {
         let shares = match self.loss {
             Loss::Independent(share) => vec![share],
             Loss::Bursty { begins, ends, within, between } => vec![begins, ends, within, between],
         };
         let share = shares.into_iter().chain([self.duplication]).find(|share| *share > 1_000_000);
         let share = share.map(|share| format!("{share} in a million is too many"));
-        share.or_else(|| self.latency.mistake())
+        share.or_else(|| self.latency.error())
     }
 }
 
@@ -183,7 +183,7 @@ impl Network {
     }
 
     /// Returns the next hop, indexed by current node and destination.
-    pub(in crate::simulate) fn ways(&self, nodes: usize) -> Vec<Vec<NodeId>> {
+    pub(in crate::simulate) fn next_hops(&self, nodes: usize) -> Vec<Vec<NodeId>> {
         let all = || (0..nodes).map(NodeId::at);
         let direct = match self.topology {
             Topology::Mesh | Topology::Racks { .. } | Topology::Regions(_) => true,
@@ -228,7 +228,7 @@ impl Network {
     }
 
     /// Returns an error message if a special link joins nodes that are not neighbours.
-    pub(in crate::simulate) fn lost_special(&self, nodes: usize) -> Option<String> {
+    pub(in crate::simulate) fn misplaced_special_link(&self, nodes: usize) -> Option<String> {
         let nowhere = |special: &&SpecialLink| self.link(nodes, special.from, special.to).is_none();
         self.special.iter().find(nowhere).map(|SpecialLink { from, to, .. }| {
             format!("{} has no link from {from} to {to}; name two neighbours", self.topology)
@@ -244,7 +244,7 @@ impl Network {
     }
 
     /// Returns whether any link duplicates messages.
-    pub(in crate::simulate) fn doubles(&self) -> bool {
+    pub(in crate::simulate) fn duplicates(&self) -> bool {
         self.links().into_iter().any(|link| link.duplication > 0)
     }
 
@@ -259,31 +259,31 @@ impl Network {
     }
 
     /// Returns an error message if the network is invalid.
-    pub(in crate::simulate) fn mistake(&self) -> Option<String> {
+    pub(in crate::simulate) fn error(&self) -> Option<String> {
         let shape = match &self.topology {
-            Topology::Tree(0) => Some("a tree has at least 1 child a node".to_string()),
+            Topology::Tree(0) => Some("a tree has at least 1 child per node".to_string()),
             Topology::Racks { nodes: 0, .. } | Topology::Racks { racks: 0, .. } => {
                 Some("a rack has at least 1 node, a datacentre at least 1 rack".to_string())
             }
-            Topology::Regions(rows) => regions_mistake(rows),
+            Topology::Regions(rows) => regions_error(rows),
             Topology::Mesh
             | Topology::Ring
             | Topology::Star(_)
             | Topology::Tree(_)
             | Topology::Racks { .. } => None,
         };
-        shape.or_else(|| self.links().into_iter().find_map(Link::mistake))
+        shape.or_else(|| self.links().into_iter().find_map(Link::error))
     }
 }
 
-fn regions_mistake(rows: &[Vec<Span>]) -> Option<String> {
+fn regions_error(rows: &[Vec<Span>]) -> Option<String> {
     let regions = rows.len();
     let crooked = rows.iter().find(|row| row.len() != regions);
     let long = rows.iter().flatten().find(|span| **span > Latency::MOST);
     match (regions, crooked, long) {
         (0, ..) => Some("there is no region; write a row and a column for each".to_string()),
         (_, Some(row), _) => Some(format!(
-            "a row of {} spans for {regions} regions; write a row and a column for each",
+            "a row of {} durations for {regions} regions; write a row and a column for each",
             row.len()
         )),
         (_, None, Some(span)) => {
@@ -299,7 +299,7 @@ impl fmt::Display for Topology {
             Topology::Mesh => f.write_str("a full mesh"),
             Topology::Ring => f.write_str("a ring"),
             Topology::Star(centre) => write!(f, "a star around {centre}"),
-            Topology::Tree(children) => write!(f, "a tree, {children} children a node"),
+            Topology::Tree(children) => write!(f, "a tree, {children} children per node"),
             Topology::Racks { nodes, racks, datacentre, between } => write!(
                 f,
                 "racks of {nodes} (between them {}), datacentres of {racks} racks (between them {})",
@@ -358,11 +358,11 @@ mod tests {
 
     /// Returns the route between two nodes, including both.
     fn way(network: &Network, nodes: usize, from: u8, to: u8) -> Vec<u8> {
-        let ways = network.ways(nodes);
+        let next_hops = network.next_hops(nodes);
         let mut way = vec![from];
         while *way.last().expect("the first") != to {
             let here = usize::from(*way.last().expect("the first"));
-            way.push(ways[here][usize::from(to)].0);
+            way.push(next_hops[here][usize::from(to)].0);
             assert!(way.len() <= nodes, "{way:?} does not end");
         }
         way
@@ -435,15 +435,15 @@ mod tests {
     fn what_is_wrong_is_said() {
         let crooked = Topology::Regions(vec![vec![0.ms()], vec![0.ms(), 1.ms()]]);
         let link = Link { duplication: 1_000_001, ..Link::taking(Latency::Constant(1.ms())) };
-        for (network, mistake) in [
+        for (network, error) in [
             (with(Topology::Tree(0)), "at least 1 child"),
             (with(Topology::Regions(vec![])), "there is no region"),
-            (with(crooked), "a row of 1 spans for 2 regions"),
+            (with(crooked), "a row of 1 durations for 2 regions"),
             (with(Topology::Regions(vec![vec![3_601.s()]])), "too long"),
             (Network { link, ..with(Topology::Mesh) }, "1000001 in a million is too many"),
         ] {
-            let found = network.mistake().expect("it is wrong");
-            assert!(found.contains(mistake), "{found}");
+            let found = network.error().expect("it is wrong");
+            assert!(found.contains(error), "{found}");
         }
     }
 }

@@ -164,7 +164,7 @@ impl Workload {
     }
 
     /// Returns an error message if the workload is invalid in any scenario.
-    pub(in crate::simulate) fn mistake(&self) -> Option<String> {
+    pub(in crate::simulate) fn error(&self) -> Option<String> {
         let arrivals = self.arrivals.map(|arrivals| arrivals.every());
         let spans = [self.waits, arrivals, Some(self.think)];
         let long = spans.into_iter().flatten().find(|span| *span > Latency::MOST);
@@ -172,33 +172,36 @@ impl Workload {
         if let Some(span) = long {
             return Some(format!("{span} is too long; write at most {}", Latency::MOST));
         }
-        if let Some(why) = self.arrivals.and_then(Arrivals::mistake) {
+        if let Some(why) = self.arrivals.and_then(Arrivals::error) {
             return Some(why);
         }
         if self.think == Span::ZERO {
             return Some(
-                "clients that think for 0us ask without end at one moment; write 1us or more"
+                "a think time of 0us sends endless requests at one instant; write 1us or more"
                     .to_string(),
             );
         }
         if self.waits == Some(Span::ZERO) {
-            return Some("a client that waits 0us has given up before it asks".to_string());
+            return Some("a client that waits 0us gives up at once; write 1us or more".to_string());
         }
         if self.gives_up == 0 && (self.waits.is_some() || anew) {
-            let how = if anew { "asking anew gives up the request before" } else { "it waits" };
-            return Some(format!("{how}, and gives_up is 0; say how many it gives up at most"));
+            let how = if anew {
+                "retrying as a new request gives up the old one"
+            } else {
+                "`waits` makes a client give up"
+            };
+            return Some(format!("{how}, but gives_up is 0; say how many requests it may give up"));
         }
         if self.retries == Some(Retries::Never) && self.waits.is_none() {
             return Some(
-                "a client that never asks again may wait for ever; say how long it waits"
-                    .to_string(),
+                "a client that never retries may wait for ever; say how long it waits".to_string(),
             );
         }
         if !self.mix.is_empty() && self.mix.values().all(|weight| *weight == 0) {
             return Some("all weights of the mix are 0; write 1 or more for one".to_string());
         }
-        let keys = self.keys.and_then(Keys::mistake);
-        keys.or_else(|| self.retries?.spacing()?.mistake())
+        let keys = self.keys.and_then(Keys::error);
+        keys.or_else(|| self.retries?.spacing()?.error())
     }
 }
 
@@ -222,7 +225,7 @@ impl Arrivals {
         }
     }
 
-    fn mistake(self) -> Option<String> {
+    fn error(self) -> Option<String> {
         if self.every() < Arrivals::LEAST {
             let (every, least) = (self.every(), Arrivals::LEAST);
             return Some(format!("requests arrive every {every}; write {least} or more"));
@@ -244,13 +247,13 @@ impl Keys {
         }
     }
 
-    fn mistake(self) -> Option<String> {
+    fn error(self) -> Option<String> {
         match self {
             Keys::Zipf { exponent: 10_001.., .. } => {
                 Some("the exponent is in thousandths; write at most 10000".to_string())
             }
             Keys::Hot { share: 1_000_001.., .. } => {
-                Some("the share is in a million; write at most 1000000".to_string())
+                Some("the share is in parts per million; write at most 1000000".to_string())
             }
             _ if self.of() == 0 => Some("0 keys; write 1 or more".to_string()),
             _ => (self.of() > Keys::MOST)
@@ -278,13 +281,13 @@ impl Spacing {
         }
     }
 
-    fn mistake(self) -> Option<String> {
+    fn error(self) -> Option<String> {
         let (first, most) = match self {
             Spacing::Fixed(span) => (span, span),
             Spacing::Backoff { first, most } => (first, most),
         };
         if first == Span::ZERO {
-            return Some("tries are 0us apart; write 1us or more".to_string());
+            return Some("retries are 0us apart; write 1us or more".to_string());
         }
         if first > most {
             return Some(format!("first {first} is more than most {most}; swap them"));
@@ -308,7 +311,7 @@ impl fmt::Display for Workload {
         if let Some(waits) = waits {
             write!(f, " after {waits}")?;
         }
-        writeln!(f, "{}", if *repeats { ", over and over" } else { "" })?;
+        writeln!(f, "{}", if *repeats { ", repeating their scripts" } else { "" })?;
         if let Some(arrivals) = arrivals {
             writeln!(f, "{arrivals}")?;
         }
@@ -328,7 +331,7 @@ impl fmt::Display for Arrivals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (every, outstanding) = (self.every(), self.outstanding());
         let how = if matches!(self, Arrivals::Poisson { .. }) { " on average" } else { "" };
-        write!(f, "requests arrive every {every}{how}, {outstanding} outstanding a client")
+        write!(f, "requests arrive every {every}{how}, {outstanding} outstanding per client")
     }
 }
 
@@ -336,7 +339,7 @@ impl fmt::Display for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Keys::One => f.write_str("one key"),
-            Keys::Uniform { of } => write!(f, "{}, each as often", many(of, "key")),
+            Keys::Uniform { of } => write!(f, "{}, uniform", many(of, "key")),
             Keys::Zipf { of, exponent } => {
                 write!(f, "{} by Zipf's law, exponent {exponent} thousandths", many(of, "key"))
             }
@@ -350,9 +353,9 @@ impl fmt::Display for Keys {
 impl fmt::Display for Retries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Retries::Never => f.write_str("no request is asked again"),
-            Retries::Same(spacing) => write!(f, "the same request is asked again {spacing}"),
-            Retries::Anew(spacing) => write!(f, "a request is asked again as a new one {spacing}"),
+            Retries::Never => f.write_str("no retries"),
+            Retries::Same(spacing) => write!(f, "the same request is retried {spacing}"),
+            Retries::Anew(spacing) => write!(f, "a request is retried as a new one {spacing}"),
         }
     }
 }
@@ -389,7 +392,7 @@ mod tests {
                     retries: Some(Retries::Never),
                     ..Workload::default()
                 },
-                "giving up 3 times after 1.5s\nno request is asked again\n",
+                "giving up 3 times after 1.5s\nno retries\n",
             ),
             (
                 "arrivals = { constant = { every = \"10ms\", outstanding = 2 } }, \
@@ -401,9 +404,9 @@ mod tests {
                     retries: Some(Retries::Same(Spacing::Fixed(1.s()))),
                     ..Workload::default()
                 },
-                "requests arrive every 10ms, 2 outstanding a client\n\
+                "requests arrive every 10ms, 2 outstanding per client\n\
                  100 keys by Zipf's law, exponent 900 thousandths\n\
-                 the same request is asked again after 1s\n",
+                 the same request is retried after 1s\n",
             ),
             (
                 "gives_up = 9, arrivals = { poisson = { every = \"10ms\", outstanding = 2 } }, \
@@ -417,16 +420,16 @@ mod tests {
                     retries: Some(Retries::Anew(Spacing::Backoff { first: 1.ms(), most: 1.s() })),
                     ..Workload::default()
                 },
-                "requests arrive every 10ms on average, 2 outstanding a client\n\
+                "requests arrive every 10ms on average, 2 outstanding per client\n\
                  5 keys, 90 % for the first\n\
                  operations: read 9, write 1\n\
-                 a request is asked again as a new one after 1ms, then twice as long each time, at \
+                 a request is retried as a new one after 1ms, then twice as long each time, at \
                  most 1s\n",
             ),
             (
                 "keys = { uniform = { of = 7 } }",
                 Workload { keys: Some(Keys::Uniform { of: 7 }), ..Workload::default() },
-                "7 keys, each as often\n",
+                "7 keys, uniform\n",
             ),
             (
                 "keys = \"one\"",
@@ -442,11 +445,11 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_told_with_its_line_and_what_to_do() {
+    fn each_error_has_its_line_and_a_remedy() {
         for (text, why) in [
             ("waits = 5", "5 has no unit"),
             ("waits = \"5s\"", "gives_up is 0; say how many"),
-            ("gives_up = 1, waits = \"0s\"", "given up before it asks"),
+            ("gives_up = 1, waits = \"0s\"", "gives up at once"),
             ("gives_up = 1, waits = \"2m\", retries = \"always\"", "unknown variant `always`"),
             ("retries = \"never\"", "say how long it waits"),
             ("retries = { anew = { fixed = \"1s\" } }", "gives_up is 0"),

@@ -148,7 +148,7 @@ mod tests {
     fn a_timer_goes_off_when_it_was_set_for_last() {
         let mut clockwork = Clockwork::new();
         (0..5).for_each(|k| clockwork.set(E, 100 + 10 * k));
-        assert_eq!(clockwork.agenda.len(), 1, "setting it anew puts nothing on the agenda");
+        assert_eq!(clockwork.agenda.len(), 1, "a reset queues no event");
         assert_eq!(clockwork.until(139), []);
         assert_eq!(clockwork.until(140), [(E, 140)]);
         assert_eq!(clockwork.until(1_000), []);

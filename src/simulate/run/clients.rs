@@ -12,7 +12,7 @@ const HEALED_THINK: Span = Span::millis(200);
 
 /// The state of a client.
 #[derive(Clone, Copy, Default)]
-pub(in crate::simulate) struct Asking {
+pub(in crate::simulate) struct ClientCursor {
     /// The index of its current request.
     pub(in crate::simulate) request: u32,
     /// Whether a node has accepted the request.
@@ -20,7 +20,7 @@ pub(in crate::simulate) struct Asking {
     /// The number of requests that it has given up.
     given_up: u8,
     /// The sequence number of its current `Due::Ask` event. Others are stale.
-    pub(in crate::simulate) thought: u64,
+    pub(in crate::simulate) scheduled: u64,
 }
 
 impl Run<'_> {
@@ -41,9 +41,9 @@ impl Run<'_> {
 
     /// Schedules the client's next action, replacing the previous one.
     pub(in crate::simulate) fn schedule(&mut self, client: ClientId, at: u64) {
-        let thought = self.agenda.take_number();
-        self.asked[usize::from(client.0)].thought = thought;
-        self.agenda.put_as(at, thought, Due::Ask(client));
+        let scheduled = self.agenda.take_number();
+        self.asked[usize::from(client.0)].scheduled = scheduled;
+        self.agenda.put_as(at, scheduled, Due::Ask(client));
     }
 
     /// Sends the client's request if a node accepts it, and schedules the next attempt.
@@ -52,26 +52,26 @@ impl Run<'_> {
             return self.ask_in_session(client);
         }
         let asking = self.asking(client);
-        if !self.cluster.ask(AnyRequest::Next(client, asking), &mut self.takers) {
+        if !self.cluster.ask(AnyRequest::Next(client, asking), &mut self.acceptors) {
             return;
         }
         self.gauge.asks(client, self.now);
         self.think(client);
-        if let Some(node) = self.taker() {
+        if let Some(node) = self.pick_acceptor() {
             self.asked[usize::from(client.0)].taken = true;
             if self.scenario.storm.answered.is_none() {
-                self.go_on(client);
+                self.next_request(client);
             }
             self.take_request(client, node);
         }
     }
 
     /// Picks a random node among those that accept the current request and are not paused.
-    pub(in crate::simulate) fn taker(&mut self) -> Option<NodeId> {
-        let places = &self.places;
-        self.takers.retain(|node| places[node.index()].paused == 0);
-        let many = self.takers.len() as u64;
-        (many > 0).then(|| self.takers[below(&mut self.stream, many) as usize])
+    pub(in crate::simulate) fn pick_acceptor(&mut self) -> Option<NodeId> {
+        let nodes = &self.nodes;
+        self.acceptors.retain(|node| nodes[node.index()].paused == 0);
+        let many = self.acceptors.len() as u64;
+        (many > 0).then(|| self.acceptors[below(&mut self.stream, many) as usize])
     }
 
     /// Delivers the client's request to `node`.
@@ -81,7 +81,7 @@ impl Run<'_> {
     }
 
     /// Advances the client to its next request. A repeating client wraps around its script.
-    fn go_on(&mut self, client: ClientId) {
+    fn next_request(&mut self, client: ClientId) {
         let asking = &mut self.asked[usize::from(client.0)];
         asking.request += 1;
         if self.plan.workload.repeats
@@ -104,14 +104,14 @@ impl Run<'_> {
             self.gauge.gives_up(client, self.now);
             asking.given_up += 1;
             asking.taken = false;
-            self.go_on(client);
+            self.next_request(client);
         }
         self.asked[usize::from(client.0)].request
     }
 
     /// Advances the clients whose requests were answered in the last step.
     pub(in crate::simulate) fn note_answers(&mut self) {
-        let mut answers = std::mem::take(&mut self.said.answers);
+        let mut answers = std::mem::take(&mut self.output.answers);
         for (client, request) in answers.drain(..) {
             if self.sessions.is_some() {
                 self.note_answer_in_session(client, request);
@@ -119,10 +119,10 @@ impl Run<'_> {
                 && asking.request == request
             {
                 asking.taken = false;
-                self.go_on(client);
+                self.next_request(client);
                 self.gauge.answers(client, self.now);
             }
         }
-        self.said.answers = answers;
+        self.output.answers = answers;
     }
 }

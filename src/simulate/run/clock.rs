@@ -84,7 +84,7 @@ impl Clock {
     }
 
     /// Undoes one `hold`.
-    pub(crate) fn let_go(&mut self) {
+    pub(crate) fn release(&mut self) {
         self.stuck.0 -= 1;
     }
 

@@ -28,33 +28,33 @@ impl Run<'_> {
             }
             Fault::SlowNode { .. } | Fault::SlowLink { .. } => {
                 tally.slowed += 1;
-                self.roads.slow += 1;
+                self.network.slow += 1;
             }
             Fault::Pause(node) => {
                 tally.pauses += 1;
-                self.places[node.index()].paused += 1;
+                self.nodes[node.index()].paused += 1;
             }
             Fault::Jump { node, by } => {
                 tally.jumps += 1;
-                if let Some(clock) = &mut self.places[node.index()].clock {
+                if let Some(clock) = &mut self.nodes[node.index()].clock {
                     clock.jump(*by);
                 }
             }
             Fault::Stuck(node) => {
                 tally.jumps += 1;
-                if let Some(clock) = &mut self.places[node.index()].clock {
+                if let Some(clock) = &mut self.nodes[node.index()].clock {
                     clock.hold(self.now);
                 }
             }
             Fault::Smear { node, by } => {
                 tally.jumps += 1;
                 let until = (Span::micros(self.now) + *lasts).min(self.plan.stormy).as_micros();
-                if let Some(clock) = &mut self.places[node.index()].clock {
+                if let Some(clock) = &mut self.nodes[node.index()].clock {
                     clock.smear(*by, self.now, until);
                 }
             }
             Fault::Crash(node) | Fault::Wipe(node) | Fault::PowerCut(node) => {
-                let place = &mut self.places[node.index()];
+                let place = &mut self.nodes[node.index()];
                 place.down += 1;
                 place.wiped |= matches!(fault, Fault::Wipe(_));
                 place.powerless |= matches!(fault, Fault::PowerCut(_));
@@ -63,7 +63,7 @@ impl Run<'_> {
                     place.up = false;
                     self.awaiting -= usize::from(place.waiting > 0);
                     self.step(*node, ClusterEvent::Crash);
-                    self.places[node.index()].alarms.clear();
+                    self.nodes[node.index()].alarms.clear();
                 }
             }
         }
@@ -81,16 +81,16 @@ impl Run<'_> {
             | Fault::OneWay { .. }
             | Fault::Circle { .. }
             | Fault::Smear { .. } => {}
-            Fault::SlowNode { .. } | Fault::SlowLink { .. } => self.roads.slow -= 1,
+            Fault::SlowNode { .. } | Fault::SlowLink { .. } => self.network.slow -= 1,
             Fault::Stuck(node) => {
-                if let Some(clock) = &mut self.places[node.index()].clock {
-                    clock.let_go();
+                if let Some(clock) = &mut self.nodes[node.index()].clock {
+                    clock.release();
                 }
             }
             Fault::Pause(node) => {
-                self.places[node.index()].paused -= 1;
-                if self.places[node.index()].paused == 0 {
-                    for (number, due) in std::mem::take(&mut self.places[node.index()].late) {
+                self.nodes[node.index()].paused -= 1;
+                if self.nodes[node.index()].paused == 0 {
+                    for (number, due) in std::mem::take(&mut self.nodes[node.index()].late) {
                         if self.outcome.violation.is_none() {
                             self.happen(number, due);
                         }
@@ -98,14 +98,14 @@ impl Run<'_> {
                 }
             }
             Fault::Jump { node, by } => {
-                if let Some(clock) = &mut self.places[node.index()].clock {
+                if let Some(clock) = &mut self.nodes[node.index()].clock {
                     clock.jump(-by);
                 }
             }
             Fault::Crash(node) | Fault::Wipe(node) | Fault::PowerCut(node) => {
                 let node = *node;
-                self.places[node.index()].down -= 1;
-                if self.places[node.index()].down == 0 {
+                self.nodes[node.index()].down -= 1;
+                if self.nodes[node.index()].down == 0 {
                     self.check_crash_stop();
                     if self.outcome.violation.is_none() {
                         self.restart(node);
@@ -128,7 +128,7 @@ impl Run<'_> {
     }
 
     fn restart(&mut self, node: NodeId) {
-        let place = &mut self.places[node.index()];
+        let place = &mut self.nodes[node.index()];
         place.up = true;
         self.awaiting += usize::from(place.waiting > 0);
         let keeps_unsynced = !std::mem::replace(&mut place.powerless, false);
@@ -144,21 +144,23 @@ impl Run<'_> {
 
     /// Counts the records that a restarted node found lost or torn.
     pub(in crate::simulate) fn count_lost(&mut self) {
-        self.outcome.tally.unsynced += self.said.lost.records;
-        self.outcome.tally.torn += self.said.lost.torn;
+        self.outcome.tally.unsynced += self.output.lost.records;
+        self.outcome.tally.torn += self.output.lost.torn;
     }
 
-    /// Every simulated crash ends in a restart. If the scenario allows crashes but no restarts, the system
-    /// must also recover without this one, provided that no more nodes are down than may crash.
+    /// Every simulated crash ends in a restart. If the scenario allows crashes but no restarts, the
+    /// system must also recover without this one, provided that no more nodes are down than may
+    /// crash.
     fn check_crash_stop(&mut self) {
-        let down = self.places.iter().filter(|place| !place.up).count();
+        let down = self.nodes.iter().filter(|place| !place.up).count();
         let Faults { crashes, restarts, .. } = self.scenario.faults;
         if restarts == 0 && down <= usize::from(crashes) {
             self.check_recovery(self.scenario.loses_freely());
         }
     }
 
-    /// Checks the `recovers` invariants as if faults stopped now, and on request those of `settles`.
+    /// Checks the `recovers` invariants as if faults stopped now, and on request those of
+    /// `settles`.
     fn check_recovery(&mut self, settles: bool) {
         let (scenario, only) = (self.scenario, self.only);
         let mut world = None;
@@ -186,13 +188,14 @@ impl Run<'_> {
 
     /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
     fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
-        // A replay on set links cannot know which messages were in flight: they are all lost, or all kept.
+        // A replay on set links cannot know which messages were in flight: they are all lost, or
+        // all kept.
         if self.scenario.links == Links::Set {
             return Vec::new();
         }
         let deferred =
             self.deferred.letters().iter().map(|&(to, from, (_, slot))| (to, from, slot));
-        let paused = self.places.iter().flat_map(|place| &place.late).map(|(_, due)| *due);
+        let paused = self.nodes.iter().flat_map(|place| &place.late).map(|(_, due)| *due);
         let arriving = paused.chain(self.agenda.all()).filter_map(|due| match due {
             Due::Arrive { to, from, slot, .. } => Some((to, from, slot)),
             _ => None,
@@ -213,16 +216,16 @@ impl Run<'_> {
         if self.outcome.violation.is_none() && self.scenario.has_invariant_on("settles") {
             // From here on there are no faults.
             self.settling = true;
-            self.judge(Since::Anything);
+            self.check_invariants(Since::Anything);
         } else if self.outcome.violation.is_none() && self.scenario.has_invariant_on("recovers") {
             self.outcome.asked_to_settle += 1;
-            self.judge(Since::Anything);
+            self.check_invariants(Since::Anything);
         }
         self.check_recovery(false);
         for client in 0..self.asked.len() {
             self.think(ClientId(client as u8));
         }
-        if let Some(progress) = self.said.reached.get_mut(self.scenario.goals.len()) {
+        if let Some(progress) = self.output.reached.get_mut(self.scenario.goals.len()) {
             *progress = false;
         }
     }

@@ -31,7 +31,7 @@ pub struct Measures {
     pub sent: u64,
     /// The latency of answered requests, including time in the client's queue.
     pub latency: Histogram,
-    /// Slices of the stormy phase, from its beginning.
+    /// Slices of the fault phase, from its beginning.
     pub stormy: Vec<Slice>,
     /// Slices of the healed phase, from its beginning.
     pub healed: Vec<Slice>,

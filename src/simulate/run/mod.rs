@@ -14,11 +14,11 @@
 
 pub(crate) mod agenda;
 pub(crate) mod alarms;
+pub(crate) mod byzantine;
 pub(crate) mod clients;
 pub(crate) mod clock;
 pub(crate) mod faults;
 pub(crate) mod histogram;
-pub(crate) mod lies;
 pub(crate) mod measured;
 pub(crate) mod measures;
 pub(crate) mod network;
@@ -39,12 +39,12 @@ use crate::scenario::invariant::Violation;
 use crate::simulate::plan::Plan;
 use crate::simulate::run::agenda::{Agenda, Delivery, Due};
 use crate::simulate::run::alarms::{Alarms, Ring};
-use crate::simulate::run::clients::Asking;
+use crate::simulate::run::clients::ClientCursor;
 use crate::simulate::run::clock::Clock;
 use crate::simulate::run::measures::{Gauge, Measures};
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::sessions::Sessions;
-use crate::simulate::run::wires::Roads;
+use crate::simulate::run::wires::RunNetwork;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{
     Cluster, ClusterEvent, Clusters, Journal, Listener, RecordLevel, Since, StepOutput, StepResult,
@@ -91,12 +91,12 @@ pub(in crate::simulate) struct Run<'a> {
     /// If set, the only invariant that is checked.
     only: Option<&'a str>,
     /// Whether anything in the scenario reads the messages in flight.
-    pub(in crate::simulate) keeps_mail: bool,
+    pub(in crate::simulate) tracks_in_flight: bool,
     /// Whether the scenario has an [`Invariant::quiet`](crate::Invariant::quiet).
     checks_quiet: bool,
     /// The output of the last step.
-    pub(in crate::simulate) said: StepOutput,
-    pub(in crate::simulate) places: Vec<RunNode>,
+    pub(in crate::simulate) output: StepOutput,
+    pub(in crate::simulate) nodes: Vec<RunNode>,
     /// The number of live nodes with messages in flight to them.
     pub(in crate::simulate) awaiting: usize,
     pub(in crate::simulate) stream: Draws,
@@ -113,16 +113,16 @@ pub(in crate::simulate) struct Run<'a> {
     pub(in crate::simulate) active: Vec<bool>,
     /// The number of active faults that cut each link, indexed by `Run::link`.
     pub(in crate::simulate) cuts: Vec<u16>,
-    pub(in crate::simulate) roads: Roads<'a>,
-    pub(in crate::simulate) asked: Vec<Asking>,
+    pub(in crate::simulate) network: RunNetwork<'a>,
+    pub(in crate::simulate) asked: Vec<ClientCursor>,
     /// The nodes that would accept the current request.
-    pub(in crate::simulate) takers: Vec<NodeId>,
+    pub(in crate::simulate) acceptors: Vec<NodeId>,
     pub(in crate::simulate) gauge: Gauge,
     /// The client sessions, unless the workload is plain.
     pub(in crate::simulate) sessions: Option<Sessions>,
     /// The probability in parts per million that a forged message is delivered, if there are
     /// Byzantine nodes.
-    pub(in crate::simulate) eagerness: Option<u32>,
+    pub(in crate::simulate) forgery_rate: Option<u32>,
     pub(in crate::simulate) outcome: Outcome,
 }
 
@@ -174,14 +174,14 @@ impl<'a> Run<'a> {
             cluster,
             plan,
             only,
-            keeps_mail: scenario.looks_at_mail(),
+            tracks_in_flight: scenario.looks_at_mail(),
             checks_quiet: scenario.has_invariant_on("quiet"),
-            said: StepOutput {
+            output: StepOutput {
                 reached: vec![false; scenario.goals.len() + usize::from(storm.progress.is_some())],
                 counts: vec![0; storm.counts.len()],
                 ..StepOutput::default()
             },
-            places: scenario.node_ids().map(place).collect(),
+            nodes: scenario.node_ids().map(place).collect(),
             awaiting: 0,
             stream: Draws::of(stream(streams.0, streams.1, Purpose::Run)),
             now: 0,
@@ -192,12 +192,12 @@ impl<'a> Run<'a> {
             last_arrival: BTreeMap::new(),
             active: vec![false; plan.faults.len()],
             cuts: vec![0; nodes * nodes],
-            roads: Roads::new(plan, nodes),
-            asked: vec![Asking::default(); clients],
-            takers: Vec::new(),
+            network: RunNetwork::new(plan, nodes),
+            asked: vec![ClientCursor::default(); clients],
+            acceptors: Vec::new(),
             gauge: Gauge::new(storm, clients),
             sessions,
-            eagerness: None,
+            forgery_rate: None,
             outcome: Outcome {
                 violation: None,
                 tally: Tally::default(),
@@ -221,16 +221,16 @@ impl<'a> Run<'a> {
     fn go(mut self) -> Outcome {
         // Catch panics once per run, so that steps do not pay for it.
         if let Err(Panicked(sentence)) = caught(|| self.run()) {
-            self.outcome.violation = Some(self.cluster.panicked(&sentence, &mut self.said));
+            self.outcome.violation = Some(self.cluster.panicked(&sentence, &mut self.output));
             self.count_lost();
             self.outcome.cut_short = self.outcome.tally.steps >= self.scenario.storm.steps;
         }
-        self.outcome.at_boundary = self.said.outside && self.outcome.violation.is_none();
+        self.outcome.at_boundary = self.output.outside && self.outcome.violation.is_none();
         self.outcome.lasted = Span::micros(self.now);
         self.outcome.measures = self.gauge.ends(self.now);
-        self.outcome.measures.counts = self.said.counts;
+        self.outcome.measures.counts = self.output.counts;
         self.outcome.unmoved = self.cluster.unmoved().to_vec();
-        self.outcome.goals = self.said.reached[..self.scenario.goals.len()].to_vec();
+        self.outcome.goals = self.output.reached[..self.scenario.goals.len()].to_vec();
         self.outcome
     }
 
@@ -239,15 +239,15 @@ impl<'a> Run<'a> {
         let storm = &self.scenario.storm;
         let healed = if storm.progress.is_some() { storm.healed } else { Span::ZERO };
         let end = (self.plan.stormy + healed).as_micros();
-        while self.outcome.violation.is_none() && !self.said.outside && !self.progressed() {
+        while self.outcome.violation.is_none() && !self.output.outside && !self.progressed() {
             let Some((at, number, due)) = self.agenda.pop(end) else {
                 self.now = end;
-                self.judge_progress(healed);
+                self.check_progress(healed);
                 break;
             };
             interrupt::poll();
             self.now = at;
-            self.come(number, due);
+            self.dispatch(number, due);
             if self.outcome.tally.steps >= self.scenario.storm.steps {
                 self.outcome.cut_short = true;
                 break;
@@ -257,19 +257,19 @@ impl<'a> Run<'a> {
 
     /// Starts every node, and schedules the faults and the clients.
     fn begin(&mut self) {
-        self.draw_liars();
-        let mut said = Vec::new();
+        self.sample_forgery_rate();
+        let mut output = Vec::new();
         for me in self.scenario.node_ids() {
-            self.cluster.start(me, &mut self.said);
-            let timers = std::mem::take(&mut self.said.timers);
-            said.push((me, timers, std::mem::take(&mut self.said.sends)));
+            self.cluster.start(me, &mut self.output);
+            let timers = std::mem::take(&mut self.output.timers);
+            output.push((me, timers, std::mem::take(&mut self.output.sends)));
         }
-        for (me, timers, _) in &mut said {
-            self.said.timers = std::mem::take(timers);
+        for (me, timers, _) in &mut output {
+            self.output.timers = std::mem::take(timers);
             self.set_timers(*me);
         }
-        for (from, _, sends) in said {
-            self.said.sends = sends;
+        for (from, _, sends) in output {
+            self.output.sends = sends;
             self.send_all(from);
         }
         for (index, timed) in (0..).zip(&self.plan.faults) {
@@ -284,17 +284,17 @@ impl<'a> Run<'a> {
         for client in 0..self.asked.len() {
             self.think(ClientId(client as u8));
         }
-        self.judge(Since::Anything);
+        self.check_invariants(Since::Anything);
     }
 
     /// Whether the progress goal was reached in the healed phase.
     fn progressed(&self) -> bool {
-        !self.stormy && self.said.reached.get(self.scenario.goals.len()) == Some(&true)
+        !self.stormy && self.output.reached.get(self.scenario.goals.len()) == Some(&true)
     }
 
     /// Checks the progress goal when time is up. Goals are evaluated only on steps, so a goal on
     /// node states that has held since the fault phase must be evaluated here.
-    fn judge_progress(&mut self, healed: Span) {
+    fn check_progress(&mut self, healed: Span) {
         let sought = |name: &str| self.only.is_none_or(|only| only == name);
         if let Some(progress) = &self.scenario.storm.progress
             && sought(progress.name)
@@ -308,9 +308,9 @@ impl<'a> Run<'a> {
 
     /// Processes an event from the queue.
     #[inline]
-    fn come(&mut self, number: u64, due: Due) {
+    fn dispatch(&mut self, number: u64, due: Due) {
         if let Due::Fire { node, timer } = due {
-            match self.places[node.index()].alarms.ring(timer, number) {
+            match self.nodes[node.index()].alarms.ring(timer, number) {
                 Ring::Stale => return,
                 Ring::PutOff(at, set) => return self.agenda.put_as(at, set, due),
                 Ring::Due => {}
@@ -323,14 +323,14 @@ impl<'a> Run<'a> {
     pub(in crate::simulate) fn happen(&mut self, number: u64, due: Due) {
         match due {
             Due::Arrive { to, .. } | Due::Fire { node: to, .. }
-                if self.places[to.index()].paused > 0 =>
+                if self.nodes[to.index()].paused > 0 =>
             {
-                self.places[to.index()].late.push((number, due));
+                self.nodes[to.index()].late.push((number, due));
             }
             Due::Arrive { to, from, delivery, slot } => self.arrive(to, from, delivery, slot),
             Due::Fire { node, timer } => self.fire(node, timer, number),
             Due::Ask(client) => {
-                if self.asked[usize::from(client.0)].thought == number {
+                if self.asked[usize::from(client.0)].scheduled == number {
                     self.ask(client);
                 }
             }
@@ -341,14 +341,14 @@ impl<'a> Run<'a> {
     }
 
     fn fire(&mut self, node: NodeId, timer: u32, set: u64) {
-        if !self.places[node.index()].alarms.is_set(timer, set) {
+        if !self.nodes[node.index()].alarms.is_set(timer, set) {
             return;
         }
-        if self.keeps_mail && self.cluster.holds_back(node, timer) {
+        if self.tracks_in_flight && self.cluster.holds_back(node, timer) {
             // A timing assumption holds the timer back while a message is in flight. Retry soon.
             return self.set_alarm(node, timer, self.now + 1_000);
         }
-        self.places[node.index()].alarms.cancel(timer);
+        self.nodes[node.index()].alarms.cancel(timer);
         self.step(node, ClusterEvent::Timeout(timer));
     }
 
@@ -357,7 +357,7 @@ impl<'a> Run<'a> {
     pub(in crate::simulate) fn step(&mut self, me: NodeId, what: ClusterEvent) {
         self.take_step(me, what);
         if !self.deferred.is_empty() {
-            self.look_again(me);
+            self.deliver_deferred(me);
         }
     }
 
@@ -366,30 +366,30 @@ impl<'a> Run<'a> {
         let digest = self.outcome.digest;
         self.outcome.tally.steps += 1;
         self.digest(me, what);
-        let clock = self.places[me.index()].clock.as_ref();
+        let clock = self.nodes[me.index()].clock.as_ref();
         let clock = clock.map(|clock| clock.read(self.now, self.cluster.clock(me).unwrap_or(0)));
         // Invariants on messages in flight are checked after this step's messages are sent.
-        let judges_at_once = !self.keeps_mail && !self.settling && self.deferred.is_empty();
+        let judges_at_once = !self.tracks_in_flight && !self.settling && self.deferred.is_empty();
         let is_quiet = judges_at_once.then_some(self.awaiting == 0);
-        self.said.now = self.now;
-        let held = self.cluster.step(me, what, clock, is_quiet, &mut self.said);
+        self.output.now = self.now;
+        let held = self.cluster.step(me, what, clock, is_quiet, &mut self.output);
         if held == StepResult::Deferred {
             return self.defer(me, what, digest);
         }
-        if !self.said.answers.is_empty() {
+        if !self.output.answers.is_empty() {
             self.note_answers();
         }
-        if !self.said.timers.is_empty() {
+        if !self.output.timers.is_empty() {
             self.set_timers(me);
         }
-        if !self.said.sends.is_empty() {
+        if !self.output.sends.is_empty() {
             self.send_all(me);
         }
-        if !self.said.marks.is_empty() {
+        if !self.output.marks.is_empty() {
             self.note_marks();
         }
         if !judges_at_once {
-            return self.judge(Since::Step(me));
+            return self.check_invariants(Since::Step(me));
         }
         self.note_quiet(self.awaiting == 0);
         if held == StepResult::No {
@@ -407,11 +407,11 @@ impl<'a> Run<'a> {
             self.deferred.put(me, from, (Delivery::Arrives, slot));
         }
         // It may have been the last message in flight.
-        self.judge(Since::Mail);
+        self.check_invariants(Since::Mail);
     }
 
     fn note_marks(&mut self) {
-        for mark in self.said.marks.drain(..) {
+        for mark in self.output.marks.drain(..) {
             *self.outcome.marks.entry(mark).or_default() += 1;
         }
     }
@@ -419,35 +419,35 @@ impl<'a> Run<'a> {
     /// Sends the messages that the handler produced.
     #[inline(always)]
     fn send_all(&mut self, me: NodeId) {
-        self.gauge.seen.sent += self.said.sends.len() as u64;
-        for at in 0..self.said.sends.len() {
-            let (to, slot) = self.said.sends[at];
+        self.gauge.seen.sent += self.output.sends.len() as u64;
+        for at in 0..self.output.sends.len() {
+            let (to, slot) = self.output.sends[at];
             self.send(me, to, slot);
         }
-        self.said.sends.clear();
+        self.output.sends.clear();
     }
 
     /// Schedules or cancels the timers that the handler changed.
     fn set_timers(&mut self, me: NodeId) {
-        for at in 0..self.said.timers.len() {
-            let (timer, delay) = self.said.timers[at];
+        for at in 0..self.output.timers.len() {
+            let (timer, delay) = self.output.timers[at];
             match delay {
-                None => self.places[me.index()].alarms.cancel(timer),
-                Some(_) if self.eagerness.is_some() && self.cluster.is_lie(me, timer) => {
-                    self.draw_lie(me, timer);
+                None => self.nodes[me.index()].alarms.cancel(timer),
+                Some(_) if self.forgery_rate.is_some() && self.cluster.is_lie(me, timer) => {
+                    self.schedule_forgery(me, timer);
                 }
                 Some(delay) => {
                     let (least, most) = (delay.least.as_micros(), delay.most.as_micros());
                     let runs = self.stream.between(least, most);
-                    let clock = self.places[me.index()].clock.as_ref();
+                    let clock = self.nodes[me.index()].clock.as_ref();
                     let runs = clock.map_or(runs, |clock| clock.virtual_span(runs, self.now));
                     self.set_alarm(me, timer, self.now + runs);
                 }
             }
         }
-        self.said.timers.clear();
-        if std::mem::take(&mut self.said.crowded) {
-            let alarms = &self.places[me.index()].alarms;
+        self.output.timers.clear();
+        if std::mem::take(&mut self.output.crowded) {
+            let alarms = &self.nodes[me.index()].alarms;
             self.cluster.forget(me, &|timer| !alarms.is_known(timer));
         }
     }
@@ -455,7 +455,7 @@ impl<'a> Run<'a> {
     #[inline(always)]
     fn set_alarm(&mut self, node: NodeId, timer: u32, at: u64) {
         let number = self.agenda.take_number();
-        if self.places[node.index()].alarms.set(timer, at, number) {
+        if self.nodes[node.index()].alarms.set(timer, at, number) {
             self.agenda.put_as(at, number, Due::Fire { node, timer });
         }
     }
@@ -463,21 +463,22 @@ impl<'a> Run<'a> {
     #[inline]
     fn note_quiet(&mut self, quiet: bool) {
         if quiet {
-            // The invariant is skipped while a node works, so such a state must not count as checked.
+            // The invariant is skipped while a node works, so such a state must not count as
+            // checked.
             self.outcome.quiet += u64::from(!(self.checks_quiet && self.cluster.is_working()));
             self.outcome.came_to_rest |= self.outcome.tally.delivered > 0;
         }
     }
 
     /// Checks the invariants and records the goals reached after a change.
-    pub(in crate::simulate) fn judge(&mut self, since: Since) {
+    pub(in crate::simulate) fn check_invariants(&mut self, since: Since) {
         let quiet = self.awaiting == 0 && !self.can_deliver_deferred();
         let settling =
             self.settling && (quiet && self.deferred.is_empty() || self.scenario.loses_freely());
         self.settling &= !settling;
         self.outcome.asked_to_settle += u64::from(settling);
         self.note_quiet(quiet);
-        if self.cluster.look(since, quiet, settling, &mut self.said) == StepResult::No {
+        if self.cluster.look(since, quiet, settling, &mut self.output) == StepResult::No {
             self.outcome.violation = self.cluster.violation();
         }
     }

@@ -17,9 +17,9 @@ impl Run<'_> {
     /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
     pub(in crate::simulate) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
-        let Trip { delivery, takes, double } = match self.roads.wires.is_some() {
-            true => self.trip_by_wire(from, to),
-            false => self.straight_trip(from, to),
+        let Trip { delivery, takes, double } = match self.network.wires.is_some() {
+            true => self.routed_trip(from, to),
+            false => self.direct_trip(from, to),
         };
         self.travel(from, to, slot, delivery, takes);
         if let Some(takes) = double {
@@ -31,27 +31,27 @@ impl Run<'_> {
 
     /// Samples the delivery and latency of a message when the plan has no topology.
     #[inline(always)]
-    fn straight_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
+    fn direct_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let plan = self.plan;
         let cut = self.cuts[self.link(from, to)] > 0;
         let delivery = match cut {
             true => Delivery::Cut,
-            false if self.happens_to_mail(plan.loss) => Delivery::Lost,
+            false if self.has_network_fault(plan.loss) => Delivery::Lost,
             false => Delivery::Arrives,
         };
-        let twice = self.happens_to_mail(plan.duplication) && self.can_double(delivery);
+        let twice = self.has_network_fault(plan.duplication) && self.can_duplicate(delivery);
         let takes = self.travel_time(from, to);
         Trip { delivery, takes, double: twice.then(|| self.travel_time(from, to)) }
     }
 
     /// Returns whether a message with this delivery may be duplicated.
-    pub(in crate::simulate) fn can_double(&self, delivery: Delivery) -> bool {
+    pub(in crate::simulate) fn can_duplicate(&self, delivery: Delivery) -> bool {
         delivery == Delivery::Arrives && self.scenario.links != Links::Fifo
     }
 
     /// Returns true with a probability of `millionths` during the fault phase, and false after it.
     #[inline]
-    fn happens_to_mail(&mut self, millionths: u32) -> bool {
+    fn has_network_fault(&mut self, millionths: u32) -> bool {
         if self.stormy && millionths == 0 {
             self.stream.skip();
             return false;
@@ -61,12 +61,12 @@ impl Run<'_> {
 
     #[inline(always)]
     fn travel(&mut self, from: NodeId, to: NodeId, slot: u32, delivery: Delivery, takes: u64) {
-        let place = &mut self.places[to.index()];
+        let place = &mut self.nodes[to.index()];
         place.waiting += 1;
         if place.waiting == 1 && place.up {
             self.awaiting += 1;
         }
-        if self.keeps_mail {
+        if self.tracks_in_flight {
             self.cluster.post(to, from, slot);
         }
         let mut at = self.now + takes;
@@ -86,32 +86,32 @@ impl Run<'_> {
         delivery: Delivery,
         slot: u32,
     ) {
-        let place = &mut self.places[to.index()];
+        let place = &mut self.nodes[to.index()];
         place.waiting -= 1;
         if place.waiting == 0 && place.up {
             self.awaiting -= 1;
         }
         if !self.deferred.is_empty() {
-            return self.arrive_behind(to, from, delivery, slot);
+            return self.arrive_while_deferred(to, from, delivery, slot);
         }
-        self.meet(to, from, delivery, slot);
+        self.deliver_or_drop(to, from, delivery, slot);
     }
 
     /// Handles an arrival while some messages are deferred.
     #[cold]
-    fn arrive_behind(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
-        if self.places[to.index()].up && self.deferred.hold_back(to, from) {
+    fn arrive_while_deferred(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
+        if self.nodes[to.index()].up && self.deferred.hold_back(to, from) {
             self.deferred.put(to, from, (delivery, slot));
-            return self.judge(Since::Mail);
+            return self.check_invariants(Since::Mail);
         }
-        self.meet(to, from, delivery, slot);
-        self.look_again(to);
+        self.deliver_or_drop(to, from, delivery, slot);
+        self.deliver_deferred(to);
     }
 
     /// Returns whether a live node would now accept a message that it deferred.
     pub(in crate::simulate) fn can_deliver_deferred(&self) -> bool {
         let taken = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
-            self.places[to.index()].up
+            self.nodes[to.index()].up
                 && (*delivery != Delivery::Arrives || self.cluster.takes(to, from, *slot))
         };
         self.deferred.first(taken).is_some()
@@ -127,23 +127,23 @@ impl Run<'_> {
     /// Delivers, in order, the deferred messages that `me` now accepts. A crashed node loses all of
     /// them.
     #[cold]
-    pub(in crate::simulate) fn look_again(&mut self, me: NodeId) {
+    pub(in crate::simulate) fn deliver_deferred(&mut self, me: NodeId) {
         while self.outcome.violation.is_none() {
-            let next = match self.places[me.index()].up {
+            let next = match self.nodes[me.index()].up {
                 true => self.first_not_deferred(me),
                 false => self.deferred.first(|to, _, _| to == me),
             };
             let Some(place) = next else { return };
             let (_, from, (delivery, slot)) = self.deferred.take(place);
-            self.meet(me, from, delivery, slot);
+            self.deliver_or_drop(me, from, delivery, slot);
         }
     }
 
     /// Delivers a message, or drops it if it is lost or its receiver is down.
     #[inline(always)]
-    fn meet(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
+    fn deliver_or_drop(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
         match delivery {
-            Delivery::Arrives if self.places[to.index()].up => {
+            Delivery::Arrives if self.nodes[to.index()].up => {
                 self.outcome.tally.delivered += 1;
                 self.take_step(to, ClusterEvent::Message { from, slot });
             }
@@ -154,7 +154,7 @@ impl Run<'_> {
                 *count += 1;
                 tally.steps += 1;
                 self.cluster.lose(to, from, slot);
-                self.judge(Since::Mail);
+                self.check_invariants(Since::Mail);
             }
         }
     }

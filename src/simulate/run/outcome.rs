@@ -30,8 +30,8 @@ pub struct Outcome {
     /// How often convergence was checked: once, or never if the system was not quiescent after
     /// faults stopped.
     pub asked_to_settle: u64,
-    /// Whether the schedules that were sampled for a `recovers` invariant reached their limit without an
-    /// answer.
+    /// Whether the schedules that were sampled for a `recovers` invariant reached their limit
+    /// without an answer.
     pub recovery_undecided: bool,
     /// Whether the run was truncated at the step limit.
     pub cut_short: bool,

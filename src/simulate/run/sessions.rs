@@ -37,7 +37,7 @@ struct Session {
     /// The number of its request, from 0.
     number: u32,
     /// Its request, if it has one.
-    wish: Option<Wish>,
+    request: Option<OpenRequest>,
     /// The arrival time of the request that it is about to send, in an open loop.
     arrived: Option<u64>,
     /// The number of requests that it has given up.
@@ -50,7 +50,7 @@ struct Session {
 
 /// An outstanding request.
 #[derive(Clone, Copy)]
-struct Wish {
+struct OpenRequest {
     operation: &'static str,
     key: u32,
     /// The number of attempts.
@@ -105,30 +105,30 @@ impl Sessions {
     }
 
     /// Gives a session a random request.
-    fn wish(&mut self, session: usize, operations: Option<&Operations<AnyProtocol>>) {
+    fn request(&mut self, session: usize, operations: Option<&Operations<AnyProtocol>>) {
         let (mut operation, mut key) = ("", 0);
         if let Some(operations) = operations {
-            key = self.keys.draw(&mut self.stream) as u32;
-            let drawn = self.mix.draw(&mut self.stream);
+            key = self.keys.sample(&mut self.stream) as u32;
+            let drawn = self.mix.sample(&mut self.stream);
             operation = operations.names.get(drawn).copied().unwrap_or("");
         }
-        let wish = Wish { operation, key, tries: 0, taken: None };
+        let request = OpenRequest { operation, key, tries: 0, taken: None };
         let session = &mut self.sessions[session];
-        (session.wish, session.busy) = (Some(wish), true);
+        (session.request, session.busy) = (Some(request), true);
     }
 }
 
 impl Session {
     /// Ends the current request, whether answered or given up.
-    fn leaves(&mut self) -> Option<Wish> {
+    fn leaves(&mut self) -> Option<OpenRequest> {
         self.number += 1;
-        self.wish.take()
+        self.request.take()
     }
 }
 
 impl Run<'_> {
     fn sessions(&mut self) -> &mut Sessions {
-        self.sessions.as_mut().expect("asked only where there are any")
+        self.sessions.as_mut().expect("the workload has sessions")
     }
 
     /// Schedules an idle client or an arrival queue, at the start of the run and when faults stop.
@@ -136,7 +136,7 @@ impl Run<'_> {
         let closed = self.plan.workload.arrivals.is_none();
         if self.sessions().line(who).is_some() {
             self.await_arrival(who);
-        } else if closed && self.sessions().sessions[usize::from(who.0)].wish.is_none() {
+        } else if closed && self.sessions().sessions[usize::from(who.0)].request.is_none() {
             self.rest(who);
         }
     }
@@ -185,15 +185,15 @@ impl Run<'_> {
             return self.is_free(session);
         }
         let operations = self.scenario.storm.operations.as_ref();
-        if self.sessions().sessions[session].wish.is_none() {
-            self.sessions().wish(session, operations);
+        if self.sessions().sessions[session].request.is_none() {
+            self.sessions().request(session, operations);
         }
         self.try_in_session(who);
     }
 
     /// Gives the next queued request to a session, if it is free.
     fn take_next(&mut self, session: usize) {
-        let sessions = self.sessions.as_mut().expect("asked only where there are any");
+        let sessions = self.sessions.as_mut().expect("the workload has sessions");
         let line = sessions.line_of(session);
         let own = &mut sessions.sessions[session];
         if own.busy || own.done || sessions.lines[line].is_empty() {
@@ -209,9 +209,9 @@ impl Run<'_> {
     /// left without a request.
     fn gives_up(&mut self, session: usize) -> bool {
         let (now, workload) = (self.now, &self.plan.workload);
-        let sessions = self.sessions.as_mut().expect("asked only where there are any");
+        let sessions = self.sessions.as_mut().expect("the workload has sessions");
         let own = &mut sessions.sessions[session];
-        let Some(Wish { taken: Some(since), .. }) = own.wish else { return false };
+        let Some(OpenRequest { taken: Some(since), .. }) = own.request else { return false };
         if own.given_up >= workload.gives_up {
             return false;
         }
@@ -221,8 +221,8 @@ impl Run<'_> {
                 own.given_up += 1;
                 self.gauge.gives_up(ClientId(session as u8), now);
                 // Retry the same operation under a new number.
-                let again = own.leaves().map(|wish| Wish { taken: None, ..wish });
-                own.wish = again;
+                let again = own.leaves().map(|request| OpenRequest { taken: None, ..request });
+                own.request = again;
                 return false;
             }
             (_, Some(_)) => false,
@@ -239,19 +239,19 @@ impl Run<'_> {
     /// Sends a session's request and schedules the retry.
     fn try_in_session(&mut self, who: ClientId) {
         let session = usize::from(who.0);
-        if !self.wished(who) {
+        if !self.build_request(who) {
             let own = &mut self.sessions().sessions[session];
-            (own.wish, own.done) = (None, true);
+            (own.request, own.done) = (None, true);
             return;
         }
         let now = self.now;
         let wanted = self.sessions().sessions[session].arrived.take().unwrap_or(now);
         self.gauge.asks_late(who, wanted, now);
-        let node = self.taker();
+        let node = self.pick_acceptor();
         let own = &mut self.sessions().sessions[session];
-        if let Some(wish) = &mut own.wish {
-            wish.tries += 1;
-            wish.taken = wish.taken.or(node.map(|_| now));
+        if let Some(request) = &mut own.request {
+            request.tries += 1;
+            request.taken = request.taken.or(node.map(|_| now));
         }
         let next = self.next_try(session);
         self.schedule(who, next);
@@ -264,25 +264,25 @@ impl Run<'_> {
 
     /// Builds the session's request and finds the nodes that accept it. Returns false if the client
     /// has no more requests.
-    fn wished(&mut self, client: ClientId) -> bool {
-        let Session { number, wish, .. } = self.sessions().sessions[usize::from(client.0)];
-        let Some(Wish { operation, key, .. }) = wish else { return false };
+    fn build_request(&mut self, client: ClientId) -> bool {
+        let Session { number, request, .. } = self.sessions().sessions[usize::from(client.0)];
+        let Some(OpenRequest { operation, key, .. }) = request else { return false };
         let asked = Asked { client, number, operation, key };
-        self.cluster.ask(AnyRequest::Drawn(asked), &mut self.takers)
+        self.cluster.ask(AnyRequest::Drawn(asked), &mut self.acceptors)
     }
 
     /// Returns when the session retries or gives up, whichever is first.
     fn next_try(&mut self, session: usize) -> u64 {
         let (now, workload) = (self.now, &self.plan.workload);
         let own = &self.sessions().sessions[session];
-        let wish = own.wish.expect("it has just tried");
+        let request = own.request.expect("it has just tried");
         let forgets = own.given_up < workload.gives_up;
-        let until = wish.taken.filter(|_| forgets).zip(workload.waits);
+        let until = request.taken.filter(|_| forgets).zip(workload.waits);
         let until = until.map(|(since, waits)| (since + waits.as_micros()).max(now + 1));
         let again = match (workload.retries, until) {
             (Some(Retries::Never), Some(until)) => return until,
             (Some(Retries::Same(spacing) | Retries::Anew(spacing)), _) => {
-                now + spacing.after(wish.tries).as_micros()
+                now + spacing.after(request.tries).as_micros()
             }
             (Some(Retries::Never) | None, _) => now + self.drawn(workload.think),
         };
@@ -303,14 +303,14 @@ impl Run<'_> {
     fn is_free(&mut self, session: usize) {
         self.sessions().sessions[session].busy = false;
         // Cancel the pending retry.
-        self.asked[session].thought = 0;
+        self.asked[session].scheduled = 0;
         self.take_next(session);
     }
 
     /// Advances a session whose request was just answered.
     pub(in crate::simulate) fn note_answer_in_session(&mut self, client: ClientId, number: u32) {
         let own = self.sessions().sessions.get(usize::from(client.0));
-        if own.is_some_and(|own| own.number == number && own.wish.is_some()) {
+        if own.is_some_and(|own| own.number == number && own.request.is_some()) {
             self.gauge.answers(client, self.now);
             self.is_done(usize::from(client.0));
         }

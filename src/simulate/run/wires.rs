@@ -11,17 +11,17 @@ use crate::simulate::run::Run;
 use crate::simulate::run::agenda::Delivery;
 
 /// The state that determines message delays in a run.
-pub(in crate::simulate) struct Roads<'a> {
+pub(in crate::simulate) struct RunNetwork<'a> {
     /// The links of the plan's network, if it has one.
     pub(in crate::simulate) wires: Option<Wires<'a>>,
     /// How many faults that slow messages are active.
     pub(in crate::simulate) slow: u32,
 }
 
-impl<'a> Roads<'a> {
-    pub(in crate::simulate) fn new(plan: &'a Plan, nodes: usize) -> Roads<'a> {
+impl<'a> RunNetwork<'a> {
+    pub(in crate::simulate) fn new(plan: &'a Plan, nodes: usize) -> RunNetwork<'a> {
         let wires = plan.network.as_ref().map(|network| Wires::new(network, nodes));
-        Roads { wires, slow: 0 }
+        RunNetwork { wires, slow: 0 }
     }
 }
 
@@ -29,7 +29,7 @@ impl<'a> Roads<'a> {
 pub(in crate::simulate) struct Wires<'a> {
     nodes: usize,
     /// The next hop, indexed by current node and destination.
-    ways: Vec<Vec<NodeId>>,
+    next_hops: Vec<Vec<NodeId>>,
     /// The links, indexed by `from * nodes + to`.
     wires: Vec<Option<Wire<'a>>>,
 }
@@ -55,7 +55,7 @@ pub(in crate::simulate) struct Trip {
 }
 
 /// The current phase and active faults.
-struct Weather<'a> {
+struct LinkConditions<'a> {
     now: u64,
     stormy: bool,
     nodes: usize,
@@ -67,7 +67,7 @@ struct Weather<'a> {
     slow: bool,
 }
 
-impl Weather<'_> {
+impl LinkConditions<'_> {
     fn faults(&self) -> impl Iterator<Item = &TimedFault> {
         self.faults.iter().zip(self.active).filter(|(_, active)| **active).map(|(timed, _)| timed)
     }
@@ -82,7 +82,7 @@ impl Weather<'_> {
     }
 
     /// Returns the factor that applies to every hop of a message from `from` to `to`.
-    fn slowness_of_way(&self, from: NodeId, to: NodeId) -> u64 {
+    fn slowness_of_route(&self, from: NodeId, to: NodeId) -> u64 {
         self.product(|fault| match fault {
             // This fault slows the node's own links, whatever the destination.
             Fault::SlowNode { .. } => 1,
@@ -108,45 +108,46 @@ impl<'a> Wires<'a> {
             let (link, on_top) = network.link(nodes, NodeId::at(from), NodeId::at(to))?;
             Some(Wire { link, on_top: on_top.as_micros(), free: 0, last: 0, burst: false })
         };
-        Wires { nodes, ways: network.ways(nodes), wires: pairs.map(wire).collect() }
+        Wires { nodes, next_hops: network.next_hops(nodes), wires: pairs.map(wire).collect() }
     }
 
     /// Routes a message hop by hop.
     fn carry(
         &mut self,
         (from, to): (NodeId, NodeId),
-        weather: &Weather<'_>,
+        conditions: &LinkConditions<'_>,
         stream: &mut impl Rng,
     ) -> Trip {
-        let (mut here, mut at) = (from, weather.now);
+        let (mut here, mut at) = (from, conditions.now);
         // A partition between the endpoints cuts every route.
-        let mut delivery = if weather.cuts(from, to) { Delivery::Cut } else { Delivery::Arrives };
+        let mut delivery =
+            if conditions.cuts(from, to) { Delivery::Cut } else { Delivery::Arrives };
         let mut double: Option<u64> = None;
-        let straight = self.ways[from.index()][to.index()] == to;
-        let whole = if straight { 1 } else { weather.slowness_of_way(from, to) };
+        let straight = self.next_hops[from.index()][to.index()] == to;
+        let whole = if straight { 1 } else { conditions.slowness_of_route(from, to) };
         while here != to {
-            let next = self.ways[here.index()][to.index()];
-            if weather.cuts(here, next) {
+            let next = self.next_hops[here.index()][to.index()];
+            if conditions.cuts(here, next) {
                 delivery = Delivery::Cut;
             }
-            let slowness = weather.slowness(here, next).saturating_mul(whole).min(MOST_SLOW);
+            let slowness = conditions.slowness(here, next).saturating_mul(whole).min(MOST_SLOW);
             let wire = self.wires[here.index() * self.nodes + next.index()].as_mut();
-            let wire = wire.expect("ways go along links");
+            let wire = wire.expect("routes follow links");
             let left = wire.leave(at);
             let arrives = wire.arrival(left, slowness, stream);
-            if weather.stormy && wire.loses(stream) && delivery == Delivery::Arrives {
+            if conditions.stormy && wire.loses(stream) && delivery == Delivery::Arrives {
                 delivery = Delivery::Lost;
             }
             double = double.map(|double| double + (arrives - at));
-            if weather.stormy && chance(stream, wire.link.duplication) && !wire.link.fifo {
+            if conditions.stormy && chance(stream, wire.link.duplication) && !wire.link.fifo {
                 let again = wire.arrival(left, slowness, stream);
                 double = double.or(Some(again));
             }
             (here, at) = (next, arrives);
         }
         // A message to oneself uses no link, but still takes a microsecond.
-        let takes = (at - weather.now).max(1);
-        Trip { delivery, takes, double: double.map(|double| double - weather.now) }
+        let takes = (at - conditions.now).max(1);
+        Trip { delivery, takes, double: double.map(|double| double - conditions.now) }
     }
 }
 
@@ -163,7 +164,7 @@ impl Wire<'_> {
 
     /// Samples the arrival time of a message that departs at `left`.
     fn arrival(&mut self, left: u64, slowness: u64, stream: &mut impl Rng) -> u64 {
-        let takes = self.link.latency.draw(stream).saturating_add(self.on_top).min(LONGEST);
+        let takes = self.link.latency.sample(stream).saturating_add(self.on_top).min(LONGEST);
         let mut at = left + slowed(takes, slowness);
         if self.link.fifo {
             at = at.max(self.last);
@@ -198,29 +199,29 @@ const LONGEST: u64 = 3_600_000_000_000;
 
 impl Run<'_> {
     /// Samples the delivery and latency of a message through the plan's network.
-    pub(in crate::simulate) fn trip_by_wire(&mut self, from: NodeId, to: NodeId) -> Trip {
-        let weather = Weather {
+    pub(in crate::simulate) fn routed_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
+        let conditions = LinkConditions {
             now: self.now,
             stormy: self.stormy,
             nodes: self.scenario.nodes,
             cuts: &self.cuts,
             faults: &self.plan.faults,
             active: &self.active,
-            slow: self.roads.slow > 0,
+            slow: self.network.slow > 0,
         };
-        let wires = self.roads.wires.as_mut().expect("asked only where there are any");
-        let trip = wires.carry((from, to), &weather, &mut self.stream);
-        Trip { double: trip.double.filter(|_| self.can_double(trip.delivery)), ..trip }
+        let wires = self.network.wires.as_mut().expect("the plan has a network");
+        let trip = wires.carry((from, to), &conditions, &mut self.stream);
+        Trip { double: trip.double.filter(|_| self.can_duplicate(trip.delivery)), ..trip }
     }
 
     /// Samples the latency of a message sent now, in microseconds.
     #[inline]
     pub(in crate::simulate) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
-        let drawn = self.plan.latency.draw(&mut self.stream);
-        if self.roads.slow == 0 {
+        let drawn = self.plan.latency.sample(&mut self.stream);
+        if self.network.slow == 0 {
             return drawn;
         }
-        let weather = Weather {
+        let conditions = LinkConditions {
             now: self.now,
             stormy: self.stormy,
             nodes: self.scenario.nodes,
@@ -229,6 +230,6 @@ impl Run<'_> {
             active: &self.active,
             slow: true,
         };
-        slowed(drawn, weather.slowness(from, to))
+        slowed(drawn, conditions.slowness(from, to))
     }
 }

@@ -7,7 +7,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::{GRACE, Observer};
 use crate::random::{Purpose, chance, stream};
 use crate::scenario::invariant::Violation;
-use crate::simulate::campaign::books::SoFar;
+use crate::simulate::campaign::books::CampaignTotals;
 use crate::simulate::campaign::choosing::Choosing;
 use crate::simulate::campaign::guide::corpus::{Corpus, Entry};
 use crate::simulate::campaign::guide::signal::Signal;
@@ -47,16 +47,16 @@ pub(in crate::simulate) fn simulate(
         failures: Vec::new(),
         interrupt: observer.interrupt(GRACE),
     };
-    let mut so_far = SoFar::none(scenario);
+    let mut totals = CampaignTotals::none(scenario);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
-    let stopped = so_far.make(ready, campaign, &mut by_rarity, &mut kinds, observer);
+    let stopped = totals.make(ready, campaign, &mut by_rarity, &mut kinds, observer);
     let ByRarity { corpus, mut guided, failures, .. } = by_rarity;
     guided.features = corpus.features();
-    if guided.grew.last().is_none_or(|(runs, _)| *runs < so_far.books.runs) {
-        guided.grew.push((so_far.books.runs, guided.features));
+    if guided.grew.last().is_none_or(|(runs, _)| *runs < totals.books.runs) {
+        guided.grew.push((totals.books.runs, guided.features));
     }
     guided.corpus = corpus.entries();
-    let simulation = so_far.close(scenario, campaign, failures, &kinds, stopped);
+    let simulation = totals.close(scenario, campaign, failures, &kinds, stopped);
     Simulation { guided: Some(guided), ..simulation }
 }
 
@@ -80,8 +80,8 @@ struct ByRarity<'a> {
 
 impl Choosing for ByRarity<'_> {
     type Source = Generation;
-    type Heard = Signal;
-    const KEEPS_BOOKS: bool = false;
+    type Observed = Signal;
+    const IS_RESUMABLE: bool = false;
 
     fn next(&mut self, _: u64, many: u64) -> Result<(Generation, u64, u64), String> {
         let mut runs: Vec<Made> =
@@ -89,7 +89,7 @@ impl Choosing for ByRarity<'_> {
         if runs.is_empty() {
             let numbers = self.next..self.next.saturating_add(many);
             if numbers.is_empty() {
-                return Err("there are no more numbers for runs".to_string());
+                return Err("the run numbers are exhausted".to_string());
             }
             self.next = numbers.end;
             runs =
@@ -177,13 +177,13 @@ fn choose(
     corpus: &mut Corpus,
     numbers: std::ops::Range<u64>,
 ) -> Vec<Made> {
-    let worths = corpus.worths();
+    let weights = corpus.weights();
     let one = |run: u64| {
         let draws = &mut stream(seed, run, Purpose::Guide);
         let blind = chance(draws, guidance.blind);
-        let kept = if blind { None } else { corpus.pick(draws, &worths) };
+        let kept = if blind { None } else { corpus.pick(draws, &weights) };
         let (plan, from) = match kept {
-            None => (storms.draw(&mut stream(seed, run, Purpose::Plan)), PlanOrigin::Blind),
+            None => (storms.sample(&mut stream(seed, run, Purpose::Plan)), PlanOrigin::Blind),
             Some(entry) => (again(draws, storms, &entry.plan), PlanOrigin::Kept),
         };
         Made { planned: Planned { seed, run, plan }, from }
@@ -195,7 +195,7 @@ fn choose(
 fn again(draws: &mut impl Rng, storms: &Storms, plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     if !chance(draws, SAME_FAULTS) {
-        plan.faults = storms.draw(draws).faults;
+        plan.faults = storms.sample(draws).faults;
         // Its fault phase may end before some of the new faults begin.
         plan.faults.retain(|timed| timed.at < plan.stormy);
         plan = storms.keeping(plan);

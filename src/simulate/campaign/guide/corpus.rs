@@ -11,7 +11,7 @@ use crate::protocol::Protocol;
 use crate::random::below;
 use crate::scenario::Scenario;
 use crate::simulate::plan::Plan;
-use crate::simulate::plan::fits::PlanError;
+use crate::simulate::plan::validate::PlanError;
 
 /// A corpus entry: a run that showed a rare feature.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,7 +28,7 @@ pub struct Entry {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum EntryError {
     /// The first line does not identify the run.
-    #[error("line 1: expected `# run 17 of seed 1`, which says what the run drew from")]
+    #[error("line 1: expected `# run 17 of seed 1`, which identifies the run")]
     NoRun,
     /// The plan is malformed, or invalid for the scenario.
     #[error("{0}")]
@@ -77,7 +77,7 @@ const EXAMPLES: usize = 16;
 const MOST: usize = 1 << 14;
 
 /// The maximum number of entries that are reported and saved.
-const TOLD: usize = 256;
+const REPORTED: usize = 256;
 
 /// The features seen so far, with example runs.
 #[derive(Default)]
@@ -104,7 +104,7 @@ struct Feature {
 
 impl Feature {
     /// Returns the sampling weight, which falls as the feature is shown or tried more often.
-    fn worth(&self, runs: u64) -> u64 {
+    fn weight(&self, runs: u64) -> u64 {
         match is_rare(self.shown, runs) && !self.examples.is_empty() {
             true => (1 << 20) / (self.shown + self.tried),
             false => 0,
@@ -142,25 +142,25 @@ impl Corpus {
     }
 
     /// Returns the features with a positive weight, and their weights.
-    pub(in crate::simulate) fn worths(&self) -> Vec<(u32, u64)> {
-        let worth = |(name, feature): (&u32, &Feature)| (*name, feature.worth(self.runs));
-        self.features.iter().map(worth).filter(|(_, worth)| *worth > 0).collect()
+    pub(in crate::simulate) fn weights(&self) -> Vec<(u32, u64)> {
+        let weight = |(name, feature): (&u32, &Feature)| (*name, feature.weight(self.runs));
+        self.features.iter().map(weight).filter(|(_, weight)| *weight > 0).collect()
     }
 
     /// Samples a feature by weight, then one of its examples. Returns `None` if there is none.
     pub(in crate::simulate) fn pick(
         &mut self,
         stream: &mut impl Rng,
-        worths: &[(u32, u64)],
+        weights: &[(u32, u64)],
     ) -> Option<Arc<Entry>> {
-        let all: u64 = worths.iter().map(|(_, worth)| worth).sum();
+        let all: u64 = weights.iter().map(|(_, weight)| weight).sum();
         if all == 0 {
             return None;
         }
         let mut drawn = below(stream, all);
-        let (name, _) = worths.iter().find(|(_, worth)| {
-            let here = drawn < *worth;
-            drawn = drawn.saturating_sub(*worth);
+        let (name, _) = weights.iter().find(|(_, weight)| {
+            let here = drawn < *weight;
+            drawn = drawn.saturating_sub(*weight);
             here
         })?;
         let feature = self.features.get_mut(name)?;
@@ -175,8 +175,10 @@ impl Corpus {
         let first = |feature: &Feature| Some((feature.shown, Arc::clone(feature.first.as_ref()?)));
         let mut firsts: Vec<(u64, Arc<Entry>)> = self.features.values().filter_map(first).collect();
         firsts.sort_by_key(|(shown, entry)| (*shown, Reverse((entry.seed, entry.run))));
-        let mut told = BTreeSet::new();
-        firsts.retain(|(_, entry)| told.len() < TOLD && told.insert((entry.seed, entry.run)));
+        let mut reported = BTreeSet::new();
+        firsts.retain(|(_, entry)| {
+            reported.len() < REPORTED && reported.insert((entry.seed, entry.run))
+        });
         firsts.sort_by_key(|(_, entry)| (entry.seed, entry.run));
         firsts.into_iter().map(|(_, entry)| Entry::clone(&entry)).collect()
     }
@@ -201,11 +203,11 @@ mod tests {
         }
         assert_eq!(corpus.features(), 2);
         assert_eq!(corpus.entries(), [entry(0), entry(60)], "the first of each");
-        assert_eq!(corpus.worths(), [(2, 1 << 20)], "all show the one, and one shows the other");
+        assert_eq!(corpus.weights(), [(2, 1 << 20)], "all show the one, and one shows the other");
         for run in 100..120 {
             corpus.note(|| entry(run), &[2]);
         }
-        assert_eq!((corpus.examples, corpus.worths()), (0, vec![]), "one in six is not rare");
+        assert_eq!((corpus.examples, corpus.weights()), (0, vec![]), "one in six is not rare");
     }
 
     #[test]
@@ -220,16 +222,16 @@ mod tests {
             corpus.note(|| entry(run), features);
         }
         let [often, once] = [(7, (1 << 20) / 10), (8, 1 << 20)];
-        assert_eq!(corpus.worths(), [often, once]);
+        assert_eq!(corpus.weights(), [often, once]);
         let draws = &mut stream(1, 1, Purpose::Guide);
-        let worths = corpus.worths();
+        let weights = corpus.weights();
         let picked: Vec<u64> = (0..1_000)
-            .map(|_| corpus.pick(draws, &worths).expect("something is kept").run)
+            .map(|_| corpus.pick(draws, &weights).expect("something is kept").run)
             .collect();
         let rarest = picked.iter().filter(|run| **run == 10).count();
         assert!((880..940).contains(&rarest), "ten in eleven, not {rarest}");
         assert!(picked.iter().any(|run| run % 100 == 5));
-        let later: Vec<u64> = corpus.worths().iter().map(|(_, worth)| *worth).collect();
+        let later: Vec<u64> = corpus.weights().iter().map(|(_, weight)| *weight).collect();
         assert!(later[1] < 2_000 && later[0] > later[1], "it was tried enough: {later:?}");
     }
 }

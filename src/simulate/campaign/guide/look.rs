@@ -32,7 +32,7 @@ impl ValueLook {
 
 /// Hashes integers (FNV-1a with a final mixing step).
 pub(in crate::simulate) fn mix(parts: &[u64]) -> u64 {
-    let step = |so_far: u64, part: &u64| (so_far ^ part).wrapping_mul(0x0100_0000_01b3);
+    let step = |totals: u64, part: &u64| (totals ^ part).wrapping_mul(0x0100_0000_01b3);
     let mixed = parts.iter().fold(0xcbf2_9ce4_8422_2325, step);
     (mixed ^ (mixed >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }

@@ -4,7 +4,7 @@
 //! An unguided campaign samples every plan afresh. A guided one derives most plans from earlier
 //! runs, favouring rare features, because plans that cause rare behaviour also tend to expose bugs.
 //!
-//! - `shape` abstracts values, and `signal` extracts a run's features.
+//! - `look` abstracts values, and `signal` extracts a run's features.
 //! - `corpus` keeps runs and picks the next to try, and `campaign` is the strategy.
 //!
 //! Features are hashes, but they only decide what is tried next. A failing run is repeated and

@@ -27,14 +27,14 @@ struct Past {
     /// The highest numbers seen so far for each kind of event.
     highest: Vec<(u64, [u64; NUMBERS])>,
     /// The hash of its last reaction.
-    deed: u64,
+    reaction: u64,
 }
 
 /// The kinds of feature.
 #[derive(Clone, Copy)]
 enum FeatureKind {
     /// A reaction: an event at a node and the node's output.
-    Deed = 1,
+    Reaction = 1,
     /// Two different consecutive reactions of one node.
     Pair,
     /// A goal that was reached.
@@ -113,15 +113,15 @@ impl Listener for Signal {
         let sends = spoken.sends();
         let kind = |at: usize| ValueLook::of(spoken.message(at)).kind;
         let (first, last) = if sends == 0 { (0, 0) } else { (kind(0), kind(sends - 1)) };
-        let mut deed = mix(&[self.event, first, last, sends.min(2) as u64]);
+        let mut reaction = mix(&[self.event, first, last, sends.min(2) as u64]);
         spoken.timers(&mut |timer, set| {
-            deed = mix(&[deed, ValueLook::of(timer).kind, u64::from(set)]);
+            reaction = mix(&[reaction, ValueLook::of(timer).kind, u64::from(set)]);
         });
-        spoken.events(&mut |event| deed = mix(&[deed, ValueLook::of(event).kind]));
-        self.see(FeatureKind::Deed, &[deed]);
-        let before = std::mem::replace(&mut self.nodes[me.index()].deed, deed);
-        if before != deed {
-            self.see(FeatureKind::Pair, &[before, deed]);
+        spoken.events(&mut |event| reaction = mix(&[reaction, ValueLook::of(event).kind]));
+        self.see(FeatureKind::Reaction, &[reaction]);
+        let before = std::mem::replace(&mut self.nodes[me.index()].reaction, reaction);
+        if before != reaction {
+            self.see(FeatureKind::Pair, &[before, reaction]);
         }
     }
 }

@@ -124,7 +124,7 @@ fn distribution(latency: &Latency) -> String {
     let mut draws = stream(1, 0, Purpose::Run);
     let mut many = [0_u32; 40];
     for _ in 0..100_000 {
-        let taken = (latency.draw(&mut draws) / 1_000) as usize;
+        let taken = (latency.sample(&mut draws) / 1_000) as usize;
         if let Some(many) = many.get_mut(taken) {
             *many += 1;
         }

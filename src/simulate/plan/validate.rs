@@ -52,82 +52,88 @@ impl Plan {
     /// - has a kind of fault that the scenario does not allow; or
     /// - leaves fewer nodes alive than the scenario requires.
     pub fn fits<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
-        match self.mistake().or_else(|| self.misfit(scenario)) {
+        match self.error().or_else(|| self.conflict(scenario)) {
             Some((_, why)) => Err(PlanError { line: None, why }),
             None => Ok(()),
         }
     }
 
     /// Returns the first error that does not depend on a scenario.
-    pub(in crate::simulate) fn mistake(&self) -> Option<(PlanPart, String)> {
+    pub(in crate::simulate) fn error(&self) -> Option<(PlanPart, String)> {
         let shares = [self.loss, self.duplication].into_iter().find(|share| *share > 1_000_000);
         let share = shares.map(|share| {
             (PlanPart::Whole, format!("{share} in a million is too many; write at most 1000000"))
         });
-        let lasting = (self.stormy > MOST_STORMY).then(|| {
-            let (stormy, most) = (self.stormy, MOST_STORMY);
-            (PlanPart::Whole, format!("a storm of {stormy} is too long; write at most {most}"))
+        let lasting = (self.stormy > MAX_FAULT_PHASE).then(|| {
+            let (stormy, most) = (self.stormy, MAX_FAULT_PHASE);
+            (
+                PlanPart::Whole,
+                format!("a fault phase of {stormy} is too long; write at most {most}"),
+            )
         });
         let share = share.or(lasting);
-        let latency = || self.latency.mistake().map(|why| (PlanPart::Latency, why));
-        let network = || Some((PlanPart::Network, self.network.as_ref()?.mistake()?));
-        let workload = || self.workload.mistake().map(|why| (PlanPart::Workload, why));
+        let latency = || self.latency.error().map(|why| (PlanPart::Latency, why));
+        let network = || Some((PlanPart::Network, self.network.as_ref()?.error()?));
+        let workload = || self.workload.error().map(|why| (PlanPart::Workload, why));
         let fault = || {
             let mut faults = self.faults.iter().enumerate();
             faults.find_map(|(index, timed)| {
-                let why = timed.fault.mistake().or_else(|| timed.comes_to_nothing(self.stormy))?;
+                let why = timed.fault.error().or_else(|| timed.has_no_effect(self.stormy))?;
                 Some((PlanPart::Fault(index), why))
             })
         };
         let clock = || {
             let mut clocks = self.clocks.iter().enumerate();
-            clocks.find_map(|(index, clock)| Some((PlanPart::Clock(index), clock.mistake()?)))
+            clocks.find_map(|(index, clock)| Some((PlanPart::Clock(index), clock.error()?)))
         };
         let network = || network().or_else(workload);
         share.or_else(latency).or_else(network).or_else(clock).or_else(fault)
     }
 
     /// Returns the first conflict with `scenario`.
-    pub(in crate::simulate) fn misfit<P: Protocol>(
+    pub(in crate::simulate) fn conflict<P: Protocol>(
         &self,
         scenario: &Scenario<P>,
     ) -> Option<(PlanPart, String)> {
         let (clients, kinds) = (self.workload.clients, kinds_of(scenario));
         if let Some(most) = most_clients(scenario).filter(|most| clients > *most) {
-            let why =
-                format!("{} ask, and the scenario has {most}; write less", many(clients, "client"));
+            let why = format!(
+                "the workload has {}, but the scenario allows {most}; use fewer",
+                many(clients, "client")
+            );
             return Some((PlanPart::Workload, why));
         }
-        if let Some(why) = self.workload.misfit(&scenario.storm) {
+        if let Some(why) = self.workload.conflict(&scenario.storm) {
             return Some((PlanPart::Workload, why));
         }
         if let Some(network) = &self.network {
-            let strange = network.named().into_iter().find_map(|node| stranger(scenario, node));
-            let why = strange.or_else(|| network.lost_special(scenario.nodes));
-            let why = why.or_else(|| unlosing(scenario, network.loses()));
-            let why = why.or_else(|| beyond(network.loses() && !kinds.loss, "loses no messages"));
-            let why =
-                why.or_else(|| beyond(network.doubles() && !kinds.duplication, "doubles nothing"));
+            let strange = network.named().into_iter().find_map(|node| unknown_node(scenario, node));
+            let why = strange.or_else(|| network.misplaced_special_link(scenario.nodes));
+            let why = why.or_else(|| forbidden_loss(scenario, network.loses()));
+            let why = why.or_else(|| not_simulated(network.loses() && !kinds.loss, "message loss"));
+            let why = why.or_else(|| {
+                not_simulated(network.duplicates() && !kinds.duplication, "duplication")
+            });
             if let Some(why) = why {
                 return Some((PlanPart::Network, why));
             }
         }
-        let why = unlosing(scenario, self.loss > 0)
-            .or_else(|| beyond(self.loss > 0 && !kinds.loss, "loses no messages"))
-            .or_else(|| beyond(self.duplication > 0 && !kinds.duplication, "doubles nothing"));
+        let why = forbidden_loss(scenario, self.loss > 0)
+            .or_else(|| not_simulated(self.loss > 0 && !kinds.loss, "message loss"))
+            .or_else(|| not_simulated(self.duplication > 0 && !kinds.duplication, "duplication"));
         if let Some(why) = why {
             return Some((PlanPart::Whole, why));
         }
         for (index, clock) in self.clocks.iter().enumerate() {
-            let why = stranger(scenario, clock.node)
-                .or_else(|| clockless(scenario, clock.node))
-                .or_else(|| beyond(!kinds.clocks, "lets no clock be off"));
+            let why = unknown_node(scenario, clock.node)
+                .or_else(|| missing_clock(scenario, clock.node))
+                .or_else(|| not_simulated(!kinds.clocks, "clock faults"));
             if let Some(why) = why {
                 return Some((PlanPart::Clock(index), why));
             }
         }
         for (index, timed) in self.faults.iter().enumerate() {
-            if let Some(why) = timed.fault.misfit(scenario) {
+            if let Some(why) = timed.fault.conflict(scenario) {
                 return Some((PlanPart::Fault(index), format!("{}: {why}", timed.fault)));
             }
         }
@@ -137,13 +143,13 @@ impl Plan {
 }
 
 /// The longest fault phase: 1,000 days.
-const MOST_STORMY: Span = Span::seconds(1_000 * 24 * 3_600);
+const MAX_FAULT_PHASE: Span = Span::seconds(1_000 * 24 * 3_600);
 
 /// The maximum drift in parts per million. Much more would stop a slow clock.
 const MOST_DRIFT: u64 = 900_000;
 
 impl ClockError {
-    fn mistake(&self) -> Option<String> {
+    fn error(&self) -> Option<String> {
         let drift = self.drift;
         let drifts = (drift.unsigned_abs() > MOST_DRIFT)
             .then(|| format!("a drift of {drift} is too much; write at most {MOST_DRIFT}"));
@@ -159,13 +165,13 @@ fn too_far(by: i64) -> Option<String> {
 
 impl TimedFault {
     /// Returns an error if the fault would have no effect.
-    fn comes_to_nothing(&self, stormy: Span) -> Option<String> {
+    fn has_no_effect(&self, stormy: Span) -> Option<String> {
         let TimedFault { at, lasts, fault } = self;
         let is_over_at_once = *lasts == Span::ZERO && !matches!(fault, Fault::Smear { .. });
         if *at >= stormy {
             return Some(format!(
-                "{fault}, from {at} on, and the storm is over at {stormy}; begin earlier, or make \
-                 the storm longer"
+                "{fault}, from {at} on, but the fault phase is over at {stormy}; begin earlier, \
+                 or increase `stormy`"
             ));
         }
         is_over_at_once.then(|| format!("{fault}, for no time at all; say how long it lasts"))
@@ -173,7 +179,7 @@ impl TimedFault {
 }
 
 impl Fault {
-    fn mistake(&self) -> Option<String> {
+    fn error(&self) -> Option<String> {
         match self {
             Fault::OneWay { from, to } | Fault::SlowLink { from, to, .. } if from == to => {
                 Some(format!("there is no link from {from} to itself; name two nodes"))
@@ -186,9 +192,9 @@ impl Fault {
         }
     }
 
-    fn misfit<P: Protocol>(&self, scenario: &Scenario<P>) -> Option<String> {
+    fn conflict<P: Protocol>(&self, scenario: &Scenario<P>) -> Option<String> {
         let nodes = self.nodes();
-        if let Some(why) = nodes.iter().find_map(|node| stranger(scenario, *node)) {
+        if let Some(why) = nodes.iter().find_map(|node| unknown_node(scenario, *node)) {
             return Some(why);
         }
         let kinds = kinds_of(scenario);
@@ -202,24 +208,24 @@ impl Fault {
                 Some(format!("the scenario does not let {node} crash; choose one of: {may}"))
             }
             Fault::Jump { node, .. } | Fault::Stuck(node) | Fault::Smear { node, .. } => {
-                clockless(scenario, *node)
+                missing_clock(scenario, *node)
             }
-            _ => unlosing(scenario, self.is_partition()),
+            _ => forbidden_loss(scenario, self.is_partition()),
         };
         why.or_else(|| match self {
-            Fault::Crash(_) => beyond(!kinds.crashes, "crashes no nodes"),
-            Fault::PowerCut(_) => beyond(!kinds.power, "lets no power fail"),
-            Fault::Wipe(_) => beyond(!kinds.wipes, "wipes no disks"),
+            Fault::Crash(_) => not_simulated(!kinds.crashes, "crashes"),
+            Fault::PowerCut(_) => not_simulated(!kinds.power, "power failures"),
+            Fault::Wipe(_) => not_simulated(!kinds.wipes, "disk wipes"),
             Fault::Jump { .. } | Fault::Stuck(_) | Fault::Smear { .. } => {
-                beyond(!kinds.clocks && !kinds.corrections, "lets no clock be off")
+                not_simulated(!kinds.clocks && !kinds.corrections, "clock faults")
             }
-            Fault::Pause(_) => beyond(!kinds.pauses, "lets no node stand still"),
+            Fault::Pause(_) => not_simulated(!kinds.pauses, "pauses"),
             Fault::SlowNode { .. } | Fault::SlowLink { .. } => {
-                beyond(!kinds.slow && !kinds.pauses, "lets nothing be slow")
+                not_simulated(!kinds.slow && !kinds.pauses, "slow nodes or links")
             }
-            partition => beyond(
+            partition => not_simulated(
                 partition.is_partition() && !kinds.partitions && !kinds.patterns,
-                "cuts no links",
+                "partitions",
             ),
         })
     }
@@ -236,13 +242,13 @@ fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
     FaultKinds { wipes: named.wipes || drawn.wipes, power: named.power || drawn.power, ..named }
 }
 
-fn stranger<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
+fn unknown_node<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
     let last = scenario.nodes - 1;
     (node.index() > last)
         .then(|| format!("there is no node {node}: the scenario's nodes are n0 to n{last}"))
 }
 
-fn clockless<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
+fn missing_clock<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
     let names: Vec<String> = scenario.clocks.of.iter().map(NodeId::to_string).collect();
     let those = match names.is_empty() {
         true => "no node has one; leave it out".to_string(),
@@ -252,15 +258,16 @@ fn clockless<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String
 }
 
 /// Rejects a fault that the scenario never simulates, since its invariants may depend on that.
-fn beyond(is_beyond: bool, storms: &str) -> Option<String> {
+fn not_simulated(is_beyond: bool, faults: &str) -> Option<String> {
     is_beyond.then(|| {
         format!(
-            "the scenario's storm {storms}, and what must hold there may rest on that; leave it out"
+            "the scenario does not simulate {faults}, and its invariants may depend on that; \
+             leave it out"
         )
     })
 }
 
-fn unlosing<P: Protocol>(scenario: &Scenario<P>, loses: bool) -> Option<String> {
+fn forbidden_loss<P: Protocol>(scenario: &Scenario<P>, loses: bool) -> Option<String> {
     (loses && scenario.lost_only_when_down).then(|| {
         "the scenario assumes that messages are lost only at nodes that are down; leave out loss \
          and partitions"

@@ -7,15 +7,16 @@ use crate::simulate::run::Run;
 /// The probabilities, in sixteenths, that a forged message is delivered, or delivered once more.
 /// Each run samples one: some protocols fail under silence, some under a single message, and some
 /// under a flood.
-const EAGERNESS: [u32; 8] = [0, 2, 4, 8, 8, 12, 12, 15];
+const FORGERY_RATES: [u32; 8] = [0, 2, 4, 8, 8, 12, 12, 15];
 
 impl Run<'_> {
     /// Samples the probability of forged messages. Without Byzantine nodes, it consumes no
     /// randomness.
-    pub(in crate::simulate) fn draw_liars(&mut self) {
+    pub(in crate::simulate) fn sample_forgery_rate(&mut self) {
         if self.scenario.protocol.liars().is_some() {
-            let sixteenths = EAGERNESS[below(&mut self.stream, EAGERNESS.len() as u64) as usize];
-            self.eagerness = Some(sixteenths * (1_000_000 / 16));
+            let sixteenths =
+                FORGERY_RATES[below(&mut self.stream, FORGERY_RATES.len() as u64) as usize];
+            self.forgery_rate = Some(sixteenths * (1_000_000 / 16));
         }
     }
 
@@ -25,11 +26,11 @@ impl Run<'_> {
     /// time its bound is the length of the fault phase, and otherwise a half, a quarter, and so on
     /// down to a thousandth of it.
     #[cold]
-    pub(in crate::simulate) fn draw_lie(&mut self, me: NodeId, lie: u32) {
+    pub(in crate::simulate) fn schedule_forgery(&mut self, me: NodeId, lie: u32) {
         let stormy = self.plan.stormy.as_micros();
         let halvings = below(&mut self.stream, 15).saturating_sub(4);
         let at = self.now + self.stream.between(0, stormy >> halvings);
-        if chance(&mut self.stream, self.eagerness.unwrap_or(0)) && at < stormy {
+        if chance(&mut self.stream, self.forgery_rate.unwrap_or(0)) && at < stormy {
             self.set_alarm(me, lie, at);
         }
     }
