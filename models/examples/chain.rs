@@ -89,7 +89,7 @@ fn repair() -> Result<(), String> {
     Ok(())
 }
 
-/// The server at a node.
+/// Returns the server at a node.
 fn server(state: &State) -> &Server {
     match state {
         State::Server(server) => server,
@@ -117,8 +117,8 @@ fn plan(clients: u8, stormy: Span) -> Plan {
     }
 }
 
-/// How many milliseconds after the update was asked this comes about, in a chain of so many
-/// servers. The same seed makes the same run, which ends where its goal is reached.
+/// Returns the milliseconds from an update's request to the given goal, in a chain of `servers`
+/// servers. The same seed gives the same run, which ends at its goal.
 fn since_asked(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
     let moment = |goal: Goal<Chain>| -> Result<u64, String> {
         let mut calm = scenario("small", &[("members", servers), ("updates", 1), ("queries", 0)])?;
@@ -153,7 +153,7 @@ struct Queries {
 /// What clients ask.
 type Requests = fn(&Chain, ClientId, u32) -> Option<(To, Input)>;
 
-/// One update in so many requests.
+/// Makes one request in `EVERY` an update.
 fn requests<const EVERY: u32>(_: &Chain, client: ClientId, k: u32) -> Option<(To, Input)> {
     let request = Request { client, serial: Serial(k) };
     let updates = (k + u32::from(client.0)).is_multiple_of(EVERY);

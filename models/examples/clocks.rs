@@ -49,14 +49,14 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// An event of a story, as its process tells it.
+/// An event of a trace, as its process emitted it.
 struct Stamped {
     event: String,
     what: String,
     stamp: String,
 }
 
-/// The events of a story, in order.
+/// Returns the events of a trace, in order.
 fn events(story: &Story) -> Vec<Stamped> {
     let told = story.steps.iter().flat_map(|step| step.events.iter().map(move |told| (step, told)));
     let happened = told.filter_map(|(step, told)| {
@@ -74,7 +74,7 @@ fn events(story: &Story) -> Vec<Stamped> {
     happened.collect()
 }
 
-/// The run by one kind of clock: each waypoint is one event more.
+/// Returns the run by one kind of clock: each waypoint is one event more.
 fn stamped(scenario: &str) -> Result<Story, String> {
     let settings = [("nodes", 3), ("sends", 2), ("works", 0), ("senders", 3)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
@@ -94,7 +94,7 @@ fn stamped(scenario: &str) -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// How many events each process had.
+/// Returns how many events each process had.
 fn had(nodes: &Nodes<Clocks>) -> Vec<u32> {
     let events = nodes.iter().map(|node| match &node.state {
         State::Process(process) => process.events,

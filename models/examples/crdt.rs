@@ -129,7 +129,7 @@ fn scenario(name: &str, bug: Option<&str>) -> Result<Scenario<Replication>, Stri
     build(&CrdtModel, name, bug, &BTreeMap::new()).map_err(|misfit| misfit.to_string())
 }
 
-/// What each mistake breaks, and in how many steps.
+/// What each bug breaks, and in how many steps.
 fn mistakes() -> Result<(), String> {
     for info in CrdtModel.bugs() {
         let scenario = scenario(info.explored.0, Some(info.name))?;

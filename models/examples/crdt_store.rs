@@ -1,4 +1,4 @@
-//! A keyed store that gossips: what push, pull and push-pull cost, and what a digest must know.
+//! A keyed store that gossips: the cost of push, pull and push-pull, and what a digest must record.
 //! `cargo run --example crdt_store`
 
 use std::collections::BTreeMap;
@@ -62,7 +62,7 @@ fn in_step(name: &str) -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// The first update of n0 is lost, and the second arrives.
+/// Returns the first update of n0 is lost, and the second arrives.
 fn gap() -> Result<Story, String> {
     let scenario = scenario("mail", &[])?;
     let steps = reach(&scenario, "gap", &Limits::default(), &mut Undisturbed)?;

@@ -66,7 +66,7 @@ fn chapter(title: &str, story: &Story, seen: &str) {
     println!("\n{}\n{seen}", story.to_text());
 }
 
-/// A shortest way through a scenario of the catalog, by these waypoints.
+/// A shortest path through a scenario of the catalog, by these waypoints.
 fn shortest(
     name: &str,
     settings: &[(&str, u64)],
@@ -80,7 +80,7 @@ fn shortest(
     Ok(tell(&scenario, &steps, None))
 }
 
-/// n0 calls an election, and all come to know who leads.
+/// n0 calls an election, and all eventually know who leads.
 fn call(name: &str, nodes: u64) -> Result<Story, String> {
     shortest(name, &[("nodes", nodes), ("callers", 1), ("crashes", 0)], |scenario| {
         scenario
@@ -91,7 +91,7 @@ fn call(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// The highest node leads and crashes, and the others come to know another leader.
+/// Returns the highest node leads and crashes, and the others eventually know another leader.
 fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     let settings = [("nodes", nodes), ("callers", 1), ("crashes", 1), ("mortal", 1)];
     shortest(name, &settings, |scenario| {
@@ -102,7 +102,7 @@ fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// Two nodes draw the same lot, and one finds out.
+/// Two nodes choose the same random id, and one detects it.
 fn alike() -> Result<Story, String> {
     shortest("randomized", &[("callers", 2)], |scenario| {
         scenario
@@ -121,7 +121,7 @@ fn lot(nodes: &Nodes<Election>, at: usize) -> Option<Lot> {
     }
 }
 
-/// Whether one of the nodes is up and leads, and so many of the first ones know it.
+/// Returns whether a live node leads and the required number of the first nodes know it.
 fn agreed(nodes: &Nodes<Election>, many: usize) -> bool {
     let standing = |at: usize| nodes[at].state.standing(NodeId::at(at));
     let leads = |at: &usize| nodes[*at].up && matches!(standing(*at), Standing::Leads(_));

@@ -67,8 +67,8 @@ fn scenario(
     build(&PrimaryBackupModel, name, bug, &settings).map_err(|misfit| misfit.to_string())
 }
 
-/// How many microseconds an update takes. The same seed makes the same run, which ends where its
-/// goal is reached: once where the update is asked, once where it is answered.
+/// Returns how many microseconds an update takes. The same seed makes the same run, which ends
+/// where its goal is reached: once where the update is asked, once where it is answered.
 fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     let plan = Plan {
         stormy: Span::ZERO,

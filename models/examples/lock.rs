@@ -1,5 +1,5 @@
-//! A lock that is passed on across the loss of the leader that granted it, and why its fence is
-//! needed all the same. `cargo run --example lock`
+//! A lock that survives the crash of the leader that granted it, and why it still needs fencing.
+//! `cargo run --example lock`
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ fn main() -> Result<(), String> {
     for step in &story.steps {
         let node = &story.nodes[step.node];
         println!("{:>3}  {node}: {}", step.number, shortened(&step.label));
-        // What Raft tells is of no interest here.
+        // Raft's own events are of no interest here.
         for told in step.events.iter().filter(|told| !told.starts_with("Raft")) {
             println!("       {node} tells {told}");
         }
@@ -55,7 +55,7 @@ fn shortened(text: &str) -> String {
     }
 }
 
-/// A shortest way by which all this happens.
+/// A shortest path by which all this happens.
 fn passed_on() -> Result<Story, String> {
     let built = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
         .map_err(|misfit| misfit.to_string())?;
@@ -72,7 +72,7 @@ fn passed_on() -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// The client at a node.
+/// Returns the client at a node.
 fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
     match &nodes[at].state {
         State::Client(client) => client,
@@ -88,7 +88,7 @@ fn bob(nodes: &Nodes<ReplicatedLock>) -> &Client {
     client(nodes, 4)
 }
 
-/// The token of the write that the store took last.
+/// Returns the token of the write that the store took last.
 fn stored(nodes: &Nodes<ReplicatedLock>) -> Token {
     match &nodes[5].state {
         State::Store(store) => store.newest.token,

@@ -94,7 +94,7 @@ impl Views {
         Views(std::array::from_fn(of))
     }
 
-    /// Takes up what a step told, and says it in words.
+    /// Records a step's events and describes them in words.
     fn take(&mut self, step: &Moment) -> Option<String> {
         let said: Vec<String> =
             step.events.iter().filter_map(|event| self.take_event(step.node, event)).collect();

@@ -70,7 +70,7 @@ fn words(leader: &Leader) -> String {
 /// The leaders at the end of a run.
 type Leaders = Vec<Shared<Node<MultiLeader>>>;
 
-/// The run, and where it ends.
+/// Returns the run, and where it ends.
 fn run(scenario: &str) -> Result<(Story, Leaders), String> {
     let settings = [("writers", 2), ("saves", 3), ("exchanges", 1)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
@@ -91,7 +91,7 @@ fn run(scenario: &str) -> Result<(Story, Leaders), String> {
     Ok((tell(&scenario, &steps, None), nodes))
 }
 
-/// How many of the writes of paris and of berlin each leader has seen.
+/// Returns how many of the writes of paris and of berlin each leader has seen.
 fn seen(nodes: &Nodes<MultiLeader>) -> Vec<[u32; 2]> {
     nodes.iter().map(|node| [0, 1].map(|of| node.state.seen.get(NodeId(of)))).collect()
 }

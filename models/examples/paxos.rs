@@ -1,5 +1,5 @@
-//! Two proposers race for one value: a refusal, a value that is adopted, and what becomes of it
-//! where it is not. `cargo run --example paxos`
+//! Two proposers race: a nack, an adopted value, and what goes wrong without adoption. `cargo run
+//! --example paxos`
 
 use std::collections::BTreeMap;
 
@@ -66,7 +66,7 @@ fn scenario(
     build(&PaxosModel, name, bug, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// Acceptors tell whom they refuse; p1 may try twice.
+/// Acceptors sends nacks to those whom they refuse; p1 may try twice.
 fn race() -> Result<Scenario<Paxos>, String> {
     Ok(scenario("nacks", None, &[("acceptors", 3)])?
         .waypoint("p1 has proposed v1, and one acceptor has accepted it.", |_, nodes| {

@@ -83,7 +83,7 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// A shortest way through that many chapters.
+/// A shortest path through that many chapters.
 fn story(chapters: usize) -> Result<Story, String> {
     let scenario = CHAPTERS[..chapters]
         .iter()

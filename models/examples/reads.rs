@@ -1,5 +1,5 @@
-//! Reads in Raft: the same read through the log, by ReadIndex and by lease, what each of them takes,
-//! and what goes wrong with none.
+//! Reads in Raft: the same read through the log, by ReadIndex and by lease, what each of them
+//! takes, and what goes wrong with none.
 
 use std::collections::BTreeMap;
 
@@ -83,7 +83,7 @@ fn main() {
     println!("{}", story.to_text());
 }
 
-/// Tells one way to read: what it takes, and its steps.
+/// Prints one way to read: its cost and its steps.
 fn show(title: &str, what: &str, (name, by): (&str, u64), steps: Vec<Step<Counter>>) {
     let scenario = scenario(name, None, &[("by", by)]);
     let (_, prefix) = scenario.prefix.clone().expect("n0 leads already");

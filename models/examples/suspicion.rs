@@ -1,5 +1,5 @@
-//! A detector that draws its suspicion over time: the same silence, judged by what was usual
-//! before. `cargo run --example suspicion`
+//! Plots the φ detector's suspicion over time: the same silence after different heartbeat
+//! histories. `cargo run --example suspicion`
 
 use std::collections::BTreeMap;
 
@@ -73,7 +73,7 @@ struct Watched {
 }
 
 impl Watched {
-    /// Links that deliver within `jitter` milliseconds, any time alike.
+    /// Creates a node whose links have a uniformly random delay of up to `jitter` milliseconds.
     fn new(jitter: u64) -> Watched {
         let mut state: u64 = 2_004;
         let mut delay = || {

@@ -35,7 +35,7 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// A shortest run to where the mistake shows.
+/// A shortest run to where the bug shows.
 fn story(scenario: &str, bug: &str) -> Result<String, String> {
     let scenario = build(&TokenRingModel, scenario, Some(bug), &BTreeMap::new());
     let found = scenario.map_err(|misfit| misfit.to_string())?.explore();

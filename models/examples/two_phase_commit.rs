@@ -1,4 +1,4 @@
-//! Who has voted yes must wait for the coordinator, and what happens if it does not.
+//! A participant that voted yes must wait for the coordinator; shows what happens if it does not.
 //! `cargo run --example two_phase_commit`
 
 use std::collections::BTreeMap;

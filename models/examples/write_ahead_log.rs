@@ -1,6 +1,5 @@
-//! What a power failure leaves of a log, what a sync for many saves, and how a torn record that is
-//! left in its place takes along what is written behind it.
-//! `cargo run --example write_ahead_log`
+//! What a power failure leaves of a log, what group commit saves, and how an untruncated torn
+//! record loses the records after it. `cargo run --example write_ahead_log`
 
 use std::collections::BTreeMap;
 
@@ -77,8 +76,8 @@ fn scenario(
     build(&WriteAheadLogModel, name, bug, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// The server after three writes, the sync of the first of them, and a crash that leaves its log in
-/// one of five ways.
+/// Returns the server after three writes, the sync of the first of them, and a crash that leaves
+/// its log in one of five ways.
 fn after(way: u32) -> Result<Server, String> {
     let server = NodeId(0);
     let put = |client| {
@@ -96,7 +95,7 @@ fn after(way: u32) -> Result<Server, String> {
     Ok(there.world.nodes[0].state.clone())
 }
 
-/// How many writes and how many syncs there are in ten seconds without a fault.
+/// Returns how many writes and how many syncs there are in ten seconds without a fault.
 fn groups(clients: u8) -> Result<String, String> {
     let workload = Workload { clients, think: 2.ms(), gives_up: 0, ..Workload::default() };
     let plan = Plan { workload, ..Plan::calm(10.s()) };

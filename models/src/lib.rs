@@ -1,6 +1,6 @@
-//! Distributed protocols as readable, checkable models: Raft, Paxos, locks, SWIM, replicated data types
-//! and others, each with its known bugs. The command line (`splitbrain check raft`) and tests find them
-//! in the [`catalog`] by name:
+//! Distributed protocols as readable, checkable models: Raft, Paxos, locks, SWIM, replicated data
+//! types and others, each with its known bugs. The command line (`splitbrain check raft`) and tests
+//! find them in the [`catalog`] by name:
 //!
 //! ```
 //! use splitbrain::Undisturbed;
@@ -17,9 +17,9 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Each is a module that can be read alone, with the paper beside it: prose, what is not modelled,
-//! configuration and bugs, state, messages, handlers, what survives a crash, invariants, goals,
-//! scenarios.
+//! Each model is a self-contained module, meant to be read alongside its paper. It has an
+//! explanation, a list of what is not modelled, and then the configuration, bugs, state, messages,
+//! handlers, crash recovery, invariants, goals and scenarios.
 
 #![warn(missing_docs)]
 

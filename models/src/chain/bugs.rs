@@ -1,16 +1,16 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in the chain.
+/// A known bug in the chain.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// The head answers an update itself.
     AckNotTail,
-    /// A server sends its new successor nothing of what its old one may have kept to itself.
+    /// A server does not resend its dirty updates to a new successor.
     NoResend,
-    /// A server that joins takes itself for the tail before it was given anything.
+    /// A joining server acts as the tail before it has received the history.
     EarlyTail,
     /// The old tail goes on as the tail until it hears that another one is.
     StaleLayout,
@@ -18,24 +18,24 @@ pub enum Bug {
     NoSequence,
     /// A server answers queries with what is dirty.
     CraqDirtyRead,
-    /// Whatever is acknowledged, a server takes all it has for clean.
+    /// Any acknowledgement marks all of a server's updates clean.
     CraqDirtySet,
-    /// A server that is sent again what it has does not acknowledge it again.
+    /// A server does not acknowledge resent updates that it already has.
     NoReclean,
     /// A server that restarts acts by the layout from before.
     KeepsOldChainAfterRestart,
-    /// Nobody tells one life of a server from another.
+    /// The incarnations of a server are not distinguished.
     NoLives,
     /// A server calls an update clean as soon as it has passed it on.
     CleanWhenSent,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "ack-not-tail",
-        about: "The head answers an update before anybody else has it, and takes it along when it \
-                crashes.",
+        about: "The head acknowledges an update before any other server has it, and a crash loses \
+                it.",
         source: "van Renesse & Schneider 2004, §3, by answering at the other end",
         invariant: "durability",
         explored: ("crash", &[]),
@@ -43,16 +43,16 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "no-resend",
-        about: "A server whose successor crashed sends the next one nothing of what that one had \
-                yet to pass on.",
-        source: "van Renesse & Schneider 2004, §3.1, by leaving out that Sent is forwarded",
+        about: "When its successor crashes, a server does not resend the updates that were not yet \
+                forwarded.",
+        source: "van Renesse & Schneider 2004, §3.1, by omitting the rule that Sent is forwarded",
         invariant: "all-pass-on",
         explored: ("crash", &[]),
         simulated: ("storm-fail-stop", &[]),
     },
     BugInfo {
         name: "early-tail",
-        about: "A server that joins answers queries as the tail before it was given the history.",
+        about: "A joining server answers queries as the tail before it has received the history.",
         source: "van Renesse & Schneider 2004, §3.1, by not waiting for Hist",
         invariant: "linearizability",
         explored: ("join", &[]),
@@ -60,8 +60,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "stale-layout",
-        about: "The old tail goes on as the tail, under the layout it knows, while the new one is \
-                the tail already.",
+        about: "The old tail keeps acting as the tail under a stale layout after the new tail has \
+                taken over.",
         source: "van Renesse & Schneider 2004, §3.1; CorfuDB/CorfuDB#832, on layouts of old epochs",
         invariant: "linearizability",
         explored: ("join", &[]),
@@ -69,9 +69,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "no-sequence",
-        about: "A server takes updates in the order in which they arrive, as if links kept theirs.",
-        source: "happy-simulator 0.2.5, whose replicas end different; van Renesse & Schneider \
-                 2004, §3, which rests on reliable links in order",
+        about: "A server applies updates in arrival order, as if links were FIFO.",
+        source: "happy-simulator 0.2.5, whose replicas diverge; van Renesse & Schneider 2004, §3, \
+                 which assumes reliable FIFO links",
         invariant: "update-propagation",
         explored: ("small", &[]),
         simulated: ("storm", &[]),
@@ -80,24 +80,25 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: "craq-dirty-read",
         about: "A server answers a query with its newest update, though that is dirty, and does \
                 not ask the tail.",
-        source: "Terrace & Freedman 2009, §2.3, by leaving out the version query",
+        source: "Terrace & Freedman 2009, §2.3, by omitting the version query",
         invariant: "linearizability",
         explored: ("craq", &[]),
         simulated: ("storm-craq", &[]),
     },
     BugInfo {
         name: "craq-dirty-set",
-        about: "A server keeps one mark for all that is dirty, and any acknowledgement clears it.",
+        about: "A server keeps a single dirty flag for all updates, and any acknowledgement clears \
+                it.",
         source: "happy-simulator 0.2.5, whose dirty keys are a set; Terrace & Freedman 2009, §2.3, \
-                 by leaving out the versions",
+                 by omitting the versions",
         invariant: "linearizability",
         explored: ("craq", &[]),
         simulated: ("storm-craq", &[]),
     },
     BugInfo {
         name: "no-reclean",
-        about: "An acknowledgement is lost with the server that should have passed it on, and \
-                never comes again: its updates stay dirty for ever.",
+        about: "An acknowledgement is lost with the server that should have forwarded it and is \
+                never resent, so its updates stay dirty forever.",
         source: "Terrace & Freedman 2009, §5.3, by forgetting that a server may fail before it \
                  passes an acknowledgement on",
         invariant: "all-clean",
@@ -106,8 +107,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "keeps-old-chain-after-restart",
-        about: "A server comes back, takes itself for the tail it was, and answers queries, though \
-                the chain goes on without it.",
+        about: "A restarted server still acts as the tail and answers queries, although it was \
+                removed from the chain.",
         source: "van Renesse & Schneider 2004, §3: servers are fail-stop, and one that stopped is \
                  in the chain no more",
         invariant: "linearizability",
@@ -116,8 +117,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "no-lives",
-        about: "A server's word that it is back arrives late, when it is the tail again: the \
-                master takes it out of the chain, and it serves on.",
+        about: "A server's restart notice arrives late, when it is the tail again. The master \
+                removes it from the chain, but it keeps serving.",
         source: "van Renesse & Schneider 2004, §3, by letting servers that stopped recover; found \
                  by simulation",
         invariant: "recovers",
@@ -126,8 +127,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "clean-when-sent",
-        about: "A server calls an update clean when it has passed it on, and not when it is \
-                acknowledged: nobody would send it again if it were lost with the next server.",
+        about: "A server marks an update clean when it forwards it instead of when it is \
+                acknowledged, so nobody resends it if the next server crashes.",
         source: "van Renesse & Schneider 2004, §3.1, by taking an update from Sent when it is sent",
         invariant: "clean-is-everywhere",
         explored: ("small", &[]),

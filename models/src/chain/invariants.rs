@@ -1,4 +1,4 @@
-//! What must hold of the chain, and what must be reachable.
+//! The invariants and goals of the chain.
 
 use splitbrain::invariants::{Durability, prefix_order};
 use splitbrain::{Calm, Goal, Held, Invariant, Node, NodeId, Nodes, Observed, Units, broken};
@@ -7,7 +7,7 @@ use super::{Chain, Event, Input, Request, Server, Standing, State};
 use crate::parts::counted::{Counted, Seen};
 use crate::parts::layout::Layout;
 
-/// The layout by the master's word.
+/// Returns the master's layout.
 fn layout(nodes: &Nodes<Chain>) -> &Layout {
     match &nodes[0].state {
         State::Master(master) => &master.layout,
@@ -15,7 +15,7 @@ fn layout(nodes: &Nodes<Chain>) -> &Layout {
     }
 }
 
-/// The server at a node.
+/// Returns the server at a node.
 fn server(node: &Node<Chain>) -> &Server {
     match &node.state {
         State::Server(server) => server,
@@ -23,7 +23,7 @@ fn server(node: &Node<Chain>) -> &Server {
     }
 }
 
-/// The servers of the chain that run as members, in its order.
+/// Returns the servers of the chain that run as members, in its order.
 fn members(nodes: &Nodes<Chain>) -> Vec<(NodeId, &Server)> {
     let chain =
         layout(nodes).chain.iter().map(|member| (member.server, &nodes[member.server.index()]));
@@ -45,11 +45,11 @@ pub(super) fn update_propagation() -> Invariant<Chain> {
     )
 }
 
-/// Clean is what the tail has, and so everybody.
+/// A clean update is at the tail, and therefore at every member.
 pub(super) fn clean_is_everywhere() -> Invariant<Chain> {
     Invariant::nodes(
         "clean-is-everywhere",
-        "What one member of the chain calls clean, every member has.",
+        "An update that is clean at one member of the chain is present at every member.",
         |_, nodes| {
             let members = members(nodes);
             for (one, server) in &members {
@@ -71,7 +71,7 @@ pub(super) fn clean_is_everywhere() -> Invariant<Chain> {
 pub(super) fn durability() -> Invariant<Chain> {
     Invariant::history(
         "durability",
-        "Whoever acts by a new layout has every update that was answered.",
+        "Every server that acts in a new layout has every acknowledged update.",
         Durability::<Request>::new(),
         |answered, observed| match observed {
             Observed::Event { event: Event::Updated { request, .. }, .. } => {
@@ -86,7 +86,7 @@ pub(super) fn durability() -> Invariant<Chain> {
     )
 }
 
-/// What is seen of clients.
+/// A client's request or response, as observed.
 impl Counted for Chain {
     fn seen(observed: &Observed<'_, Self>) -> Option<Seen> {
         match observed {
@@ -103,7 +103,7 @@ impl Counted for Chain {
     }
 }
 
-/// Whether every failure is known: everybody in the layout runs, in the life that it names.
+/// Returns whether every failure is known: everybody in the layout runs, in the life that it names.
 fn all_run(nodes: &Nodes<Chain>) -> bool {
     let layout = layout(nodes);
     layout.chain.iter().chain(&layout.joining).all(|replica| {
@@ -112,11 +112,11 @@ fn all_run(nodes: &Nodes<Chain>) -> bool {
     })
 }
 
-/// Nobody sits on an update.
+/// Every update is forwarded.
 pub(super) fn all_pass_on() -> Invariant<Chain> {
     Invariant::quiet(
         "all-pass-on",
-        "Where nothing is on its way and every failure is known, all members have the same \
+        "When no messages are in flight and every failure is known, all members have the same \
          updates.",
         |_, nodes| if all_run(nodes) { have_the_same(nodes) } else { Ok(()) },
     )
@@ -141,8 +141,8 @@ fn have_the_same(nodes: &Nodes<Chain>) -> Held {
 pub(super) fn all_clean() -> Invariant<Chain> {
     Invariant::quiet(
         "all-clean",
-        "Where nothing is on its way and every failure is known, all updates are clean, and nobody \
-         is still about to join.",
+        "When no messages are in flight and every failure is known, all updates are clean and no \
+         server is still joining.",
         |_, nodes| if all_run(nodes) { are_clean(nodes) } else { Ok(()) },
     )
 }
@@ -161,23 +161,23 @@ fn are_clean(nodes: &Nodes<Chain>) -> Held {
     }
 }
 
-/// Left to itself, the chain is whole again.
+/// Without further faults, the chain recovers.
 pub(super) fn recovers() -> Invariant<Chain> {
     Invariant::settles(
         "recovers",
-        "Without further faults, within ten seconds every server is in the chain, has the same \
-         updates, and calls them clean.",
+        "Without further faults, within ten seconds every server is in the chain with the same \
+         updates, all clean.",
         10.s(),
         |_, nodes| is_whole(nodes),
     )
 }
 
-/// The same of every schedule, however long it takes.
+/// The chain recovers on every schedule, without a time limit.
 pub(super) fn whole_in_the_end() -> Invariant<Chain> {
     Invariant::recovers_despite_loss(
         "whole-in-the-end",
-        "Without further faults every server comes to be in the chain, to have the same updates, and to \
-         call them clean.",
+        "Without further faults, every server is eventually in the chain with the same updates, \
+         all clean.",
         Calm::default(),
         |_, nodes| is_whole(nodes),
     )
@@ -210,8 +210,8 @@ pub(super) fn dirty_read() -> Goal<Chain> {
     )
 }
 
-/// Whether a server that is not the tail answers a query, with clean updates alone or with dirty
-/// ones behind them.
+/// Returns whether a server that is not the tail answers a query, with clean updates alone or with
+/// dirty ones after them.
 fn answers_aside(observed: &Observed<'_, Chain>, clean: bool) -> bool {
     match observed {
         Observed::Event {
@@ -223,7 +223,8 @@ fn answers_aside(observed: &Observed<'_, Chain>, clean: bool) -> bool {
     }
 }
 
-/// What a goal asks of a server that acts by a new layout: the first chain, who it is, what it has.
+/// A goal's predicate on a server that adopts a new layout: the initial layout, its id and its
+/// state.
 type OfAdopted = fn(&Layout, NodeId, &Server) -> bool;
 
 fn adopted(protocol: &Chain, observed: &Observed<'_, Chain>, is: OfAdopted) -> bool {
@@ -282,7 +283,7 @@ pub(super) fn middle_bridged() -> Goal<Chain> {
 pub(super) fn joined() -> Goal<Chain> {
     Goal::seen(
         "joined",
-        "A server joins behind the tail, is given updates, and becomes the tail.",
+        "A server joins after the tail, is given updates, and becomes the tail.",
         |protocol, observed| {
             adopted(protocol, observed, |first, me, server| {
                 let new = first.tail() != Some(me) && server.layout.chain.len() > 1;
@@ -294,9 +295,10 @@ pub(super) fn joined() -> Goal<Chain> {
     )
 }
 
-/// The last member came back.
+/// The last member restarted.
 pub(super) fn resumed() -> Goal<Chain> {
-    Goal::event("resumed", "The only server left crashes, comes back, and is the chain.", |event| {
+    Goal::event("resumed", "The last remaining server crashes, restarts, and forms the chain \
+                            alone.", |event| {
         matches!(event, Event::Adopted { resumes: true })
     })
 }

@@ -1,54 +1,53 @@
 //! Chain replication, with reads at the tail or, as in CRAQ, at every server.
 //!
-//! Servers stand in a chain. **Updates** enter at the *head*, which gives each a number, and are
-//! passed on from server to server; the *tail* has them last, and it answers. So what was answered
-//! is everywhere. **Queries** are answered by the tail alone: all it has was answered, or is being
-//! answered. There are no votes, and of t servers t − 1 may fail (van Renesse & Schneider 2004, §3).
+//! Servers form a chain. **Updates** enter at the *head*, which numbers them, and are forwarded
+//! from server to server. The *tail* receives them last and replies, so an acknowledged update is
+//! on every server. **Queries** are answered by the tail alone, all of whose updates are
+//! acknowledged or about to be. There is no voting, and t − 1 of t servers may fail (van Renesse &
+//! Schneider 2004, §3).
 //!
-//! What the tail has travels back up the chain as acknowledgements. A server that knows of its
-//! updates up to some number that the tail has them calls those *clean*, the rest *dirty*: the
-//! paper's `Sent`. One thing holds at every moment, the *update propagation invariant* (§3): each
-//! server's history is a prefix of its predecessor's. All of the repair follows from it.
+//! Acknowledgements travel from the tail back up the chain. An update is *clean* at a server that
+//! knows that the tail has it, and *dirty* otherwise (the paper's `Sent`). All repairs rely on the
+//! *update propagation invariant* (§3): each server's history is a prefix of its predecessor's.
 //!
-//! **Failures** (§3.1). A *master* says who is in the chain, and its word is a *layout* with a
-//! number, the epoch. A server that crashed is left out of the next layout.
+//! **Failures** (§3.1). A *master* decides who is in the chain and publishes that as a *layout*,
+//! numbered by an epoch. It omits a crashed server from the next layout.
 //!
-//! - The head: its successor has a prefix of what it had. What is lost was not answered.
-//! - The tail: its predecessor has all that it had. What is dirty there is answered now, since
-//!   there is nobody else to have it.
-//! - A middle: it may have kept updates to itself. Its predecessor sends what is dirty on to its
-//!   successor. The successor may have had them all, and only their acknowledgement was lost: then
-//!   it acknowledges them again.
+//! - The head: its successor has a prefix of its updates. The lost ones were not acknowledged.
+//! - The tail: its predecessor has all of its updates, and now acknowledges the dirty ones.
+//! - A middle server: it may not have forwarded some updates, so its predecessor resends its dirty
+//!   updates to the new successor. If only their acknowledgement was lost, the successor
+//!   acknowledges them again.
 //!
-//! **Extending a chain** (§3.1). A server joins behind the tail. From then on the last member is
-//! the tail no more: it passes updates on, the whole history first, and answers nothing. The server
-//! that joins is not the tail yet either. When it has the history it says so, and the master makes
-//! it the tail.
+//! **Extending a chain** (§3.1). A server joins after the tail. The last member then stops acting
+//! as the tail: it forwards its whole history and later updates, and answers nothing. Once the
+//! joining server reports that it has the history, the master makes it the tail.
 //!
-//! A fail-stop server never recovers (§3), so one that crashed and is back is a new one: layouts
-//! name servers in one of their *lives*. It joins behind the tail like any other, and takes the
-//! history it is sent in place of its own, which may be wrong by now. There is one exception: the
-//! last member of a chain is never left out, for with it would go all that was answered. When it is
-//! back it is all there is, in its new life, and resumes with what is on its own disk. Without
-//! lives a late word of an earlier one could take a tail out of the chain that serves on.
+//! A fail-stop server never recovers (§3), so a restarted server counts as a new one: layouts name
+//! a server together with its incarnation, called its *life*. It joins after the tail like any
+//! other, and replaces its own possibly stale history. There is one exception: the last member of a
+//! chain is never removed, because all acknowledged updates would be lost. When it restarts, it
+//! forms the chain alone and resumes from its disk. Without incarnations, a delayed message from an
+//! earlier one could remove a tail that keeps serving.
 //!
-//! **CRAQ** (Terrace & Freedman 2009, §2.3) lets every server answer queries. One whose updates are
-//! all clean has what the tail has. One with dirty updates asks the tail for its version, and
-//! answers with that one, which it has: the tail's history is a prefix of its own.
+//! **CRAQ** (Terrace & Freedman 2009, §2.3) lets every server answer queries. A server whose
+//! updates are all clean has the same state as the tail. One with dirty updates asks the tail for
+//! its version number and answers with that version, which it has because the tail's history is a
+//! prefix of its own.
 //!
-//! **In the end the chain is whole** again, once faults have ceased: every server is in it, has the same
-//! updates, and calls them clean.
+//! **After faults stop, the chain recovers**: every server is in it with the same updates, all
+//! clean.
 //!
 //! Not modelled:
-//! - More than one object: a chain orders the updates of each by themselves.
+//! - More than one object: a chain orders each object's updates independently.
 //! - What updates do: each adds one and is answered with the total, so that one which is lost,
 //!   taken twice or moved shows in the answers.
 //! - A master that fails: the paper has it replicated by consensus.
-//! - Mistaken suspicion: servers are fail-stop (§3), so the master's detector is perfect. It tells
-//!   of a server only while that is down.
+//! - Mistaken suspicion: servers are fail-stop (§3), so the master's detector is perfect. It
+//!   reports a server only while that is down.
 //! - A last member that stays the tail while it sends its history to the server that joins: in the
 //!   paper it does, and queries need not wait. Here it stops first, and one step less is needed.
-//! - Answers that are lost: a client hears an answer when it is given.
+//! - Lost replies: a client receives a reply as soon as it is given.
 //!
 //! Sources: R. van Renesse, F. B. Schneider, *Chain Replication for Supporting High Throughput and
 //! Availability*, OSDI 2004. J. Terrace, M. J. Freedman, *Object Storage on CRAQ: High-Throughput
@@ -71,14 +70,14 @@ pub use crate::parts::counted::Request;
 use crate::parts::in_order::{InOrder, Sequence};
 use crate::parts::layout::{Layout, Life, Replica};
 
-/// A master, servers in a chain, and spare ones behind them.
+/// A master, servers in a chain, and spare ones after them.
 #[data(Saved)]
 pub struct Chain {
     /// How many servers are in the chain at first: n1, n2, and so on.
     pub members: u8,
     /// Whether every member answers queries, as in CRAQ, or the tail alone.
     pub apportioned: bool,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -126,13 +125,13 @@ impl Protocol for Chain {
                 self.admit(master, from, life, out);
             }
             (State::Master(master), Message::CaughtUp(epoch)) => {
-                // Of a layout that was changed meanwhile it says nothing: the last member in the
-                // new one may have been the tail, and have more.
+                // A report for an outdated layout is ignored: the new layout's last member may have
+                // been the tail, and have more updates.
                 if master.layout.epoch == epoch && master.layout.joins(from) {
                     master.change(master.layout.joined(), out);
                 }
             }
-            // Who was still down when an answer to it was sent knows nothing of its query.
+            // A server that has restarted since its query knows nothing of it.
             (State::Server(server), Message::Version { query, version }) => {
                 if server.standing == Standing::Member {
                     answer(query, version, out);
@@ -169,7 +168,7 @@ impl Protocol for Chain {
                 server.standing == Standing::Member
             }
             (State::Server(server), Input::Query(_)) => self.acts_as_tail(server, me),
-            // The last member stays: with it would go all that was answered.
+            // Never remove the last member, or all acknowledged updates would be lost.
             (State::Master(Master { layout, .. }), Input::Report(suspect)) => {
                 layout.joins(suspect.0) || layout.contains(suspect.0) && layout.chain.len() > 1
             }
@@ -203,9 +202,9 @@ impl Protocol for Chain {
         }
     }
 
-    /// A server keeps its history, and the epoch that it acted in last, so that nothing older is
-    /// ever taken up. It is no member any more, whatever the layout says: the chain may have gone
-    /// on without it. The master never crashes.
+    /// A server keeps its history and its last epoch, so that it never adopts an older layout. It
+    /// is no longer a member, because the chain may have moved on without it. The master never
+    /// crashes.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         repeat_later(out);
         let State::Server(server) = crashed else { unreachable!("the master is replicated") };
@@ -223,12 +222,12 @@ impl Protocol for Chain {
 
 /// The master.
 impl Chain {
-    /// Takes a server in, one at a time: one that has no turn asks again. Whoever is in the chain
-    /// and asks in another life has crashed and come back before it was reported.
+    /// Admits one joining server at a time; the others retry. A member that asks to join in a new
+    /// incarnation has restarted before its crash was reported.
     fn admit(&self, master: &mut Master, server: NodeId, life: Life, out: &mut Outbox<Self>) {
         if life <= master.admitted[server.index()] {
-            // It was taken in on this word already. If it was left out since, it was down, and is
-            // in another life now; if not, it serves, and only it may say that it stopped.
+            // This request was already handled. If the server was removed since, it has a new
+            // incarnation; otherwise it is serving, and only it may report that it stopped.
             if !self.has(Bug::NoLives) {
                 return;
             }
@@ -238,7 +237,7 @@ impl Chain {
         let contained = layout.contains(server);
         let rest = if contained { layout.without(server) } else { layout.clone() };
         if rest.chain.is_empty() {
-            // It has all that was answered, and there is nobody to give it more.
+            // It has all acknowledged updates, and no other server can give it more.
             master.admitted[server.index()] = life;
             master.change(Layout { chain: vec![replica], ..rest }, out);
         } else if rest.joining.is_none() || rest.joins(server) {
@@ -252,7 +251,7 @@ impl Chain {
 
 /// Updates and queries, while nothing fails.
 impl Chain {
-    /// A client updates, at the head. What is known already is on its way to the tail, or answered.
+    /// Handles an update at the head. A known request is already in progress or answered.
     fn update(&self, server: &mut Server, update: Request, out: &mut Outbox<Self>) {
         if server.history.taken().contains(&update) {
             return;
@@ -265,7 +264,7 @@ impl Chain {
         self.pass_on(server, 1, out);
     }
 
-    /// A server has taken that many new updates: it passes them on, and the tail answers them.
+    /// Forwards newly accepted updates, or answers them at the tail.
     fn pass_on(&self, server: &mut Server, new: usize, out: &mut Outbox<Self>) {
         let last = server.history.last().0;
         if let Some(successor) = server.layout.successor(out.me()) {
@@ -326,7 +325,7 @@ impl Chain {
         }
     }
 
-    /// Whether this server is the tail, by the layout it knows.
+    /// Returns whether this server is the tail, by the layout it knows.
     fn acts_as_tail(&self, server: &Server, me: NodeId) -> bool {
         let last = server.layout.last() == Some(me);
         let clings = self.has(Bug::StaleLayout) && server.standing == Standing::Member && last;
@@ -337,13 +336,13 @@ impl Chain {
         self.bug == Some(bug)
     }
 
-    /// The layout at first.
+    /// Returns the layout at first.
     fn first_layout(&self) -> Layout {
         Layout::of((1..=self.members).map(NodeId))
     }
 }
 
-/// Tells the predecessor how far the tail is.
+/// Acknowledges the tail's progress to the predecessor.
 fn acknowledge(server: &Server, out: &mut Outbox<Chain>) {
     if let Some(predecessor) = server.layout.predecessor(out.me()) {
         let (layout, clean) = (server.layout.clone(), server.clean);
@@ -357,7 +356,7 @@ fn answer(request: Request, version: Sequence, out: &mut Outbox<Chain>) {
 }
 
 impl Master {
-    /// The layout is another one now: it tells everybody in it.
+    /// Installs a new layout and sends it to all servers in it.
     fn change(&mut self, to: Layout, out: &mut Outbox<Chain>) {
         self.layout = to;
         self.tell(out);
@@ -371,7 +370,7 @@ impl Master {
     }
 }
 
-/// Says again after a while what may be lost.
+/// Sets the retransmission timer.
 fn repeat_later(out: &mut Outbox<Chain>) {
     out.set_timer(Timer::Repeat, 400.ms()..600.ms());
 }

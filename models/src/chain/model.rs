@@ -56,12 +56,12 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=8,
     },
-    Parameter { name: "crashes", about: "Servers that stop.", default: 0, range: 0..=8 },
-    Parameter { name: "restarts", about: "Servers that come back.", default: 0, range: 0..=8 },
-    Parameter { name: "duplicates", about: "Doubled messages.", default: 0, range: 0..=5 },
+    Parameter { name: "crashes", about: "Servers that crash.", default: 0, range: 0..=8 },
+    Parameter { name: "restarts", about: "Servers that restart.", default: 0, range: 0..=8 },
+    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=5 },
     Parameter {
         name: "repeats",
-        about: "How often nodes say again what may be lost.",
+        about: "Retransmissions of messages that may be lost.",
         default: 0,
         range: 0..=8,
     },
@@ -94,13 +94,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "return",
-        about: "A server of two fails, comes back and joins.",
+        about: "A server of two fails, restarts and joins.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("crashes", 1), ("restarts", 1)],
     },
     ScenarioInfo {
         name: "last",
-        about: "Both servers of a chain fail, and come back one by one.",
+        about: "Both servers of a chain fail, and restart one by one.",
         engine: Engine::Explore,
         settings: &[
             ("members", 2),
@@ -124,7 +124,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "join-return",
-        about: "A spare joins a chain of two; one of the three fails, and comes back.",
+        about: "A spare joins a chain of two; one of the three fails, and restarts.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("spares", 1), ("updates", 1), ("crashes", 1), ("restarts", 1)],
     },
@@ -148,19 +148,19 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "join-crash",
-        about: "A spare joins a chain of two, one of the three fails, and nothing stays undone.",
+        about: "A spare joins a chain of two, one of the three fails, and all work completes.",
         engine: Engine::ExploreDeep,
         settings: &[("members", 2), ("spares", 1), ("updates", 1), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "join-returns",
-        about: "A spare joins a chain of two; two fail, and come back.",
+        about: "A spare joins a chain of two; two fail, and restart.",
         engine: Engine::ExploreDeep,
         settings: &[("members", 2), ("spares", 1), ("updates", 1), ("crashes", 2), ("restarts", 2)],
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three servers lose messages, are cut off, stand still, crash and come back.",
+        about: "Three servers lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -178,7 +178,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-fail-stop",
-        about: "Servers crash and come back on links that lose nothing, and nothing stays undone.",
+        about: "Servers crash and restart on reliable links, and all work completes.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1), ("apportioned", 1)],
     },

@@ -1,4 +1,4 @@
-//! What servers do when the layout changes, and what they say to each other under one.
+//! How servers handle layout changes and the messages within a layout.
 
 use splitbrain::{NodeId, Outbox};
 
@@ -7,9 +7,9 @@ use crate::parts::in_order::Sequence;
 use crate::parts::layout::{Layout, Replica};
 
 impl Chain {
-    /// A server hears of a layout that names it, in this life. A member takes it up, and so does
-    /// one that has joined and has all it needs. One outside takes up nothing, unless it is all
-    /// there is: the last member was down and is back.
+    /// Handles a layout that names this server's current incarnation. A member adopts it, and so
+    /// does a joining server that has caught up. An outside server adopts it only if it is the sole
+    /// member, restarting after a crash.
     pub(super) fn hear_of(&self, server: &mut Server, layout: &Layout, out: &mut Outbox<Self>) {
         let me = out.me();
         if layout.epoch <= server.layout.epoch {
@@ -26,7 +26,7 @@ impl Chain {
         }
     }
 
-    /// Whether these are this server, in this life.
+    /// Returns whether these are this server, in this life.
     pub(super) fn names(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
         let same = |life| life == server.life || self.has(Bug::NoLives);
         replicas.iter().any(|replica| replica.server == me && same(replica.life))
@@ -45,7 +45,8 @@ impl Chain {
         }
     }
 
-    /// Sends the successor what it may lack: what is dirty, or all there is, if it joins.
+    /// Sends the successor what it may lack: the dirty updates, or the whole history if it is
+    /// joining.
     pub(super) fn resend(&self, server: &Server, out: &mut Outbox<Self>) {
         let Some(successor) = server.layout.successor(out.me()) else { return };
         let joins = server.layout.joins(successor);
@@ -60,7 +61,7 @@ impl Chain {
         out.send(successor, Message::Resend { layout, after, updates });
     }
 
-    /// What a server is told under the layout that it acts by, or that it is to join in.
+    /// Handles a message sent under the server's current layout, or the one in which it is joining.
     pub(super) fn hear(
         &self,
         server: &mut Server,
@@ -92,8 +93,8 @@ impl Chain {
             (_, Message::AskVersion { query, .. }) if current && server.is_tail(out.me()) => {
                 out.send(from, Message::Version { query, version: server.clean });
             }
-            // To be heard of is all that a layout is for. The rest is said to a member under a
-            // layout that this one is not in: it came back since, and joins.
+            // A layout needs no further handling. The other messages are meant for a member, but
+            // this server has since restarted and is joining.
             (_, Message::Layout(_))
             | (_, Message::Resend { .. })
             | (_, Message::Forward { .. })
@@ -103,7 +104,7 @@ impl Chain {
         }
     }
 
-    /// Takes one update when its turn has come. Says how many are taken now.
+    /// Accepts an update in sequence. Returns how many updates were accepted.
     fn take(
         &self,
         server: &mut Server,
@@ -120,8 +121,8 @@ impl Chain {
         server.history.offer(sequence, update)
     }
 
-    /// Takes what it lacks of what is sent again. If it lacked nothing of it, the acknowledgement
-    /// may have been lost, and is sent again, too.
+    /// Accepts the missing updates of a resend. If none was missing, the acknowledgement may have
+    /// been lost, and is repeated.
     fn take_again(
         &self,
         server: &mut Server,
@@ -142,8 +143,7 @@ impl Chain {
     }
 }
 
-/// A server that joins is given what the last member has. Under a new layout it takes that in place
-/// of what it had.
+/// Gives a joining server the last member's history. Under a new layout that replaces its own.
 fn join(server: &mut Server, layout: Layout, updates: Vec<Request>, out: &mut Outbox<Chain>) {
     if layout == server.layout && server.standing == Standing::Joining {
         for (number, update) in (1..).map(Sequence).zip(updates) {

@@ -55,8 +55,8 @@ fn faults(ask: &Ask<'_>) -> Faults {
     }
 }
 
-/// The clients, and the detector: a client for each server that may crash, which reports it as
-/// often as it may be down.
+/// Returns the clients, and the detector: a client for each server that may crash, which reports it
+/// as often as it may be down.
 fn lanes(ask: &Ask<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
     let request = |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
     let updates = ask.get("updates") as u8;
@@ -73,10 +73,10 @@ fn lanes(ask: &Ask<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
     lanes
 }
 
-/// What a quiet chain has come to is asked where links are reliable, as in the paper. Where
-/// messages are lost it takes repetition, and a storm asks whether all is well after a while. Where
-/// servers join and fail at once it is not asked, since then dead mail need not be kept: that
-/// leaves one state in a hundred.
+/// Quiescence invariants are checked where links are reliable, as in the paper. Message loss needs
+/// retransmission, so simulations check timed recovery instead. They are not checked where servers
+/// both join and fail, because obsolete messages can then be dropped, which leaves one state in a
+/// hundred.
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Chain>> {
     let storm = ask.scenario.starts_with("storm");
     let mut all = vec![
@@ -100,12 +100,12 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Chain>> {
     all
 }
 
-/// Whether no message is lost between servers that run.
+/// Returns whether no message is lost between servers that run.
 fn is_reliable(ask: &Ask<'_>) -> bool {
     !ask.scenario.starts_with("storm") || ask.scenario == "storm-fail-stop"
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Chain>> {
     let storm = ask.scenario.starts_with("storm");
     let (members, spares) = (ask.get("members"), ask.get("spares"));
@@ -129,11 +129,11 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Chain>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// Of the simulator's clients, these ask for themselves, and the others are the detector: each
-/// reports one server, whenever that is down.
+/// The number of ordinary clients in simulation. Each further client acts as the failure detector
+/// for one server.
 const CLIENTS: u8 = 3;
 
-/// How the simulator runs it.
+/// The simulation settings.
 fn storm(ask: &Ask<'_>) -> Storm<Chain> {
     let lossy = !is_reliable(ask);
     Storm::default()

@@ -1,4 +1,4 @@
-//! What the master and the servers remember, and what they say to each other.
+//! The state and messages of the master and the servers.
 
 use splitbrain::{NodeId, data};
 
@@ -21,8 +21,8 @@ pub enum State {
 pub struct Master {
     /// The layout now.
     pub layout: Layout,
-    /// For each server, which of its lives was taken in last. What an earlier one, or this one once
-    /// more, has to say is late.
+    /// The last admitted incarnation of each server. A join request from that or an earlier one is
+    /// stale.
     pub admitted: Vec<Life>,
 }
 
@@ -31,7 +31,7 @@ pub struct Master {
 pub struct Server {
     /// Which of its lives this is.
     pub life: Life,
-    /// How it stands to the chain.
+    /// The server's membership status.
     pub standing: Standing,
     /// The newest layout it acts by.
     pub layout: Layout,
@@ -42,7 +42,7 @@ pub struct Server {
     pub clean: Sequence,
 }
 
-/// How a server stands to the chain.
+/// A server's membership status.
 #[data(Copy)]
 pub enum Standing {
     /// It is not in the chain.
@@ -54,24 +54,24 @@ pub enum Standing {
 }
 
 impl Server {
-    /// Whether everything it has is clean.
+    /// Returns whether everything it has is clean.
     pub fn is_clean(&self) -> bool {
         self.clean == self.history.last()
     }
 
-    /// Whether it is a member, and the head.
+    /// Returns whether it is a member, and the head.
     pub fn is_head(&self, me: NodeId) -> bool {
         self.standing == Standing::Member && self.layout.head() == Some(me)
     }
 
-    /// Whether it is a member, and the tail.
+    /// Returns whether it is a member, and the tail.
     pub fn is_tail(&self, me: NodeId) -> bool {
         self.standing == Standing::Member && self.layout.tail() == Some(me)
     }
 }
 
-/// What nodes say to each other. What servers say to each other names the layout they act by, so
-/// that whoever has not heard of it yet hears of it now.
+/// The protocol's messages. Those between servers carry the sender's layout, so that the receiver
+/// learns of it.
 #[data(Saved)]
 pub enum Message {
     /// Server to master: I am here, in this life, and not in the chain.
@@ -105,14 +105,14 @@ pub enum Message {
         /// The number.
         clean: Sequence,
     },
-    /// CRAQ, to the tail: how far are you? For a query at a server with dirty updates.
+    /// CRAQ, to the tail: a version query from a server with dirty updates.
     AskVersion {
         /// The layout it is sent under.
         layout: Layout,
         /// The query.
         query: Request,
     },
-    /// CRAQ, from the tail: so far.
+    /// CRAQ, from the tail: the answer to a version query.
     Version {
         /// The query.
         query: Request,
@@ -122,7 +122,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// The layout it names.
+    /// Returns the layout it names.
     pub(super) fn layout(&self) -> Option<&Layout> {
         match self {
             Message::Layout(layout)
@@ -138,7 +138,7 @@ impl Message {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A node says again what may be lost.
+    /// A node resends what may be lost.
     Repeat,
 }
 
@@ -147,18 +147,18 @@ pub enum Timer {
 pub enum Input {
     /// A client: change the object.
     Update(Request),
-    /// A client: how does the object stand?
+    /// A client's query.
     Query(Request),
     /// The failure detector, to the master: that server is down.
     Report(Suspect),
 }
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
     /// A server acts by a new layout, as a member.
     Adopted {
-        /// Whether it was outside: all there is was down and is back.
+        /// Whether the server resumes as the sole member after a crash.
         resumes: bool,
     },
     /// An update is answered.

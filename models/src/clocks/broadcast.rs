@@ -1,11 +1,10 @@
-//! Causal broadcast: what everybody hears, in an order in which no effect comes before its cause.
+//! Causal broadcast: every member delivers every message, and never an effect before its cause.
 //!
 //! Birman, Schiper & Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM Transactions
-//! on Computer Systems 9(3), 1991 (CBCAST). Each member counts the broadcasts of each member that it
-//! has sent or been delivered. A broadcast carries these counts, itself included. Whoever
-//! receives it *delivers* it if it is the next of its sender, and if everything else that the
-//! sender had been delivered was delivered here, too. If not, it holds it until that is so.
-//! Messages may overtake each other, and come twice.
+//! on Computer Systems 9(3), 1991 (CBCAST). Each member counts, per sender, the broadcasts that it
+//! has sent or delivered. A broadcast carries these counts, including itself. A receiver *delivers*
+//! it once it is its sender's next broadcast and everything else that the sender had delivered has
+//! been delivered locally, and buffers it until then. Messages may be reordered and duplicated.
 //!
 //! Not modelled: members that fail and the changes of the group that follow,
 //! because who is left must then agree on what to deliver; lost messages, because links are
@@ -32,7 +31,7 @@ pub struct Held {
     pub from: NodeId,
     /// Which of its sender's it is.
     pub number: u32,
-    /// How many of each its sender had, this one included.
+    /// The sender's vector of broadcast counts, including this broadcast.
     pub stamp: VersionVector,
 }
 
@@ -46,7 +45,7 @@ impl Member {
         out.broadcast(Message::Broadcast { number, stamp: self.delivered.clone() });
     }
 
-    /// Delivers a broadcast that arrived, and what has waited for it; or holds it.
+    /// Delivers a received broadcast and those waiting for it, or buffers it.
     pub(super) fn hear(&mut self, protocol: &Clocks, arrived: Held, out: &mut Out) {
         if self.has_had(&arrived) && !protocol.has(Bug::DeliversAgain) {
             return;
@@ -73,13 +72,13 @@ impl Member {
         out.emit(Event::Delivers(broadcast.event()));
     }
 
-    /// Whether it was delivered before.
+    /// Returns whether it was delivered before.
     fn has_had(&self, broadcast: &Held) -> bool {
         broadcast.stamp.get(broadcast.from) <= self.delivered.get(broadcast.from)
     }
 
-    /// Whether it is the next of its sender, and everything that the sender had been delivered was
-    /// delivered here.
+    /// Returns whether it is the next of its sender, and everything that the sender had been
+    /// delivered was delivered here.
     fn is_due(&self, broadcast: &Held) -> bool {
         let follows = |(node, sent): (NodeId, u32)| match node == broadcast.from {
             true => sent == self.delivered.get(node) + 1,
@@ -88,7 +87,7 @@ impl Member {
         broadcast.stamp.iter().all(follows)
     }
 
-    /// Whether it may be delivered, or so the member thinks.
+    /// Returns whether it may be delivered, or so the member thinks.
     fn may_deliver(&self, protocol: &Clocks, broadcast: &Held, out: &mut Out) -> bool {
         if self.is_due(broadcast) {
             return true;
@@ -111,7 +110,7 @@ impl Member {
 }
 
 impl Held {
-    /// The name of its sending.
+    /// Returns the name of its sending.
     fn event(&self) -> EventId {
         EventId { node: self.from, number: self.number }
     }

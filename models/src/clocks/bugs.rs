@@ -1,4 +1,4 @@
-//! The deliberate mistakes.
+//! The known bugs.
 //!
 //! One that is none: a clock that counts each event twice, Lamport's or vectors (hetu-project/Setu
 //! #22). It is the parameter `increment`, and listed as equivalent (`Model::equivalents`).
@@ -6,24 +6,24 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake with a clock.
+/// A known bug in a clock.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// Lamport's clock does not take in the time of what it receives.
+    /// Lamport's clock does not merge the time of what it receives.
     NoMax,
     /// A stamp is the number alone, without its process.
     NoTieBreak,
-    /// A clock begins anew when its process restarts.
+    /// A clock begins again when its process restarts.
     ClockForgotten,
-    /// A vector clock does not take in the vector of what it receives.
+    /// A vector clock does not merge the vector of what it receives.
     NoMerge,
     /// Vectors with entries of different processes are not compared.
     MissingEntry,
-    /// A hybrid clock does not count at the same physical time.
+    /// A hybrid clock does not increment its counter at an unchanged physical time.
     EqualNoBump,
-    /// A hybrid clock counts anew at a physical time it hears of.
+    /// A hybrid clock resets its counter on receiving a later physical time.
     CounterReset,
-    /// A hybrid clock counts on at a later physical time.
+    /// A hybrid clock does not reset its counter when physical time advances.
     CounterGoesOn,
     /// A hybrid clock takes no notice of what it receives.
     Unwired,
@@ -37,32 +37,33 @@ pub enum Bug {
     FifoOnly,
     /// A copy is delivered again.
     DeliversAgain,
-    /// What waits for a broadcast is not looked at when that is delivered.
+    /// Buffered broadcasts are not rechecked after a delivery.
     NoRecheck,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::NoMax.name(),
-        about: "On receipt a clock counts its own event and does not go above the time of the \
-                message: an effect may be earlier than its cause.",
-        source: "Lamport 1978, by leaving out rule IR2(b)",
+        about: "On receipt, a clock increments but does not advance past the message's timestamp, \
+                so an effect may precede its cause.",
+        source: "Lamport 1978, by omitting rule IR2(b)",
         invariant: "clock-condition",
         explored: ("lamport", &[]),
         simulated: ("storm-lamport", &[]),
     },
     BugInfo {
         name: Bug::NoTieBreak.name(),
-        about: "A stamp is the number alone, and concurrent events of two processes have the same.",
-        source: "Lamport 1978, the relation ⇒, by leaving out the order of processes",
+        about: "A timestamp has no process id, so concurrent events of two processes can have the \
+                same one.",
+        source: "Lamport 1978, the relation ⇒, by omitting the order of processes",
         invariant: "total-order",
         explored: ("lamport", &[]),
         simulated: ("storm-lamport", &[]),
     },
     BugInfo {
         name: Bug::ClockForgotten.name(),
-        about: "A process that restarts begins its clock anew, below its own earlier events.",
+        about: "A restarted process resets its clock to below its own earlier events.",
         source: "Lamport 1978, rule IR1, across a restart",
         invariant: "clock-condition",
         explored: ("lamport-restart", &[]),
@@ -70,18 +71,18 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoMerge.name(),
-        about: "On receipt a vector clock counts its own event and takes in nothing: an effect \
-                seems concurrent with its cause.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 5 (of L. Kuper), by leaving out the larger \
-                 of each entry",
+        about: "On receipt, a vector clock increments its own entry but does not merge, so an \
+                effect appears concurrent with its cause.",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 5 (of L. Kuper), by omitting the \
+                 larger of each entry",
         invariant: "vectors-tell-causality",
         explored: ("vector", &[]),
         simulated: ("storm-vector", &[]),
     },
     BugInfo {
         name: Bug::MissingEntry.name(),
-        about: "A process that is in one vector and not in the other makes them concurrent, as if \
-                no entry were not the same as 0.",
+        about: "Two vectors are treated as concurrent if only one has an entry for some process, \
+                although a missing entry means 0.",
         source: "hetu-project/Setu#39",
         invariant: "judgements-are-right",
         explored: ("vector", &[]),
@@ -89,8 +90,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::EqualNoBump.name(),
-        about: "Where physical time has not moved on since the last event the counter stays, too, \
-                and two events of a process have one time.",
+        about: "The counter is not incremented when physical time has not advanced, so two events \
+                of a process have the same timestamp.",
         source: "calimero-network/core#2635, at receipts",
         invariant: "clock-condition",
         explored: ("hybrid", &[]),
@@ -98,8 +99,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CounterReset.name(),
-        about: "On receipt of a later physical time the counter begins at 0 and not above that of \
-                the message: the receipt is no later than the sending.",
+        about: "On receipt of a later physical time, the counter resets to 0 instead of exceeding \
+                the message's, so the receive is not later than the send.",
         source: "calimero-network/core#2635",
         invariant: "clock-condition",
         explored: ("hybrid", &[]),
@@ -107,8 +108,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CounterGoesOn.name(),
-        about: "At a later physical time of its own a clock counts on and does not begin at 0 again: \
-                the counter grows for ever, and outgrows the bits it has.",
+        about: "The counter is not reset when physical time advances, so it grows without bound \
+                and overflows.",
         source: "CharlieTap/hlc#1",
         invariant: "counter-counts-causes",
         explored: ("hybrid", &[]),
@@ -116,7 +117,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::Unwired.name(),
-        about: "Nobody tells the clock of what is received.",
+        about: "The clock is not updated when a message is received.",
         source: "NodeDB-Lab/nodedb#264",
         invariant: "clock-condition",
         explored: ("hybrid", &[]),
@@ -124,17 +125,17 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::IgnoresNow.name(),
-        about: "On receipt a clock compares its own time with that of the message, and not with the \
-                physical one: the receipt seems earlier than it is.",
-        source: "cockroachdb/cockroach, hlc.go, by leaving out the physical time at a receipt",
+        about: "On receipt, a clock considers its own time and the message's but not the physical \
+                time, so the receive appears too early.",
+        source: "cockroachdb/cockroach, hlc.go, by omitting the physical time at a receipt",
         invariant: "not-behind-physical-time",
         explored: ("hybrid", &[]),
         simulated: ("storm-hybrid", &[]),
     },
     BugInfo {
         name: Bug::NoDriftGuard.name(),
-        about: "A clock believes a message however far it is from the future, and is far ahead of \
-                its own process from then on.",
+        about: "A clock accepts timestamps arbitrarily far in the future, and stays far ahead of \
+                physical time from then on.",
         source: "cockroachdb/cockroach#3087, yugabyte/yugabyte-db#10628",
         invariant: "near-physical-time",
         explored: ("hybrid-jump", &[]),
@@ -142,8 +143,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::VectorGap.name(),
-        about: "A member delivers a broadcast that is newer than the last of its sender, and does \
-                not look whether one in between is missing.",
+        about: "A member delivers any broadcast newer than its sender's last one, without checking \
+                for a gap.",
         source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by asking for a \
                  later one instead of the next",
         invariant: "causal-delivery",
@@ -152,9 +153,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::FifoOnly.name(),
-        about: "A member looks at the sender's own entry alone, and delivers an answer before what \
-                it answers.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by leaving out its \
+        about: "A member checks only the sender's entry, and delivers a reply before the message \
+                that it answers.",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by omitting its \
                  second rule of delivery",
         invariant: "causal-delivery",
         explored: ("broadcast", &[]),
@@ -162,8 +163,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DeliversAgain.name(),
-        about: "A member does not look whether it was delivered a broadcast before, and a copy is \
-                delivered as if it were another.",
+        about: "A member does not check for duplicates, and delivers a broadcast twice.",
         source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by letting a copy \
                  pass its first rule of delivery",
         invariant: "delivered-once",
@@ -172,7 +172,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoRecheck.name(),
-        about: "When a broadcast is delivered, what was held for want of it stays held.",
+        about: "After a delivery, the buffered broadcasts that were waiting for it are not \
+                rechecked.",
         source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by not looking again \
                  at what is queued",
         invariant: "all-delivered",

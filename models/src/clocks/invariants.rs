@@ -1,4 +1,4 @@
-//! What must hold of clocks and broadcasts, and what must be reachable.
+//! The invariants and goals of clocks and broadcasts.
 
 use splitbrain::invariants::{CausalOrder, HappenedBefore, Held, Monotonic};
 use splitbrain::{Broken, Calm, Goal, Invariant, Node, NodeId, Observed, broken};
@@ -7,10 +7,10 @@ use super::{Clock, Clocks, Event, EventId, Kind, Stamp, State};
 use crate::parts::clocks::HybridStamp;
 use crate::parts::version_vector::Causality;
 
-/// What happened before what, from the events alone, with the stamps beside them.
+/// The happened-before relation, derived from the events alone, with their timestamps.
 type History = HappenedBefore<NodeId, EventId, Stamp>;
 
-/// Takes an event into the history; the event, if it was one.
+/// Records an observation in the history, and returns its event, if any.
 fn note(history: &mut History, observed: &Observed<'_, Clocks>) -> Option<EventId> {
     match observed {
         Observed::Event { node, event: Event::Happens { event, received, stamp }, .. } => {
@@ -21,11 +21,11 @@ fn note(history: &mut History, observed: &Observed<'_, Clocks>) -> Option<EventI
     }
 }
 
-/// What happened before is smaller.
+/// The clock condition: a → b implies that a's timestamp is smaller.
 pub(super) fn clock_condition(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "clock-condition",
-        "What happened before an event has an earlier stamp.",
+        "If one event happened before another, it has a smaller timestamp.",
         History::among(processes),
         |history, observed| {
             let Some(event) = note(history, observed) else { return Ok(()) };
@@ -38,7 +38,7 @@ pub(super) fn clock_condition(processes: usize) -> Invariant<Clocks> {
 pub(super) fn total_order(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "total-order",
-        "No two events have the same stamp, so that all are in one order.",
+        "No two events have the same timestamp, so the order is total.",
         History::among(processes),
         |history, observed| {
             let Some(event) = note(history, observed) else { return Ok(()) };
@@ -47,7 +47,7 @@ pub(super) fn total_order(processes: usize) -> Invariant<Clocks> {
     )
 }
 
-/// Vectors say neither too little nor too much.
+/// Vector order is exactly the happened-before relation.
 pub(super) fn vectors_tell_causality(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "vectors-tell-causality",
@@ -60,12 +60,12 @@ pub(super) fn vectors_tell_causality(processes: usize) -> Invariant<Clocks> {
     )
 }
 
-/// Processes read vectors as they are meant.
+/// Processes compare vectors correctly.
 pub(super) fn judgements_are_right(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "judgements-are-right",
-        "A process that judges by vectors how the sending of a message is related to its own last \
-         event is right.",
+        "A process that uses vectors to compare a message's send event with its own last event \
+         gets the true causal relation.",
         History::among(processes),
         |history, observed| {
             if let Observed::Event { event: Event::Judges { sent, own, found }, .. } = observed {
@@ -94,7 +94,7 @@ fn judged(history: &History, sent: &EventId, own: &EventId, found: Causality) ->
 pub(super) fn near_physical_time() -> Invariant<Clocks> {
     Invariant::node(
         "near-physical-time",
-        "No clock is further ahead of its process's physical clock than it may be.",
+        "No clock is ahead of its process's physical clock by more than the allowed bound.",
         |clocks, me, node| match hybrid(node) {
             Some((physical, now)) if physical > now + clocks.ahead => broken(format!(
                 "the clock of {me} is at {physical}, which is {} ahead of physical time, and not \
@@ -128,9 +128,9 @@ pub(super) fn not_behind_physical_time() -> Invariant<Clocks> {
 
 /// A counter is no larger than it has to be.
 ///
-/// This is Corollary 2 of the paper, by the step that proves it: an event whose counter is more than
-/// 0 comes right after one at the same *l* that counted one less, so there are as many in a row as it
-/// says.
+/// This is Corollary 2 of the paper, by the step that proves it: an event whose counter is more
+/// than 0 comes right after one at the same *l* that counted one less, so there are as many in a
+/// row as it says.
 pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "counter-counts-causes",
@@ -164,7 +164,7 @@ pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
     )
 }
 
-/// The physical part of a hybrid time, and the physical time there.
+/// Returns the physical part of a hybrid time, and the physical time there.
 fn hybrid(node: &Node<Clocks>) -> Option<(u64, u64)> {
     match &node.state {
         State::Process(process) => match process.clock {
@@ -179,8 +179,8 @@ fn hybrid(node: &Node<Clocks>) -> Option<(u64, u64)> {
 pub(super) fn causal_delivery(members: usize) -> Invariant<Clocks> {
     Invariant::history(
         "causal-delivery",
-        "Wherever a broadcast is delivered, everything that its sender had sent or been delivered \
-         before was delivered there before.",
+        "A broadcast is delivered only after every broadcast that its sender had previously sent \
+         or delivered.",
         CausalOrder::<NodeId, EventId>::among(members),
         |order, observed| match observed {
             Observed::Event { node, event: Event::Broadcasts(sent), .. } => {
@@ -199,7 +199,7 @@ pub(super) fn causal_delivery(members: usize) -> Invariant<Clocks> {
 pub(super) fn delivered_once() -> Invariant<Clocks> {
     Invariant::history(
         "delivered-once",
-        "A member is delivered the broadcasts of another one in their order, each once.",
+        "A member delivers each sender's broadcasts in order, exactly once.",
         Monotonic::<(NodeId, NodeId), u32>::new(),
         |numbers, observed| match observed {
             Observed::Event { node, event: Event::Delivers(sent), .. } => {
@@ -221,7 +221,7 @@ pub(super) fn delivered_once() -> Invariant<Clocks> {
 pub(super) fn all_delivered() -> Invariant<Clocks> {
     Invariant::recovers_despite_loss(
         "all-delivered",
-        "In the end no member holds anything, and all were delivered the same.",
+        "Eventually no member has buffered broadcasts, and all have delivered the same ones.",
         Calm::default(),
         |_, nodes| {
             let members = nodes.iter().enumerate().filter_map(|(at, node)| match &node.state {
@@ -257,7 +257,7 @@ pub(super) fn received() -> Goal<Clocks> {
 pub(super) fn taken_along() -> Goal<Clocks> {
     Goal::seen(
         "taken-along",
-        "A clock goes ahead of its own events, because it hears of more.",
+        "A received message advances a clock beyond its own event count.",
         |_, observed| match observed {
             Observed::Event {
                 event: Event::Happens { .. },
@@ -304,7 +304,7 @@ pub(super) fn judged_concurrent() -> Goal<Clocks> {
 pub(super) fn ahead() -> Goal<Clocks> {
     Goal::nodes(
         "as-far-ahead-as-may-be",
-        "A clock is as far ahead of its process's physical clock as it may be.",
+        "A clock is ahead of its process's physical clock by the maximum allowed.",
         |clocks, nodes| {
             let mut hybrids = nodes.iter().filter_map(|node| hybrid(node));
             hybrids.any(|(physical, now)| physical == now + clocks.ahead)
@@ -316,7 +316,7 @@ pub(super) fn ahead() -> Goal<Clocks> {
 pub(super) fn caught_up() -> Goal<Clocks> {
     Goal::seen(
         "caught-up",
-        "A process has another event at a later physical time, and its counter begins anew.",
+        "A process has an event at a later physical time, and its counter resets.",
         |_, observed| match observed {
             Observed::Event { event: Event::Happens { event, stamp, .. }, .. } => match stamp {
                 Stamp::Hybrid(stamp) => event.number > 1 && stamp.counter == 0,

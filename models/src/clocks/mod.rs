@@ -1,10 +1,9 @@
-//! Logical clocks: when one event may have caused another, told without a common clock.
+//! Logical clocks: tracking which events may have caused which, without a common clock.
 //!
-//! Processes exchange messages. An event is something a process does by itself, sends, or receives.
-//! One event *happened before* another, a → b, if both are at one process and a came first, or if a
-//! sends the message that b receives, or by several such steps (Lamport 1978). Nothing else can
-//! have been the cause of b. Events of which neither happened before the other are *concurrent*.
-//! Each event is given a stamp, and stamps are to tell of →:
+//! Processes exchange messages. An event is a local step, a send or a receive. Event a *happened
+//! before* b, a → b, if a precedes b at one process, if a sends the message that b receives, or by
+//! transitivity (Lamport 1978). Only such events can have caused b. Two events are *concurrent* if
+//! neither happened before the other. Each event gets a timestamp, which should reflect →:
 //!
 //! | clock | a stamp is | it says | it costs |
 //! |---|---|---|---|
@@ -12,34 +11,31 @@
 //! | vector | how many events of each process | a → b ⇔ smaller; else they are concurrent | a number for each process |
 //! | hybrid | physical time and a counter | a → b ⇒ smaller; as near to physical time as clocks are | two numbers, and a physical clock |
 //!
-//! The clocks are plain values, in [`parts::clocks`](crate::parts::clocks); here each runs at every
-//! process of a cluster, in scenarios of its own. *Lamport's* (IR1, IR2): count at each event; on
-//! receipt go above what the message says, first. *Vectors* (Fidge 1988, Mattern 1989): count one's
-//! own entry at each event; on receipt take the larger of each entry, first. With them a process
-//! can *judge* whether whoever sent it a message knew of its own last event, and it tells so. By
-//! how much an entry counts is of no importance, as long as it is more than nothing: a clock that
-//! counts every event twice (`increment`) is right, and so is Lamport's.
+//! The clocks are plain values in [`parts::clocks`](crate::parts::clocks). Here each runs at every
+//! process of a cluster, in its own scenarios. *Lamport clocks* (IR1, IR2) increment at each event,
+//! and on receipt first advance past the message's timestamp. *Vector clocks* (Fidge 1988, Mattern
+//! 1989) increment the process's own entry at each event, and on receipt first take the maximum of
+//! each entry. With them a process can *judge* whether a message's sender knew of its last event,
+//! and it emits that judgement. Any positive `increment` is correct for both kinds of clock.
 //!
-//! *Hybrid* (Kulkarni et al. 2014): *l* is the largest physical time heard of, and *c*
-//! orders the events at that *l*: it is never larger than the number of them that happened before,
-//! and begins at 0 again when *l* goes on, so that a few bits will do for it. If physical clocks
-//! are never more than ε apart then no *l* is further ahead of its process's clock than ε, since
-//! *l* was some process's clock at an event before. Nor is it ever behind: each event takes in its
-//! own process's clock. Clocks do get further apart, and then one that is far in the future would
-//! take along everybody who hears of it. A *guard* refuses such messages, as if they had never
-//! come.
+//! In a *hybrid logical clock* (Kulkarni et al. 2014), *l* is the largest known physical time and
+//! *c* orders the events with that *l*. The counter never exceeds the number of such events that
+//! happened before, and resets to 0 when *l* advances, so a few bits are enough. If physical clocks
+//! are within ε of each other, *l* is at most ε ahead of the local physical clock, because it was
+//! some process's physical time at an earlier event. It is never behind, because each event reads
+//! the local clock. Real clocks can drift further apart, and one far in the future would drag along
+//! every process that hears from it. A *guard* rejects such messages as if they had never arrived.
 //!
-//! [`broadcast`] is what vectors were made for besides: broadcasts delivered everywhere in an order
-//! in which no effect comes before its cause. In the end every member is delivered everything, on every
-//! schedule: links lose nothing.
+//! [`broadcast`] uses vector clocks for causal broadcast, which never delivers an effect before its
+//! cause. Links are reliable, so on every schedule every member eventually delivers everything.
 //!
-//! **How it is checked.** What happened before what is known from the processes and messages of the
-//! events alone, by a monitor that keeps the set of each event's causes. It asks no clock. Events
-//! are numbered at their process, for the monitor and for nothing else.
+//! **How it is checked.** A monitor derives the happened-before relation from processes and
+//! messages alone, by keeping each event's set of causes; it reads no clock. Events are numbered
+//! per process for the monitor only.
 //!
 //! Not modelled:
 //! - Processes that join and leave, whose entries would have to come and go.
-//! - Vectors cut short, and matrix clocks, which say what others know.
+//! - Truncated vectors, and matrix clocks, which track what others know.
 //! - Physical clocks that are set back: a process reads the largest time that its own has shown.
 //! - The number that bounds a hybrid clock's counter, N·(ε + 1) for N processes: it rests on
 //!   physical clocks that go on between any two events of a process, and here they may stand still.
@@ -72,21 +68,21 @@ pub use bugs::Bug;
 pub use model::ClocksModel;
 pub use state::{Clock, Event, EventId, Input, Message, Process, Stamp, State};
 
-/// The code of one process.
+/// The protocol of one process.
 #[data(Saved)]
 pub struct Clocks {
-    /// What processes tell the time by, or use it for.
+    /// The kind of clock, or causal broadcast.
     pub kind: Kind,
     /// How many ticks a hybrid time may be ahead of its process's clock.
     pub ahead: u64,
     /// How much a vector clock adds to its own entry at an event, and Lamport's to its time; any
     /// amount will do.
     pub increment: u32,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What processes tell the time by, or use it for.
+/// The kind of clock, or causal broadcast.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
@@ -154,9 +150,9 @@ impl Protocol for Clocks {
         }
     }
 
-    /// A clock is written down before its stamp leaves the process. It is a few bytes, and a clock
-    /// that began anew would give stamps a second time. Members of a broadcast do not come back:
-    /// they would have to be told what they missed.
+    /// A clock is persisted before its timestamp leaves the process; otherwise a restart would
+    /// reuse timestamps. Broadcast members do not restart, because they would need the messages
+    /// that they missed.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         let State::Process(process) = crashed else {
             unreachable!("no scenario lets a member of a broadcast crash")
@@ -256,7 +252,8 @@ impl Clocks {
         event
     }
 
-    /// A hybrid clock hears of a time: that of the receipt, unless it is refused.
+    /// Merges a received timestamp into a hybrid clock. Returns the receive time, unless it is
+    /// rejected.
     fn hear(
         &self,
         clock: &mut HybridLogicalClock,
@@ -291,7 +288,7 @@ impl Clocks {
         Some(stamp)
     }
 
-    /// What a vector clock shows when it has counted an event as often as it is to.
+    /// Advances a vector clock by the rest of the configured increment, and returns its vector.
     fn count_on(&self, clock: &mut VectorClock) -> VersionVector {
         for _ in 1..self.increment {
             clock.tick();
@@ -299,7 +296,7 @@ impl Clocks {
         clock.vector().clone()
     }
 
-    /// What a Lamport clock shows when it has counted an event as often as it is to.
+    /// Advances a Lamport clock by the rest of the configured increment, and returns its time.
     fn lamport(&self, clock: &mut LamportClock, out: &mut Outbox<Self>) -> Stamp {
         for _ in 1..self.increment {
             clock.tick();

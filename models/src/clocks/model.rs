@@ -14,8 +14,8 @@ impl Listed for ClocksModel {
 
     const INFO: ModelInfo<Clocks> = ModelInfo {
         name: "clocks",
-        about: "Logical clocks behind one interface: Lamport's, vectors, hybrids with physical \
-                time, and causal broadcast.",
+        about: "Logical clocks with one interface: Lamport, vector and hybrid logical clocks, and \
+                causal broadcast.",
         source: "Lamport, Time, Clocks, and the Ordering of Events in a Distributed System (1978); \
                  Fidge, Timestamps in Message-Passing Systems (1988); Mattern, Virtual Time and \
                  Global States (1989); Kulkarni et al., Logical Physical Clocks (2014); Birman, \
@@ -46,13 +46,13 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "works",
-        about: "Events of each process that no other hears of.",
+        about: "Local events of each process.",
         default: 0,
         range: 0..=1_000,
     },
     Parameter {
         name: "increment",
-        about: "How much a Lamport or vector clock counts for an event.",
+        about: "The increment of a Lamport or vector clock per event.",
         default: 1,
         range: 1..=9,
     },
@@ -74,11 +74,11 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=1_000,
     },
-    Parameter { name: "crashes", about: "Processes that stop.", default: 0, range: 0..=9 },
-    Parameter { name: "restarts", about: "Processes that run again.", default: 0, range: 0..=9 },
+    Parameter { name: "crashes", about: "Processes that crash.", default: 0, range: 0..=9 },
+    Parameter { name: "restarts", about: "Processes that restart.", default: 0, range: 0..=9 },
     Parameter {
         name: "duplicates",
-        about: "Messages that arrive once more.",
+        about: "Messages that are duplicated.",
         default: 0,
         range: 0..=9,
     },
@@ -93,7 +93,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "lamport-restart",
-        about: "Lamport clocks at two processes, one of which crashes and comes back.",
+        about: "Lamport clocks at two processes, one of which crashes and restarts.",
         engine: Engine::Explore,
         settings: &[("nodes", 2), ("sends", 2), ("works", 1), ("crashes", 1), ("restarts", 1)],
     },
@@ -147,25 +147,26 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-lamport",
-        about: "Lamport clocks under loss, copies, partitions, pauses and crashes.",
+        about: "Lamport clocks under loss, duplication, partitions, pauses and crashes.",
         engine: Engine::Simulate,
         settings: &[],
     },
     ScenarioInfo {
         name: "storm-vector",
-        about: "Vector clocks under loss, copies, partitions, pauses and crashes.",
+        about: "Vector clocks under loss, duplication, partitions, pauses and crashes.",
         engine: Engine::Simulate,
         settings: &[],
     },
     ScenarioInfo {
         name: "storm-hybrid",
-        about: "Hybrid clocks with a guard, over clocks that are off, drift and jump beyond it.",
+        about: "Hybrid clocks with a guard, over clocks whose skew, drift and jumps exceed it.",
         engine: Engine::Simulate,
         settings: &[("apart", 6), ("ahead", 2)],
     },
     ScenarioInfo {
         name: "storm-broadcast",
-        about: "Causal broadcast under copies and pauses, with messages that overtake each other.",
+        about: "Causal broadcast under duplication and pauses, with messages that overtake each \
+                other.",
         engine: Engine::Simulate,
         settings: &[],
     },
@@ -176,8 +177,7 @@ const EQUIVALENTS: &[Equivalent] = &[
         name: "vc-double-increment",
         about: "A vector clock counts each of its events twice.",
         source: "hetu-project/Setu#22",
-        why: "Vectors are compared entry by entry, so by how much an entry grows is of no \
-              importance.",
+        why: "Vectors are compared entry by entry, so the size of the increment does not matter.",
         scenario: "vector",
         settings: &[("increment", 2)],
     },
@@ -185,7 +185,7 @@ const EQUIVALENTS: &[Equivalent] = &[
         name: "lamport-double-increment",
         about: "Lamport's clock counts each event twice.",
         source: "Lamport 1978, whose rule IR1 asks for any increment",
-        why: "Every time is twice what it would be, and their order is the same.",
+        why: "Every timestamp is doubled, and their order is unchanged.",
         scenario: "lamport",
         settings: &[("increment", 2)],
     },

@@ -56,7 +56,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
     Ok(goals(ask, kind).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// The clock that a scenario is of, by its name.
+/// Returns the clock that a scenario is of, by its name.
 fn kind(ask: &Ask<'_>) -> Kind {
     let storm = ask.scenario.starts_with("storm-");
     match ask.scenario.trim_start_matches("storm-").split('-').next() {
@@ -124,8 +124,8 @@ fn goals(ask: &Ask<'_>, kind: Kind) -> Vec<Goal<Clocks>> {
     goals.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. Clocks survive everything; a broadcast needs links that lose nothing.
-/// Clocks promise nothing that comes about; a broadcast is delivered everywhere in the end.
+/// Simulation settings. Clocks tolerate every fault and have no liveness property. Broadcast needs
+/// reliable links, and is eventually delivered everywhere.
 fn storm(kind: Kind, nodes: usize) -> Storm<Clocks> {
     let kinds = match kind {
         Kind::Broadcast => FaultKinds { duplication: true, pauses: true, ..FaultKinds::NONE },
@@ -134,8 +134,8 @@ fn storm(kind: Kind, nodes: usize) -> Storm<Clocks> {
     Storm::default().lasts(20.s(), 20.s()).kinds(kinds).clients(nodes as u8, request)
 }
 
-/// What a client of the simulator lets happen at its process, so many times: the monitors remember
-/// every event that somebody has not heard of.
+/// Returns a simulated client's next request. Their number is bounded, because the monitors keep
+/// every event that some process has not seen.
 fn request(clocks: &Clocks, client: ClientId, k: u32) -> Option<(To, Input)> {
     let input = match k {
         MOST.. => return None,

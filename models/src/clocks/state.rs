@@ -1,4 +1,4 @@
-//! What processes remember, and what they say to each other.
+//! The state and messages of processes.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use crate::parts::clocks::{
 };
 use crate::parts::version_vector::{Causality, VersionVector};
 
-/// The name of an event: the process and how many events it had with it, from 1. No clock reads it.
+/// An event's identity: its process and sequence number, from 1. No clock reads it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EventId {
@@ -35,7 +35,7 @@ impl fmt::Debug for EventId {
     }
 }
 
-/// What one node remembers.
+/// The state of one node.
 #[data]
 pub enum State {
     /// A process that stamps its events.
@@ -77,9 +77,8 @@ pub enum Stamp {
 }
 
 impl Stamp {
-    /// Whether its time is earlier than that of the other. Vectors may be neither earlier nor later,
-    /// and Lamport times may be equal: whose they are decides their order, and says nothing of
-    /// causes.
+    /// Returns whether this time is earlier than `other`'s. Vectors may be incomparable. Equal
+    /// Lamport times are ordered by process, which says nothing about causality.
     pub fn is_before(&self, other: &Stamp) -> bool {
         match (self, other) {
             (Stamp::Lamport(one), Stamp::Lamport(other)) => one.time < other.time,
@@ -90,7 +89,7 @@ impl Stamp {
     }
 }
 
-/// As the clock writes it: every story is of one kind of clock, and says which.
+/// Formats as the inner timestamp, because a trace has only one kind of clock.
 impl fmt::Debug for Stamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -101,14 +100,14 @@ impl fmt::Debug for Stamp {
     }
 }
 
-/// What nodes say to each other. What is said makes no difference to clocks.
+/// The messages between nodes. What is said makes no difference to clocks.
 #[data(Saved)]
 pub enum Message {
     /// Process to process: something, with the time of its sending.
     Stamped {
         /// The event that sent it.
         event: EventId,
-        /// Its time.
+        /// The message's timestamp.
         stamp: Stamp,
     },
     /// Member to all others: a broadcast.
@@ -132,7 +131,7 @@ pub enum Input {
     Broadcast,
 }
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data]
 pub enum Event {
     /// An event happened.
@@ -141,14 +140,14 @@ pub enum Event {
         event: EventId,
         /// The event that sent the message it received, if it received one.
         received: Option<EventId>,
-        /// Its time.
+        /// The message's timestamp.
         stamp: Stamp,
     },
     /// A hybrid clock gave an event its time.
     Dates {
         /// Which.
         event: EventId,
-        /// Its time.
+        /// The message's timestamp.
         time: HybridStamp,
         /// What the physical clock of the process showed then.
         physical: u64,

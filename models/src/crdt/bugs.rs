@@ -1,36 +1,36 @@
-//! The deliberate mistakes. What they do to values is in `mistakes.rs`.
+//! The known bugs. `mistakes.rs` implements their effect on values.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in a replicated type, or in how it is replicated.
+/// A known bug in a replicated type, or in how it is replicated.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// Counts are added where the greater should be taken.
     MergeSum,
-    /// Of two counters the one with the greater total stands.
+    /// Merging keeps the counter with the greater total.
     MaxTotal,
-    /// A replica that forgot everything goes on under its old id.
+    /// A replica that lost its state keeps its old id.
     IdReuse,
-    /// Of two counts that go up and down the greater is taken.
+    /// Merging takes the maximum of signed counts.
     SignedMax,
-    /// Of two writes at the same time the one that is here stands.
+    /// On a timestamp tie, each replica keeps its own write.
     LwwTie,
     /// A write is stamped by a clock that is behind.
     ClockBehind,
     /// Concurrent values of a register are merged into one.
     DropSibling,
-    /// An addition is known by its element alone.
+    /// Additions have no unique tags.
     NoTags,
     /// A removal takes additions that it never saw.
     RemoveUnobserved,
     /// Merging is the union of what is there.
     UnionMerge,
-    /// What is left of a removal is forgotten when somebody was told.
+    /// A tombstone is discarded once it has been sent to one peer.
     EarlyCollection,
     /// An erased letter takes those after it along.
     EraseOrphans,
-    /// A replica that hears something forgets what it had to tell.
+    /// Merging a peer's delta discards the replica's unsent deltas.
     DeltaResetOnMerge,
     /// What was sent counts as arrived.
     DeltaNoAck,
@@ -38,12 +38,12 @@ pub enum Bug {
     CopyReplaced,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::MergeSum.name(),
-        about: "Merging adds the counts of a replica instead of taking the greater: what arrives \
-                twice counts twice.",
+        about: "Merging adds a replica's counts instead of taking the maximum, so duplicates are \
+                counted twice.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §3, by \
                  adding where the greater is taken",
         invariant: "explained",
@@ -52,8 +52,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::MaxTotal.name(),
-        about: "Of two counters the one with the greater total is taken as a whole, and increments \
-                made elsewhere at the same time are lost.",
+        about: "Merging keeps the whole counter with the greater total, so concurrent increments \
+                are lost.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §3, by \
                  comparing totals where each replica's count is compared",
         invariant: "explained",
@@ -62,8 +62,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::IdReuse.name(),
-        about: "A replica that came back empty counts from zero under its old id, and others take \
-                its new increments for those they have.",
+        about: "A replica that restarts empty counts from zero under its old id, and others \
+                mistake its new increments for old ones.",
         source: "pathosDev/actor-ts#955; Almeida et al., Delta State Replicated Data Types (arXiv \
                  1603.01529), §6.1: state and counter are durable",
         invariant: "explained",
@@ -72,8 +72,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SignedMax.name(),
-        about: "A replica's ups and downs are one signed count, and merging takes the greater: \
-                downs are lost.",
+        about: "A replica keeps increments and decrements in one signed count, and merging takes \
+                the maximum, so decrements are lost.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §7.3, by \
                  making one count of its two",
         invariant: "explained",
@@ -82,7 +82,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LwwTie.name(),
-        about: "Of two writes at the same time each replica keeps its own.",
+        about: "When two writes have the same timestamp, each replica keeps its own.",
         source: "CBaquero/delta-enabled-crdts#7, Convex-Dev/convex#641",
         invariant: "converged",
         explored: ("lww-register", &[]),
@@ -90,7 +90,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ClockBehind.name(),
-        about: "A write is stamped by a clock that is behind what is stored, and changes nothing: \
+        about: "A write is stamped by a clock that lags the stored timestamp and has no effect, so \
                 its own writer does not see it.",
         source: "Kingsbury, The trouble with timestamps (aphyr.com, 2013)",
         invariant: "explained",
@@ -99,8 +99,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DropSibling.name(),
-        about: "Merging leaves one of the concurrent values of a register, the greatest, and the \
-                others are lost without notice.",
+        about: "Merging keeps only the greatest of a register's concurrent values, and silently \
+                drops the others.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §7.4, on \
                  multi-value registers; DeCandia et al., Dynamo (SOSP 2007), §4.4",
         invariant: "explained",
@@ -109,10 +109,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoTags.name(),
-        about: "All additions of an element are one: a removal takes those made at the same time \
-                elsewhere, and those that come later.",
+        about: "Additions have no unique tags, so a removal also cancels concurrent and later \
+                additions of the element.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §7.4, on \
-                 add-wins sets, by leaving out the dots",
+                 add-wins sets, by omitting the dots",
         invariant: "explained",
         explored: ("or-set", &[]),
         simulated: ("storm-or-set", &[]),
@@ -129,19 +129,19 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::UnionMerge.name(),
-        about: "Merging is the union of the elements, and a removal leaves no trace: what is \
-                removed comes back with the next copy.",
+        about: "Merging takes the union of the elements and a removal leaves no tombstone, so \
+                removed elements reappear.",
         source: "happy-simulator 0.2.5, its observed-remove set; Almeida et al., Delta State \
-                 Replicated Data Types (arXiv 1603.01529), §7.2, by leaving out the set of what \
-                 was removed",
+                 Replicated Data Types (arXiv 1603.01529), §7.2, by omitting the set of what was \
+                 removed",
         invariant: "explained",
         explored: ("or-set", &[]),
         simulated: ("storm-or-set", &[]),
     },
     BugInfo {
         name: Bug::EarlyCollection.name(),
-        about: "A replica forgets a removal when it has told a peer of it, and an old copy brings \
-                the value back.",
+        about: "A replica discards a tombstone once it has sent it to one peer, and an old copy \
+                brings the value back.",
         source: "Apache Cassandra's documentation on tombstones and gc_grace_seconds: zombie data",
         invariant: "explained",
         explored: ("lww-map", &[]),
@@ -149,8 +149,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::EraseOrphans.name(),
-        about: "An erased letter is dropped instead of hidden, and letters inserted after it are \
-                never shown again.",
+        about: "An erased character is dropped instead of kept as a tombstone, so characters \
+                inserted after it disappear.",
         source: "trvedata/crdt-isabelle, Ordered_List.thy: what is deleted stays as a tombstone, \
                  because others may insert after it",
         invariant: "explained",
@@ -159,8 +159,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DeltaResetOnMerge.name(),
-        about: "A replica that merges a peer's delta begins its own anew, and what it had not sent \
-                yet is never sent.",
+        about: "A replica resets its pending delta when it merges a peer's, so unsent updates are \
+                never sent.",
         source: "apple/swift-distributed-actors#210",
         invariant: "still-owed",
         explored: ("deltas", &[]),
@@ -170,17 +170,17 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::DeltaNoAck.name(),
         about: "A delta is forgotten when it is sent, and not when it has arrived.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §6.1, \
-                 algorithm 2, by leaving out acknowledgements",
+                 algorithm 2, by omitting acknowledgements",
         invariant: "heals",
         explored: ("deltas", &[]),
         simulated: ("storm-deltas", &[]),
     },
     BugInfo {
         name: Bug::CopyReplaced.name(),
-        about: "A replica takes a peer's copy in place of its own instead of merging them. What it \
-                says is still explained by what it knows, and it knows less than before.",
+        about: "A replica overwrites its state with a peer's instead of merging. Its value still \
+                matches the updates that it knows, but it knows fewer than before.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §3, by \
-                 leaving out the merge",
+                 omitting the merge",
         invariant: "remembers",
         explored: ("g-counter", &[]),
         simulated: ("storm-g-counter", &[]),

@@ -1,4 +1,4 @@
-//! What must hold of replicas, and what must be reachable.
+//! The invariants and goals of replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +9,12 @@ use super::{Bug, Copy, Event, Exchange, Replication, mistakes};
 use crate::parts::crdt::{AnyCrdt, Change, Due, Reading};
 use crate::parts::dots::{DotContext, ReplicaId};
 
-/// Each copy is what its past means.
+/// Each replica's value matches the specification for its past.
 pub(super) fn explained() -> Invariant<Replication> {
     Invariant::node(
         "explained",
-        "What a replica says is what the updates that it has seen mean, by the type's definition.",
+        "A replica's value is what the type's specification prescribes for the updates that it has \
+         seen.",
         |protocol, me, node| {
             let copy = &node.state.copy;
             let (says, means) = (copy.value.value(), copy.past.meaning(protocol.kind));
@@ -36,7 +37,7 @@ pub(super) fn remembers() -> Invariant<Replication> {
                 Observed::Input { node, state, .. }
                 | Observed::Event { node, state, .. }
                 | Observed::Restart { node, state, .. } => (*node, state),
-                // It says nothing, and remembers what it did.
+                // A crashed replica shows no value and keeps its updates.
                 Observed::Crash { .. } => return Ok(()),
             };
             let now = state.copy.past.seen();
@@ -53,7 +54,7 @@ pub(super) fn remembers() -> Invariant<Replication> {
 pub(super) fn converged() -> Invariant<Replication> {
     Invariant::nodes(
         "converged",
-        "Replicas that have seen the same updates are equal in all they know.",
+        "Replicas that have seen the same updates have equal states.",
         |_, nodes| {
             for (other, second) in nodes.iter().enumerate() {
                 for (one, first) in nodes[..other].iter().enumerate() {
@@ -78,7 +79,7 @@ pub(super) fn converged() -> Invariant<Replication> {
 pub(super) fn merge_laws() -> Invariant<Replication> {
     Invariant::nodes(
         "merge-laws",
-        "Merging what replicas know is idempotent, commutative, associative and monotone.",
+        "Merging replica states is idempotent, commutative, associative and monotone.",
         |protocol, nodes| {
             // Whose copy it is makes no difference to what is known.
             let nobody = ReplicaId::new(0);
@@ -118,8 +119,8 @@ fn law(law: &str, one: &AnyCrdt, other: &AnyCrdt) -> Held {
 pub(super) fn still_owed() -> Invariant<Replication> {
     Invariant::nodes(
         "still-owed",
-        "What a replica updated and another has not seen it will still send there, as a delta or \
-         with all it knows.",
+        "A replica will still send each of its updates to every replica that lacks it, as a delta \
+         or in its full state.",
         |protocol, nodes| {
             if protocol.exchange == Exchange::States {
                 return Ok(());
@@ -148,13 +149,13 @@ pub(super) fn still_owed() -> Invariant<Replication> {
     )
 }
 
-/// Left alone, replicas come to be equal: on every schedule if there are two. One of three may always
-/// tell the same peer.
+/// Without further faults, replicas converge. Checked on every schedule for two; one of three might
+/// always gossip to the same peer.
 pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
     let (name, sentence) = (
         "heals",
-        "Without further faults, all live replicas come to have all updates of all of them, and are \
-         equal.",
+        "Without further faults, all live replicas eventually have all updates of all of them, and \
+         are equal.",
     );
     match replicas {
         2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
@@ -164,7 +165,7 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
     }
 }
 
-/// Whether all live replicas have seen the same, and are equal.
+/// Checks whether all live replicas have seen the same, and are equal.
 fn are_in_step(nodes: &Nodes<Replication>) -> Held {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
@@ -183,7 +184,7 @@ fn are_in_step(nodes: &Nodes<Replication>) -> Held {
 pub(super) fn merged_concurrent() -> Goal<Replication> {
     Goal::node(
         "concurrent-merged",
-        "A replica has seen two updates that had not seen each other.",
+        "A replica has seen two concurrent updates.",
         |node| node.state.copy.past.is_concurrent(),
     )
 }
@@ -206,7 +207,8 @@ fn are_equal(nodes: &Nodes<Replication>) -> bool {
 pub(super) fn add_wins() -> Goal<Replication> {
     Goal::nodes(
         "add-wins",
-        "One replica added what another removed at the same time, and all come to have it.",
+        "One replica adds an element that another removes concurrently, and all replicas end up \
+         with it.",
         |_, nodes| {
             let past = &nodes[0].state.copy.past;
             let added = |change| matches!(change, Change::Add(_) | Change::Enable);
@@ -228,7 +230,7 @@ pub(super) fn add_wins() -> Goal<Replication> {
 pub(super) fn interleaved() -> Goal<Replication> {
     Goal::nodes(
         "interleaved",
-        "What replicas wrote without seeing each other's letters stands mixed, at all of them.",
+        "Concurrently inserted characters are interleaved at all replicas.",
         |_, nodes| {
             let copy = &nodes[0].state.copy;
             let mut updates = copy.past.updates();
@@ -274,7 +276,7 @@ pub(super) fn relayed() -> Goal<Replication> {
 pub(super) fn acknowledged() -> Goal<Replication> {
     Goal::nodes(
         "acknowledged",
-        "A replica was acknowledged all its deltas, and keeps none.",
+        "All of a replica's deltas are acknowledged, and its buffer is empty.",
         |_, nodes| {
             nodes.iter().enumerate().any(|(at, node)| {
                 let deltas = &node.state.deltas;

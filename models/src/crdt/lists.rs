@@ -1,9 +1,9 @@
-//! What a sequence must be, whichever algorithm keeps it: the strong list specification.
+//! The strong list specification, which is independent of the sequence algorithm.
 //!
-//! It is on what is shown and on which updates were seen, and knows of no stamps and no merging:
+//! It refers only to what is shown and which updates were seen, not to stamps or merging:
 //!
 //! 1. A replica shows the letters of which it has seen the insertion and no erasure.
-//! 2. A letter stands where its inserter put it, when that was done.
+//! 2. A character appears at the position where it was inserted, at the time of insertion.
 //! 3. All that is ever shown anywhere agrees with one order of all letters.
 //!
 //! It does not say *which* order: of two letters that are inserted at one place at the same time
@@ -22,8 +22,8 @@ use super::{Replication, State};
 use crate::parts::crdt::{Change, Reading};
 use crate::parts::dots::{Dot, ReplicaId};
 
-/// What is remembered of the lists that were shown. Letters are told apart by themselves: clients
-/// insert each only once.
+/// The monitor's record of the lists shown. Clients insert each character only once, so it
+/// identifies itself.
 #[data]
 #[derive(Default)]
 struct Lists {
@@ -39,8 +39,8 @@ struct Lists {
 pub(super) fn strong_list() -> Invariant<Replication> {
     Invariant::history(
         "strong-list",
-        "A sequence shows the letters that were inserted and not erased, a new one where it was \
-         put, and all that replicas ever show agrees with one order of all letters.",
+        "A sequence shows the characters that were inserted and not erased, each new one where it \
+         was inserted, and everything that replicas ever show is consistent with one total order.",
         Lists::default(),
         |lists, observed| match observed {
             Observed::Input { node, input, state, .. } => lists.update(*node, **input, state),

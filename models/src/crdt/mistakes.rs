@@ -1,4 +1,4 @@
-//! What the mistakes do to values. Each function does as the type does, but for one bug.
+//! The bugs' effect on values. Each function behaves like the correct type except for one bug.
 
 use splitbrain::Outbox;
 
@@ -45,7 +45,7 @@ impl Replication {
         delta
     }
 
-    /// Takes in what a peer knows.
+    /// Merges what a peer knows.
     pub(super) fn merge(&self, mine: &mut AnyCrdt, theirs: &AnyCrdt, out: &mut Outbox<Self>) {
         if let Some(bug) = merge(self.bug, mine, theirs) {
             out.mark(bug.name());
@@ -77,7 +77,7 @@ impl Replication {
     }
 }
 
-/// Merges as the protocol with that mistake does; says if it was the mistake that did.
+/// Merges with `bug` applied. Returns whether the bug affected the merge.
 pub(super) fn merge(bug: Option<Bug>, mine: &mut AnyCrdt, theirs: &AnyCrdt) -> Option<Bug> {
     match (bug, &mut *mine, theirs) {
         (Some(Bug::MergeSum), AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => {

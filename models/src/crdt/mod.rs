@@ -1,79 +1,79 @@
 //! Replicated data types that converge by merging.
 //!
-//! Every replica has a copy of one value, and clients update whichever copy is near. Nobody is
-//! asked first, so a replica that is cut off goes on, and no update is ever refused. In exchange,
-//! copies differ for a while. From time to time each replica sends a peer what it knows, and the
-//! peer *merges* it with what it knows itself. Copies are elements of a semilattice and merging is
-//! its join: it does not matter in which order, how often, or on which way something arrives. The
-//! types themselves are plain values in [`parts::crdt`](crate::parts::crdt); this is the system
-//! around them, and it is the same for all eight.
+//! Every replica has a copy of one value, and clients update any copy without coordination. A
+//! partitioned replica keeps working and never refuses an update; in exchange, copies differ for a
+//! while. Each replica periodically sends its state to a peer, which *merges* it into its own.
+//! States form a semilattice whose join is the merge, so order, duplication and routing do not
+//! matter. The eight types are plain values in [`parts::crdt`](crate::parts::crdt); this module is
+//! the replication protocol that they share.
 //!
 //! There are two ways to send ([`Exchange`]):
 //!
-//! - **The whole state** (Almeida et al. 2018, §3). Nothing to keep in mind, for large messages.
-//! - **Deltas** (Almeida et al. 2018, algorithm 2). An update returns its delta, a small copy that
-//!   tells of it alone. A replica keeps the deltas it took in, sends each peer those that it has not
-//!   acknowledged, and forgets them when all have. If it cannot know what a peer lacks (it crashed,
-//!   and only value and numbering were on its disk), it sends the whole state.
+//! - **The full state** (Almeida et al. 2018, §3). No bookkeeping, but large messages.
+//! - **Deltas** (Almeida et al. 2018, algorithm 2). An update returns its delta, a small state that
+//!   conveys only that update. A replica buffers deltas, sends each peer those that it has not
+//!   acknowledged, and discards them once all peers have. If it cannot know what a peer lacks
+//!   (after a crash, only the value and the numbering are on disk), it sends the full state.
 //!
 //! and two kinds of replica ([`Memory`]): those that have everything on disk, and those that come
-//! back from a crash empty. The latter go on under a *new id*: of its old increments others may
-//! still hear, and they must not be taken for the new ones.
+//! back from a crash empty. The latter go on under a *new id*: others may still receive their old
+//! increments, and must not confuse them with new ones.
 //!
 //! # What is claimed
 //!
-//! **Explained: each copy says at every moment what its past means.** The past is the set of
-//! updates that went into the copy, each with those it had seen when it was made; what that means is
-//! the type's own definition (`Past::meaning`), which knows nothing of merging. This is what
-//! a user relies on: no increment is lost or counted twice, an element that is added while it is
-//! removed elsewhere is in, the later of two writes stands, where "later" respects causes. It is
-//! stronger than agreement: replicas that all agree on a wrong number break it.
+//! **Explained: each replica's value always matches the specification.** A replica's *past* is the
+//! set of updates that it reflects, each with those that it had seen. The type's specification
+//! (`Past::meaning`) maps a past to a value without reference to merging. This is what users rely
+//! on: no increment is lost or counted twice, an add wins over a concurrent remove, and the later
+//! of two writes wins, where "later" respects causality. It is stronger than agreement: replicas
+//! that all agree on a wrong value violate it.
 //!
-//! **Strong list: a sequence is a list, whichever algorithm keeps it.** A replica shows the letters
-//! that were inserted and not erased in what it has seen; a new letter stands where it was put; and
-//! all that replicas ever show agrees with one order of all letters (Attiya et al. 2016). The meaning
-//! of a past also says *which* order, and for that it is close to how the type works. The list
-//! specification allows that two words are mixed which are written at one place at the same time.
-//! That happens here if both are written from back to front: the scenario `interleaving` shows it.
+//! **Strong list: a sequence behaves as a list, whatever its algorithm.** A replica shows the
+//! characters that it has seen inserted and not erased; a new character appears where it was
+//! inserted; and everything that replicas ever show is consistent with one total order (Attiya et
+//! al. 2016). `Past::meaning` also fixes *which* order, and so is closer to the implementation. The
+//! list specification allows two words inserted concurrently at one position to interleave. Here
+//! that happens if both are written back to front, as the scenario `interleaving` shows.
 //!
-//! **Remembering: a replica with a disk has every update that it had before**, whatever it hears and
-//! however often it crashes. Value and past alone could be lost together, and nobody would see.
+//! **Remembering: a replica with a disk never loses an update**, whatever it receives and however
+//! often it crashes. Without this invariant, losing the value and the past together would go
+//! unnoticed.
 //!
-//! **Strong convergence: replicas with the same past are equal**, in all they know and not only in
-//! what they say.
+//! **Strong convergence: replicas with the same past are equal**, in their whole state and not only
+//! in their value.
 //!
-//! **Merging is idempotent, commutative, associative and monotone** on all values that meet.
+//! **Merging is idempotent, commutative, associative and monotone** on all values that are merged.
 //!
-//! **Still owed: an update that a peer has not seen is still to be sent there**, by whoever made it.
+//! **Still owed: the replica that made an update will still send it to every peer that lacks it.**
 //!
-//! **Healing: without further faults all replicas come to the same past**, from every reached world.
-//! Two replicas do so on every schedule. Of more than two, each may always tell the same peer: then one
-//! run is asked, which takes ten seconds of virtual time at most. In storms the same is asked of the
-//! healed phase.
+//! **Healing: without further faults, all replicas converge to the same past**, from every
+//! reachable state. For two replicas this is checked on every schedule. With more, each might
+//! always pick the same peer, so a single run of at most ten virtual seconds is checked.
+//! Simulations check it after faults stop.
 //!
-//! Past and value go the same ways: each message carries the past of what it carries. The past
-//! decides nothing, and only the invariants read it.
+//! Each message carries the past of its value. Only the invariants read the past; it never affects
+//! the protocol.
 //!
 //! Not modelled:
 //! - Operation-based types, which need causal delivery exactly once and are another protocol.
-//! - Membership: who joins forks a copy.
+//! - Membership: a joining replica forks a copy.
 //! - Last writer wins by wall clocks, as many stores have it: a later write is lost if its clock is
-//!   behind. That is here as a mistake only, `clock-behind`.
-//! - Sequences that never interleave: where two write at one place at the same time, each letter
-//!   before the last one, it comes out mixed, everywhere in the same way. `interleaving` shows it.
+//!   behind. That is here only as a bug, `clock-behind`.
+//! - Sequences that never interleave: two words written concurrently at one position, back to
+//!   front, are interleaved, identically at all replicas. `interleaving` shows it.
 //! - Collection of the tombstones of maps and sequences, which needs to know what all have seen: it
-//!   is here as a mistake only.
+//!   is here only as a bug.
 //! - Fairness: between two replicas gossip must reach everybody in every fault-free run; among
 //!   more, one run is tried.
 //!
 //! Sources: M. Shapiro, N. Preguiça, C. Baquero, M. Zawirski, *Conflict-free Replicated Data Types*
 //! (SSS 2011), and *A comprehensive study of Convergent and Commutative Replicated Data Types*
-//! (INRIA RR-7506, 2011). P. S. Almeida, A. Shoker, C. Baquero, *Delta State Replicated Data Types*,
-//! Journal of Parallel and Distributed Computing 111 (2018), arXiv 1603.01529. S. Burckhardt,
-//! A. Gotsman, H. Yang, M. Zawirski, *Replicated Data Types: Specification, Verification,
-//! Optimality* (POPL 2014). H. Attiya et al., *Specification and Complexity of Collaborative Text
-//! Editing* (PODC 2016), as quoted by M. Kleppmann, V. Gomes, D. Mulligan, A. Beresford,
-//! *Interleaving Anomalies in Collaborative Text Editors* (PaPoC 2019).
+//! (INRIA RR-7506, 2011). P. S. Almeida, A. Shoker, C. Baquero, *Delta State Replicated Data
+//! Types*, Journal of Parallel and Distributed Computing 111 (2018), arXiv 1603.01529. S.
+//! Burckhardt, A. Gotsman, H. Yang, M. Zawirski, *Replicated Data Types: Specification,
+//! Verification, Optimality* (POPL 2014). H. Attiya et al., *Specification and Complexity of
+//! Collaborative Text Editing* (PODC 2016), as quoted by M. Kleppmann, V. Gomes, D. Mulligan, A.
+//! Beresford, *Interleaving Anomalies in Collaborative Text Editors* (PaPoC 2019).
 
 mod bugs;
 mod invariants;
@@ -95,7 +95,7 @@ pub use bugs::Bug;
 pub use model::CrdtModel;
 pub use state::{Copy, State};
 
-/// The code of one replica.
+/// The protocol of one replica.
 #[data(Saved)]
 pub struct Replication {
     /// The type of the value.
@@ -104,7 +104,7 @@ pub struct Replication {
     pub exchange: Exchange,
     /// What replicas remember.
     pub memory: Memory,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -112,7 +112,7 @@ pub struct Replication {
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Exchange {
-    /// All they know, every time.
+    /// The full state, every time.
     States,
     /// What the other has not acknowledged.
     Deltas,
@@ -128,7 +128,7 @@ pub enum Memory {
     Nothing,
 }
 
-/// What replicas say to each other.
+/// The messages between replicas.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
@@ -140,7 +140,7 @@ pub enum Message {
     Acknowledge(u32),
 }
 
-/// What is carried is told by what it says, and the updates that it comes from.
+/// Shows a message's value and the updates that it reflects.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -157,11 +157,11 @@ impl fmt::Debug for Message {
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Timer {
-    /// It is time to tell some peer.
+    /// Time to gossip to a peer.
     Gossip,
 }
 
-/// What a replica tells the outside.
+/// The events emitted by a replica.
 #[data(Copy)]
 pub enum Event {
     /// It learned something from that peer.
@@ -244,8 +244,8 @@ impl Protocol for Replication {
         }
     }
 
-    /// What is known already is no news, and never will be where nothing is forgotten. A mistake may
-    /// make news of it.
+    /// Ignores states that are already included, which stay included if replicas forget nothing. A
+    /// bug may break that.
     fn ignores(&self, _: NodeId, state: &State, _: NodeId, message: &Message) -> bool {
         match message {
             Message::State(theirs) => {
@@ -256,7 +256,7 @@ impl Protocol for Replication {
             }
             // It is acknowledged, known or not.
             Message::Delta(..) => false,
-            // A crash may make news of it.
+            // It may matter after a crash.
             Message::Acknowledge(_) => false,
         }
     }
@@ -278,7 +278,7 @@ impl Protocol for Replication {
 }
 
 impl Replication {
-    /// Takes in what a peer knows; whether that was news.
+    /// Merges a peer's state. Returns whether it contained anything new.
     fn learn(
         &self,
         state: &mut State,

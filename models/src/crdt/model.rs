@@ -34,19 +34,19 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "updates", about: "Updates at each replica.", default: 2, range: 1..=5 },
     Parameter {
         name: "gossips",
-        about: "How often a replica tells a peer what it knows, in all.",
+        about: "The total number of times that a replica gossips to a peer.",
         default: 5,
         range: 0..=20,
     },
     Parameter {
         name: "deltas",
-        about: "1: replicas send what others lack; 0: all they know.",
+        about: "1: replicas send deltas; 0: they send their full state.",
         default: 0,
         range: 0..=1,
     },
     Parameter {
         name: "disk",
-        about: "1: copies survive a crash; 0: a replica comes back empty, under a new id.",
+        about: "1: copies survive a crash; 0: a replica restarts empty, under a new id.",
         default: 1,
         range: 0..=1,
     },
@@ -75,7 +75,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "lww-register",
-        about: "Two replicas write a register at the same time, and the later write stands.",
+        about: "Two replicas write a register concurrently, and the later write wins.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -105,14 +105,14 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "sequence",
-        about: "One replica erases a letter while the other writes behind it.",
+        about: "One replica erases a character while the other inserts after it.",
         engine: Engine::Explore,
         settings: &[("updates", 4)],
     },
     ScenarioInfo {
         name: "interleaving",
-        about: "Two replicas write a word each at one place, from back to front, and the letters \
-                come out mixed.",
+        about: "Two replicas each insert a word at the same position, back to front, and the \
+                characters interleave.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -124,7 +124,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "amnesia",
-        about: "A replica of a counter crashes, comes back empty, and counts on under a new id.",
+        about: "A replica of a counter crashes, restarts empty, and counts on under a new id.",
         engine: Engine::Explore,
         settings: &[("disk", 0), ("crashes", 1), ("gossips", 4)],
     },
@@ -166,7 +166,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-lww-register",
-        about: "Three replicas of a register of which the last write stands.",
+        about: "Three replicas of a last-writer-wins register.",
         engine: Engine::Simulate,
         settings: THREE,
     },
@@ -202,7 +202,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-amnesia",
-        about: "Three replicas of a counter that come back empty from every crash.",
+        about: "Three replicas of a counter that restart empty from every crash.",
         engine: Engine::Simulate,
         settings: &[("replicas", 3), ("disk", 0)],
     },

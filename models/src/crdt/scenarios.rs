@@ -1,4 +1,4 @@
-//! The systems that replicated types are checked in.
+//! The scenarios in which replicated types are checked.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -10,7 +10,7 @@ use crate::parts::crdt::{Change, Kind};
 /// Where two words are written at one place.
 const INTERLEAVING: &str = "interleaving";
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replication>, String> {
     let protocol = protocol(ask)?;
     let replicas = ask.get("replicas") as u8;
@@ -92,19 +92,19 @@ fn change(kind: Kind, client: u8, k: u32) -> Change {
         Kind::OrSet => Change::Remove(1),
         Kind::LwwMap if first => Change::Put(1, value),
         Kind::LwwMap => Change::Delete(1),
-        // The first client writes in front and erases; the others write behind what they find.
+        // The first client writes in front and erases; the others write after what they find.
         Kind::Sequence if first => Change::Insert(client.min(1), char::from(b'a' + value - 1)),
         Kind::Sequence => Change::Erase(0),
     }
 }
 
-/// The k-th letter of a client that writes each before the last one.
+/// Returns the k-th letter of a client that writes each before the last one.
 fn typed_backwards(client: u8, k: u32) -> Change {
     Change::Insert(0, char::from(b'a' + client + 5 * (k as u8)))
 }
 
-/// How the simulator runs it: under every kind of fault but wiped disks, and copies with a clock.
-/// Clients go to whichever replica takes what they ask, and fall silent after a while.
+/// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
+/// accepts their request, and stop after a while.
 fn storm(replicas: u8) -> Storm<Replication> {
     Storm::default()
         .lasts(6.s(), 20.s())
@@ -118,7 +118,7 @@ fn request(protocol: &Replication, client: ClientId, k: u32) -> Option<(To, Chan
     (k < 5).then(|| (To::Any, change(protocol.kind, client.0, k)))
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>, protocol: &Replication) -> Vec<Goal<Replication>> {
     let deltas = protocol.exchange == Exchange::Deltas;
     let forgets = protocol.memory == Memory::Nothing;

@@ -1,11 +1,11 @@
-//! What a replica remembers.
+//! The state of a replica.
 
 use splitbrain::{NodeId, data};
 
 use crate::parts::crdt::{AnyCrdt, DeltaBuffer, Kind, Past};
 use crate::parts::dots::ReplicaId;
 
-/// What one replica remembers.
+/// The state of one replica.
 #[data]
 pub struct State {
     /// How often it forgot everything. With the node it makes the replica's id.
@@ -34,7 +34,7 @@ impl State {
 }
 
 impl Copy {
-    /// The join of these parts of a value, at that replica.
+    /// Returns the join of these parts of a value, at that replica.
     pub(super) fn joined(me: ReplicaId, parts: Vec<&Copy>) -> Copy {
         let mut parts = parts.into_iter().cloned();
         let mut all = parts.next().expect("something is missing there");

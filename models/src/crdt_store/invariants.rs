@@ -1,4 +1,4 @@
-//! What must hold of a store, and what must be reachable.
+//! The invariants and goals of a store.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,23 +10,23 @@ use super::{Entry, Event, Replica, Store};
 use crate::parts::crdt::{Change, Reading};
 use crate::parts::dots::{Dot, DotContext};
 
-/// All that a store is held to; one that survives crashes must remember, too.
+/// Returns all invariants. A durable store must also never lose updates.
 pub fn all(durable: bool) -> Vec<Invariant<Replica>> {
     among(3, durable)
 }
 
-/// The same of so many replicas.
+/// Like `all`, for the given number of replicas.
 pub(super) fn among(replicas: u8, durable: bool) -> Vec<Invariant<Replica>> {
     let always = [explained(), converged(), digest_true(), heals(replicas)];
     always.into_iter().chain(durable.then(remembers)).collect()
 }
 
-/// Each key is what its past means.
+/// Each key's value matches the specification for its past.
 pub(super) fn explained() -> Invariant<Replica> {
     Invariant::<Replica>::node(
         "explained",
-        "What a key says at a replica is what the updates seen there mean, by the type's \
-         definition: none is lost, and none counts twice.",
+        "A key's value at a replica is what the type's specification prescribes for the updates \
+         seen there: none is lost or counted twice.",
         |_, me, node| {
             node.state.entries.iter().try_for_each(|(key, entry)| {
                 let (says, means) = (entry.value.value(), entry.past.meaning(entry.value.kind()));
@@ -57,7 +57,7 @@ pub(super) fn remembers() -> Invariant<Replica> {
                 Observed::Input { node, state, .. }
                 | Observed::Event { node, state, .. }
                 | Observed::Restart { node, state, .. } => (*node, state),
-                // It says nothing, and remembers what it did.
+                // A crashed replica shows no value and keeps its updates.
                 Observed::Crash { .. } => return Ok(()),
             };
             let known = known.entry(node).or_default();
@@ -79,7 +79,7 @@ pub(super) fn remembers() -> Invariant<Replica> {
 pub(super) fn converged() -> Invariant<Replica> {
     Invariant::<Replica>::nodes(
         "converged",
-        "Replicas that have seen the same updates of a key are equal there in all they know.",
+        "Replicas that have seen the same updates of a key have equal states for it.",
         |_, nodes| {
             for (other, second) in nodes.iter().enumerate() {
                 for (one, first) in nodes[..other].iter().enumerate() {
@@ -109,7 +109,7 @@ pub(super) fn converged() -> Invariant<Replica> {
     })
 }
 
-/// Whether two that have seen the same are not the same.
+/// Returns whether two entries differ although they have seen the same updates.
 fn is_apart(mine: &Entry, theirs: &Entry) -> bool {
     mine.past == theirs.past && !mine.value.is_equal_to(&theirs.value)
 }
@@ -118,7 +118,7 @@ fn is_apart(mine: &Entry, theirs: &Entry) -> bool {
 pub(super) fn digest_true() -> Invariant<Replica> {
     Invariant::<Replica>::node(
         "digest-true",
-        "An update that the digest of a store says was seen went into a value of that store.",
+        "Every update in a store's digest is reflected in one of its values.",
         |_, me, node| {
             let store = &node.state;
             let pasts = store.entries.values().map(|entry| &entry.past);
@@ -152,12 +152,12 @@ pub(super) fn digest_true() -> Invariant<Replica> {
     )
 }
 
-/// Left alone, stores come to be equal: on every schedule if there are two. One of three may always turn
-/// to the same peer.
+/// Without further faults, stores converge. Checked on every schedule for two; one of three might
+/// always pick the same peer.
 pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
     let (name, sentence) = (
         "heals",
-        "Without further faults, all live replicas come to have all updates of all of them.",
+        "Without further faults, all live replicas eventually have all updates of all of them.",
     );
     match replicas {
         2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
@@ -167,7 +167,7 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
     }
 }
 
-/// Whether all live replicas have seen the same.
+/// Checks whether all live replicas have seen the same.
 fn are_in_step(nodes: &Nodes<Replica>) -> Held {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
@@ -255,8 +255,8 @@ pub(super) fn relayed() -> Goal<Replica> {
 pub(super) fn reborn() -> Goal<Replica> {
     Goal::nodes(
         "reborn",
-        "A replica that forgot everything has an update of its earlier life again, and one of its \
-         new one.",
+        "A replica that lost its state has an update from before the loss again, and one from \
+         after it.",
         |_, nodes| {
             nodes.iter().enumerate().any(|(at, node)| {
                 let mine = || node.state.seen.dots().filter(|dot| dot.by.node().index() == at);

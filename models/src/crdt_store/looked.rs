@@ -1,8 +1,7 @@
-//! What was looked at in a store before, so that only what is new need be looked at.
+//! A cache of the values already checked in a store, so that only changed ones are checked again.
 //!
-//! What was looked at is held here, and so it is shared with its store: a store that changes it makes
-//! a copy of its own. So what is still the same value in memory is the same: most keys of a large store
-//! are, after any one step.
+//! The cache shares each value with its store, which copies a value before it changes it. So a
+//! value at the same address is unchanged, as most are after one step in a large store.
 
 use splitbrain::data;
 use std::sync::Arc;
@@ -10,8 +9,7 @@ use std::sync::Arc;
 use super::{Entries, Entry, Key};
 use crate::parts::dots::DotContext;
 
-/// What was under each key of one store, in order, when it was looked at last: its entries, or their
-/// versions.
+/// The entries of one store, or their versions, as last checked, sorted by key.
 #[data]
 pub(super) struct Looked<T>(Vec<(Key, Arc<T>)>);
 
@@ -22,8 +20,8 @@ impl<T> Default for Looked<T> {
 }
 
 impl Looked<Entry> {
-    /// Looks at the entries that are not as they were: at the key, what was there before, and what
-    /// is there now. Whether all of them are well, and no key is gone.
+    /// Checks each changed entry, passing its key, old value and new value. Returns whether all
+    /// pass and no key was removed.
     pub(super) fn look(
         &mut self,
         entries: &Entries,
@@ -34,7 +32,7 @@ impl Looked<Entry> {
 }
 
 impl Looked<DotContext> {
-    /// Whether all these updates went into those entries, each under its key.
+    /// Returns whether all these updates went into those entries, each under its key.
     pub(super) fn are_in(&self, entries: &Entries) -> bool {
         let mut now = entries.iter();
         self.0.iter().all(|(key, before)| {
@@ -45,7 +43,7 @@ impl Looked<DotContext> {
         })
     }
 
-    /// The updates under each key.
+    /// Returns the updates under each key.
     pub(super) fn versions(&self) -> impl Iterator<Item = &Arc<DotContext>> {
         self.0.iter().map(|(_, version)| version)
     }

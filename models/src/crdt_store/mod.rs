@@ -1,15 +1,14 @@
 //! A keyed store of values that converge by merging, spread by gossip.
 //!
-//! Every replica has every key; under each is a value of one of the types of
-//! [`parts::crdt`](crate::parts::crdt). Clients update whichever replica is near. What is left is to
-//! let each replica hear of all updates, over links that lose and reorder and are cut at times, at
-//! replicas that crash. That is the problem of *epidemic* protocols (Demers et al. 1987), and there
-//! are two ways:
+//! Every replica has every key, whose value is one of the types in
+//! [`parts::crdt`](crate::parts::crdt). Clients update any replica. Every update must then reach
+//! every replica despite loss, reordering, partitions and crashes. *Epidemic* protocols (Demers et
+//! al. 1987) do this in two ways:
 //!
-//! - **Direct mail** (§1.2), which can be switched on ([`Replica::mail`]): a replica that was
-//!   updated sends the key to all others at once. Fast, and not reliable: what is lost is lost.
+//! - **Direct mail** (§1.2), optional ([`Replica::mail`]): after an update, a replica sends the key
+//!   to all others at once. This is fast but unreliable.
 //! - **Anti-entropy** (§1.3), of three kinds ([`Gossip`]): now and then each replica picks a peer,
-//!   and they remove their differences. By *push* the first sends all it has. By *pull* it sends a
+//!   and they resolve their differences. By *push* the first sends all it has. By *pull* it sends a
 //!   *digest*, and the peer answers with the keys that the digest shows to be behind. By
 //!   *push-pull* the answer carries the peer's digest too, and the first sends back what is missing
 //!   there.
@@ -20,36 +19,37 @@
 //!
 //! # What is claimed
 //!
-//! **Explained: each key says at every replica what the updates seen there mean**, by the
-//! definition of its type. So no update is lost once it was seen, and none counts twice.
+//! **Explained: at every replica, each key's value is what its type's specification prescribes for
+//! the updates seen there.** So no update is lost once it was seen, and none counts twice.
 //!
-//! **Remembering: a store with a disk has every update that it had before**, whatever it hears and
-//! however often its replica crashes. What a key says and the updates seen there could be lost
-//! together, and nobody would see.
+//! **Remembering: a store with a disk never loses an update**, whatever it receives and however
+//! often it crashes. Without this invariant, losing a value together with its past would go
+//! unnoticed.
 //!
 //! **Converged: where the same updates of a key were seen, the values are equal.**
 //!
-//! **Digest true: what a digest says was seen went into the values.** A peer goes by it, and will
-//! never send that again.
+//! **Digest true: every update in a digest is reflected in the values.** Peers rely on the digest
+//! and never resend those updates.
 //!
-//! **Healing: without further faults every update that a live replica has seen comes to all live
-//! replicas**, from every reached world. With the rest it is "convergence once gossip has healed". Two
-//! replicas do so on every schedule. Of more than two, each may always pick the same peer: then one run
-//! is asked, which takes ten seconds of virtual time at most. In storms it is asked of the healed phase.
+//! **Healing: without further faults, every update that a live replica has seen reaches all live
+//! replicas**, from every reachable state. With the other invariants this gives convergence. For
+//! two replicas it is checked on every schedule. With more, each might always pick the same peer,
+//! so a single run of at most ten virtual seconds is checked. Simulations check it after faults
+//! stop.
 //!
 //! An update at a replica that forgets all in a crash may be lost, if nobody has heard of it: it
 //! is gone from every past. Such a replica goes on under a new id.
 //!
 //! Not modelled:
 //! - Partial replication and membership: it is about convergence.
-//! - Rumors that die out, and digests as trees of hashes: they save messages and decide nothing.
+//! - Rumor mongering and hash-tree digests: they only save messages.
 //! - Deletion of keys, which is an element removed from a set of them.
 //! - Fairness: between two replicas gossip must reach everybody in every fault-free run; among
 //!   more, one run is tried.
 //!
-//! Sources: A. Demers et al., *Epidemic Algorithms for Replicated Database Maintenance* (PODC 1987).
-//! G. DeCandia et al., *Dynamo* (SOSP 2007), §4.7, on anti-entropy under keys. P. S. Almeida,
-//! A. Shoker, C. Baquero, *Delta State Replicated Data Types* (2018), arXiv 1603.01529.
+//! Sources: A. Demers et al., *Epidemic Algorithms for Replicated Database Maintenance* (PODC
+//! 1987). G. DeCandia et al., *Dynamo* (SOSP 2007), §4.7, on anti-entropy under keys. P. S.
+//! Almeida, A. Shoker, C. Baquero, *Delta State Replicated Data Types* (2018), arXiv 1603.01529.
 
 mod bugs;
 mod invariants;
@@ -72,7 +72,7 @@ pub use invariants::all as invariants_of;
 pub use model::CrdtStoreModel;
 pub use state::{Entries, Entry, Key, Store};
 
-/// The code of one replica.
+/// The protocol of one replica.
 #[data(Saved)]
 pub struct Replica {
     /// The type of what is under each key, from key `a` on.
@@ -81,9 +81,9 @@ pub struct Replica {
     pub gossip: Gossip,
     /// Whether updates are mailed at once.
     pub mail: bool,
-    /// Whether the store survives a crash. If not, the replica comes back empty under a new id.
+    /// Whether the store survives a crash. If not, the replica restarts empty under a new id.
     pub durable: bool,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -99,7 +99,7 @@ pub enum Gossip {
     PushPull,
 }
 
-/// What replicas say to each other.
+/// The messages between replicas.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
@@ -109,7 +109,7 @@ pub enum Message {
     Entries(Entries, Option<DotContext>),
 }
 
-/// A key is told by what is under it and the updates that it comes from.
+/// Shows each key's value and the updates that it reflects.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -138,7 +138,7 @@ pub enum Timer {
 #[data(Copy, Saved)]
 pub struct Update(pub Key, pub Change);
 
-/// What a replica tells the outside.
+/// The events emitted by a replica.
 #[data(Copy)]
 pub enum Event {
     /// It saw updates that it had not, from that peer.
@@ -219,8 +219,8 @@ impl Protocol for Replica {
         }
     }
 
-    /// What a store has, and does not forget, is no news; a mistake may make news of it. Whoever asks
-    /// is answered.
+    /// Ignores updates that the store already has and will not forget, unless a bug could make them
+    /// matter. Requests are always answered.
     fn ignores(&self, _: NodeId, store: &Store, _: NodeId, message: &Message) -> bool {
         match message {
             Message::Entries(entries, None) => {
@@ -320,7 +320,7 @@ impl Replica {
         }
     }
 
-    /// Notes that these updates were seen.
+    /// Records that these updates were seen.
     fn see(&self, seen: &mut DotContext, version: &DotContext, out: &mut Outbox<Self>) {
         seen.merge(version);
         if self.has(Bug::VersionVectorGap) {

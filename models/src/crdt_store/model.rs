@@ -32,8 +32,8 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "replicas", about: "Replicas.", default: 2, range: 2..=5 },
     Parameter {
         name: "keys",
-        about: "Keys, each of another type: a counter, a set, a register, one that keeps \
-                concurrent values, a counter that goes down, too, a flag, a map, a sequence.",
+        about: "Keys, each of a different type, in this order: G-counter, set, LWW register, \
+                multi-value register, PN-counter, flag, map, sequence.",
         default: 2,
         range: 1..=8,
     },
@@ -51,7 +51,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "gossips",
-        about: "How often a replica removes its differences with a peer, in all.",
+        about: "The total number of anti-entropy exchanges.",
         default: 3,
         range: 0..=20,
     },
@@ -63,7 +63,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "disk",
-        about: "1: stores survive a crash; 0: a replica comes back empty, under a new id.",
+        about: "1: stores survive a crash; 0: a replica restarts empty, under a new id.",
         default: 1,
         range: 0..=1,
     },
@@ -114,7 +114,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "amnesia",
-        about: "A replica crashes, comes back empty under a new id, and asks for all of it again.",
+        about: "A replica crashes, restarts empty under a new id, and asks for all of it again.",
         engine: Engine::Explore,
         settings: &[("disk", 0), ("crashes", 1), ("keys", 1), ("gossips", 2)],
     },
@@ -169,7 +169,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-amnesia",
-        about: "Three replicas that come back empty from every crash.",
+        about: "Three replicas that restart empty from every crash.",
         engine: Engine::Simulate,
         settings: &[("replicas", 3), ("disk", 0)],
     },

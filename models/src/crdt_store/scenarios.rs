@@ -1,4 +1,4 @@
-//! The systems that stores are checked in.
+//! The scenarios in which stores are checked.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -19,7 +19,7 @@ const KINDS: [Kind; 8] = [
     Kind::Sequence,
 ];
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replica>, String> {
     let protocol = protocol(ask);
     let replicas = ask.get("replicas") as u8;
@@ -77,8 +77,8 @@ fn update(protocol: &Replica, client: u8, k: u32) -> Update {
     change(protocol, key as usize, round.is_multiple_of(2), client, 1 + client + 4 * round as u8)
 }
 
-/// A client's update of a key: the first way its type has, or the second; with that value, if it takes
-/// one.
+/// A client's update of a key: the first way its type has, or the second; with that value, if it
+/// takes one.
 fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) -> Update {
     let change = match protocol.kinds[key] {
         Kind::GCounter => Change::Increment,
@@ -91,15 +91,15 @@ fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) ->
         Kind::OrSet => Change::Remove(1),
         Kind::LwwMap if first => Change::Put(1, value),
         Kind::LwwMap => Change::Delete(1),
-        // The first client writes in front and erases; the others write behind what they find.
+        // The first client writes in front and erases; the others write after what they find.
         Kind::Sequence if first => Change::Insert(client.min(1), char::from(b'a' + value - 1)),
         Kind::Sequence => Change::Erase(0),
     };
     Update(Key(key as u8), change)
 }
 
-/// How the simulator runs it: under every kind of fault but wiped disks and wrong clocks. Clients
-/// go to whichever replica takes what they ask, and fall silent after a while.
+/// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
+/// accepts their request, and stop after a while.
 fn storm(replicas: u8) -> Storm<Replica> {
     Storm::default()
         .lasts(6.s(), 20.s())
@@ -114,8 +114,8 @@ fn request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)>
     (k < most).then(|| (To::Any, update(protocol, client.0, k)))
 }
 
-/// The same with clients of every kind, which ask for some keys more often than for others and in any
-/// order, and without waiting.
+/// The same with clients of every kind, which ask for some keys more often than for others and in
+/// any order, and without waiting.
 fn busy(replicas: u8, keys: u32) -> Storm<Replica> {
     storm(replicas).operations(replicas, &["first", "second"], keys, |store, asked| {
         let (client, number) = (asked.client.0, asked.number as u8);
@@ -125,7 +125,7 @@ fn busy(replicas: u8, keys: u32) -> Storm<Replica> {
     })
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>, protocol: &Replica) -> Vec<Goal<Replica>> {
     let storm = is_storm(ask);
     let crashes = storm || ask.get("crashes") > 0;
@@ -135,7 +135,7 @@ fn goals(ask: &Ask<'_>, protocol: &Replica) -> Vec<Goal<Replica>> {
     // The second update of a set removes what the first has added.
     let set = protocol.kinds.iter().position(|kind| *kind == Kind::OrSet);
     let again = |at| ask.get("updates") as usize > protocol.kinds.len() + at;
-    // Where it is drawn what is asked, few runs have removed all.
+    // With random requests, few runs remove everything.
     let drawn = ask.scenario == "storm-busy";
     let removes = !drawn && set.is_some_and(|at| storm || again(at));
     let reachable = [

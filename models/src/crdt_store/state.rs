@@ -34,15 +34,15 @@ pub struct Store {
     pub seen: DotContext,
 }
 
-/// What is under a key.
+/// Returns the value of `key`.
 #[data(Saved)]
 pub struct Entry {
     /// The value.
     pub value: AnyCrdt,
     /// The updates that went into it.
     pub version: Arc<DotContext>,
-    /// The same with what they did, for the invariants: a handler asks it at most whether there is anything
-    /// to add.
+    /// The same updates with their effects, for the invariants. Handlers only ask whether there is
+    /// anything to add.
     pub past: Past,
 }
 
@@ -53,13 +53,13 @@ impl Entry {
         Entry { value, version: Arc::default(), past: Past::default() }
     }
 
-    /// Notes an update that was made here.
+    /// Records an update that was made here.
     pub fn note(&mut self, dot: Dot, change: Change) {
         Arc::make_mut(&mut self.version).insert(dot);
         self.past.record_as(dot, change);
     }
 
-    /// Notes the updates that went into the other.
+    /// Records the updates that went into the other.
     pub(super) fn note_all(&mut self, other: &Entry) {
         if other.version.includes(&self.version) {
             self.version.clone_from(&other.version);
@@ -69,7 +69,7 @@ impl Entry {
         self.past.merge(&other.past);
     }
 
-    /// Whether merging the other would change nothing.
+    /// Returns whether merging the other would change nothing.
     pub(super) fn knows(&self, other: &Entry) -> bool {
         (self.version == other.version || self.version.includes(&other.version))
             && self.value.knows_as_much_as(&other.value)
@@ -78,13 +78,13 @@ impl Entry {
 }
 
 impl Store {
-    /// The keys with updates that a peer with that digest has not seen.
+    /// Returns the keys with updates that a peer with that digest has not seen.
     pub fn unseen_by(&self, seen: &DotContext) -> Entries {
         let behind = self.entries.iter().filter(|(_, entry)| !seen.includes(&entry.version));
         behind.map(|(key, entry)| (*key, Arc::clone(entry))).collect()
     }
 
-    /// Whether both have seen the same updates of every key.
+    /// Returns whether both have seen the same updates of every key.
     pub(super) fn has_seen_the_same_as(&self, other: &Store) -> bool {
         let mut both = self.entries.iter().zip(&other.entries);
         self.entries.len() == other.entries.len()

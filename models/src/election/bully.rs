@@ -1,41 +1,40 @@
-//! The bully: the highest node that is up leads, and says so to the others whether they like it or
-//! not.
+//! The bully algorithm: the highest live node becomes leader and announces it to the others.
 //!
 //! Garcia-Molina, *Elections in a Distributed Computing System* (1982), "The Bully Election
-//! Algorithm". Nodes have names, and a higher name outranks a lower one.
+//! Algorithm". Nodes have ids, and a higher id outranks a lower one.
 //!
-//! **An election.** A node that finds the leader gone, or has just restarted, sends `Election` to
-//! everyone. To those below it that means *stop*: they give up their leader and their own elections
-//! and wait for word from this one. Those above it *answer*, which means the opposite: stand back,
-//! this is my business; and hold an election themselves. A node that hears no `Answer` knows that
-//! all above it are down and all below it have stopped. It leads, and says `Coordinator` to
-//! everyone. Whoever waits takes that from the highest node that stopped it, or one above it.
+//! **An election.** A node that detects the leader's crash, or has just restarted, sends `Election`
+//! to all nodes. Lower nodes *halt*: they abandon their leader and their own elections and wait for
+//! the sender. Higher nodes send `Answer`, which makes the sender stand back, and hold their own
+//! election. A node that receives no `Answer` knows that all higher nodes are down and all lower
+//! ones have halted. It becomes leader and sends `Coordinator` to all. A waiting node accepts that
+//! from the highest node that halted it, or from a higher one.
 //!
-//! **Why it is safe.** Before a node leads, its `Election` has reached every node that is up. Lower
-//! ones have stopped leading; a higher one would have answered. That is all: no numbers, no
-//! majority. It rests on the network being *synchronous*. In the paper's words a node never pauses
-//! and always responds, and the network delivers each message within a fixed time, in the order
-//! sent; so after waiting long enough, silence means death. Take that away and it breaks at once:
-//! a node that takes slowness for death leads beside a leader that is alive.
+//! **Why it is safe.** Before a node leads, its `Election` has reached every live node. Lower ones
+//! have stopped leading, and a higher one would have answered. No epochs or majorities are needed,
+//! but the system must be *synchronous*: the paper assumes that a node never pauses and always
+//! responds, and that the network delivers each message in order within a fixed time. A long enough
+//! timeout then implies a crash. Without that assumption, a node mistakes a slow leader for a
+//! crashed one and leads alongside it.
 //!
-//! **How the assumption is written down here.** Exploration lets timers fire at any time. The
-//! scenario declares the narrowest rule that makes silence mean death: `Answer` never fires at a
-//! node while an `Election` it sent, or an `Answer` to it, is on its way. Every verdict prints it.
-//! Links are FIFO, and messages are lost only at nodes that are down. `Coordinator` needs no rule:
-//! one that fires early calls an election too many. The simulator keeps to the same rule; its
-//! storms leave out lost messages and partitions, which no bounded delay knows. Nodes that stand
-//! still may be late and make all wait, and are no danger.
+//! **How the assumption is modelled.** Exploration normally lets timers fire at any time. The
+//! scenario declares the weakest timing assumption under which a timeout implies a crash: the
+//! `Answer` timer never fires at a node while an `Election` from it, or an `Answer` to it, is in
+//! flight. Every verdict prints this. Links are FIFO, and only messages to crashed nodes are lost.
+//! The `Coordinator` timer needs no assumption, because firing early only causes an extra election.
+//! Simulation follows the same rule, and omits message loss and partitions, which contradict
+//! bounded delay. Paused nodes may delay everyone but do not affect safety.
 //!
-//! **Where it departs from the paper.** The paper asks higher nodes first ("are you up?"), then
-//! halts lower ones by calls that return, in two phases; here one broadcast does both, and the end
-//! of the wait stands for all returns. There only the last one to halt a node may lead it, and a
-//! call that does not return begins the election again. Without returns rank must decide between
-//! two words that cross: a node that waits for a higher one is not stopped by a lower one, and a
-//! node that obeys a lower one takes a higher one's word. (Exploration showed why, by 13 steps and
-//! by 18.) The names are those of textbooks. The paper's third phase (`Ready`), which hands out the
-//! task to be done, is left out, as is the coordinator's periodic check for nodes that are not in
-//! order: a crash of the leader is reported by a detector ([`crate::parts::detector`]), and a node
-//! that restarts calls an election itself.
+//! **Differences from the paper.** The paper has two phases: it asks higher nodes whether they are
+//! up, then halts lower ones with calls that return. Here one broadcast does both, and the timeout
+//! replaces the returns. In the paper only the last node to halt a node may lead it, and a call
+//! that does not return restarts the election. Without returns, rank must decide between messages
+//! that cross: a node that waits for a higher one is not halted by a lower one, and a node that
+//! follows a lower one accepts a higher one. (Exploration finds counterexamples of 13 and 18 steps
+//! without these rules.) The message names are the textbook ones. The paper's third phase
+//! (`Ready`), which distributes the task, is omitted, as is the coordinator's periodic check of the
+//! nodes: a failure detector ([`crate::parts::detector`]) reports a leader's crash, and a restarted
+//! node calls an election itself.
 
 use splitbrain::{NodeId, Outbox, Units, data};
 
@@ -44,7 +43,7 @@ use super::{Bug, Election, Epoch, Event, Standing};
 /// The bully numbers no elections: all are one epoch.
 const ONLY: Epoch = Epoch(0);
 
-/// What a node remembers. Nothing of it survives a crash.
+/// The state of a node. Nothing of it survives a crash.
 #[data(Copy)]
 pub enum Member {
     /// It has a leader, itself perhaps. (The paper's state *Normal*.)
@@ -61,7 +60,7 @@ pub enum Member {
     },
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
     /// I hold an election: stop, if you are below me; answer, if you are above.
@@ -79,8 +78,8 @@ pub enum Timer {
     Answer,
     /// Whoever was to lead has had the time to say so.
     Coordinator,
-    /// The mistake's timer in place of `Answer`: a while after which silence is taken for death,
-    /// though nothing says how long an answer takes.
+    /// The bug's replacement for `Answer`: a timeout that is treated as a crash although delays are
+    /// unbounded.
     Guess,
 }
 
@@ -92,7 +91,7 @@ impl Member {
         Member::Normal { coordinator: NodeId::at(out.cluster() - 1) }
     }
 
-    /// A node that comes back remembers nothing, and calls an election.
+    /// A node that restarts remembers nothing, and calls an election.
     pub(super) fn restart(protocol: &Election, out: &mut Out) -> Member {
         let mut member = Member::Electing;
         member.elect(protocol, out);
@@ -181,15 +180,15 @@ impl Member {
         still(out);
     }
 
-    /// Waits for whoever is to lead, but not for ever: it may crash before it does.
+    /// Waits for whoever is to lead, but not forever: it may crash before it does.
     fn wait(&mut self, stopped_by: Option<NodeId>, out: &mut Out) {
         *self = Member::Waiting { stopped_by };
         still(out);
         out.set_timer(Timer::Coordinator, 2.s()..4.s());
     }
 
-    /// Whether it takes that node's word that it leads: the word of one that is no lower than who
-    /// leads it or stopped it. Whoever holds an election hears from all above, and takes none.
+    /// Returns whether the node accepts `from` as leader: only if `from` is at least as high as its
+    /// leader or the node that halted it. A node that holds an election accepts none.
     fn takes(&self, from: NodeId, me: NodeId) -> bool {
         match self {
             Member::Normal { coordinator } => *coordinator <= from,
@@ -199,17 +198,17 @@ impl Member {
         }
     }
 
-    /// Whether it has a leader.
+    /// Returns whether it has a leader.
     pub(super) fn is_normal(&self) -> bool {
         matches!(self, Member::Normal { .. })
     }
 
-    /// Whether that node is its leader.
+    /// Returns whether that node is its leader.
     pub(super) fn obeys(&self, node: NodeId) -> bool {
         *self == Member::Normal { coordinator: node }
     }
 
-    /// How node `me` stands to the leadership.
+    /// Returns the leadership status of node `me`.
     pub(super) fn standing(&self, me: NodeId) -> Standing {
         match self {
             Member::Normal { coordinator } if *coordinator == me => Standing::Leads(ONLY),

@@ -1,4 +1,4 @@
-//! What must hold of an election, and what must be reachable.
+//! The invariants and goals of an election.
 
 use splitbrain::invariants::Held;
 use splitbrain::{Calm, Goal, Invariant, Node, NodeId, Nodes, Observed, broken, data};
@@ -9,7 +9,8 @@ use super::{Election, Epoch, Event, Standing, State, live_standing};
 pub(super) fn one_leader() -> Invariant<Election> {
     Invariant::nodes(
         "one-leader-per-epoch",
-        "At any moment at most one live node leads in an epoch. (The bully has but one epoch.)",
+        "At any moment at most one live node leads in an epoch. (The bully algorithm has only one \
+         epoch.)",
         |_, nodes| {
             let mut leaders: Vec<(Epoch, NodeId)> = Vec::new();
             for (at, node) in nodes.iter().enumerate() {
@@ -24,11 +25,11 @@ pub(super) fn one_leader() -> Invariant<Election> {
     )
 }
 
-/// Those who know a leader agree, at rest.
+/// At quiescence, all nodes that know a leader agree.
 pub(super) fn leaders_agree() -> Invariant<Election> {
     Invariant::quiet(
         "leaders-agree",
-        "Where nothing is on its way, live nodes that know a live leader know the same one.",
+        "When no messages are in flight, live nodes that know a live leader know the same one.",
         |_, nodes| {
             let mut known: Option<(NodeId, Belief)> = None;
             for (at, node) in nodes.iter().enumerate() {
@@ -91,12 +92,12 @@ impl std::fmt::Display for Belief {
     }
 }
 
-/// Nobody waits for what will never come.
+/// At quiescence, every live node knows a leader.
 pub(super) fn leader_known() -> Invariant<Election> {
     Invariant::quiet(
         "leader-known",
-        "Where nothing is on its way, no timer runs and no report of a crash is due, every live \
-         node knows a live leader, if an election was ever called.",
+        "When no messages are in flight, no timer is set and no crash report is pending, every \
+         live node knows a live leader, if an election was ever called.",
         |_, nodes| {
             let down = || {
                 let all = nodes.iter().enumerate();
@@ -135,11 +136,11 @@ pub(super) fn leader_known() -> Invariant<Election> {
     )
 }
 
-/// Nobody calls one election after the other.
+/// Elections eventually stop, with a leader.
 pub(super) fn leader_in_the_end() -> Invariant<Election> {
     Invariant::recovers_despite_loss(
         "leader-in-the-end",
-        "Once crashes have ceased, all live nodes come to know the same live leader.",
+        "After crashes stop, all live nodes eventually know the same live leader.",
         Calm::default(),
         |_, nodes| {
             let mut known: Option<Belief> = None;
@@ -189,12 +190,12 @@ impl Passed {
     }
 }
 
-/// No message goes round for ever.
+/// No message goes round forever.
 pub(super) fn passes_once() -> Invariant<Election> {
     Invariant::history(
         "passes-once",
-        "On the ring no node passes on the message of the same candidate twice in an epoch: a \
-         message that goes round twice goes round for ever.",
+        "No node on the ring forwards the same candidate's message twice in an epoch; such a \
+         message would circulate forever.",
         Passed::default(),
         |passed, observed| match observed {
             Observed::Event { node, event: Event::Passes { epoch, candidate }, .. } => {
@@ -219,11 +220,11 @@ pub(super) fn elected_again() -> Goal<Election> {
     )
 }
 
-/// A name that is on its way meets a better one.
+/// An id is discarded in favor of a higher one.
 pub(super) fn swallowed() -> Goal<Election> {
     Goal::event(
         "name-swallowed",
-        "A node swallows a lower name that another one has passed on.",
+        "A node discards a lower id that another node forwarded.",
         |event| matches!(event, Event::Swallows { candidate, from } if from != candidate),
     )
 }
@@ -240,11 +241,11 @@ pub(super) fn replaced() -> Goal<Election> {
     )
 }
 
-/// The highest node comes back and leads.
+/// The highest node restarts and leads.
 pub(super) fn reinstated() -> Goal<Election> {
     Goal::nodes(
         "highest-leads-again",
-        "The highest node leads again, and one that it stopped waits for its word.",
+        "The highest node leads again, and a node that it halted waits for its announcement.",
         |_, nodes| {
             let highest = NodeId::at(nodes.len() - 1);
             let leads = |node: &Node<Election>, me| match node.state.standing(me) {
@@ -264,12 +265,12 @@ pub(super) fn reinstated() -> Goal<Election> {
 
 /// Lots fall alike.
 pub(super) fn draws_again() -> Goal<Election> {
-    Goal::event("draws-again", "Ids that were drawn alike meet, and are drawn anew.", |event| {
+    Goal::event("draws-again", "Two nodes choose the same random id and choose again.", |event| {
         matches!(event, Event::DrawsAgain(_))
     })
 }
 
-/// Whether these, the first of the nodes, all know the same live node to lead.
+/// Returns whether these, the first of the nodes, all know the same live node to lead.
 fn knows_one(nodes: &Nodes<Election>, these: &Nodes<Election>) -> bool {
     let mut beliefs = these.iter().enumerate().map(|(at, node)| {
         let me = NodeId::at(at);

@@ -1,8 +1,7 @@
-//! Leader election: three algorithms behind one interface.
+//! Leader election: three algorithms with one interface.
 //!
-//! Nodes that are to act as one must agree on who decides. An election is *called* when no leader
-//! is known or the one there was is gone, it makes one node the leader and lets the others know.
-//! All three algorithms do that, under very different assumptions:
+//! An election is *called* when no leader is known or the leader has crashed. It makes one node the
+//! leader and informs the others. The three algorithms do this under very different assumptions:
 //!
 //! | algorithm | nodes know | network | what goes wrong is noticed by | survives |
 //! |---|---|---|---|---|
@@ -10,47 +9,45 @@
 //! | [`ring`] | all names | to the next that is up | a perfect detector | crashes and restarts |
 //! | [`randomized`] | how many they are | to the next, FIFO | nobody | nothing |
 //!
-//! Each is a file that can be read by itself, with its paper beside it. What they share is here:
-//! the protocol that hands everything on to the algorithm chosen, and what can be said of a node
-//! whichever it is, its [`Standing`]. Each scenario belongs to one algorithm.
+//! Each has its own file, which can be read alongside its paper. This module has what they share:
+//! the protocol that delegates to the chosen algorithm, and a node's algorithm-independent status,
+//! its [`Standing`]. Each scenario belongs to one algorithm.
 //!
-//! On the ring of names, a node swallows a lower name that comes by, so that only the highest comes
-//! home. Chang & Roberts call that *selective message extinction*. The order of names says how far
-//! the others come: where names rise from node to node, the very next node swallows them; where
-//! they fall, they are passed on until they come to the highest node. The parameter `order` sets it.
+//! On the ring with unique ids, a node discards any lower id, so only the highest completes the
+//! ring. Chang & Roberts call that *selective message extinction*. How far the other ids travel
+//! depends on their order, which the parameter `order` sets: ascending ids are discarded by the
+//! next node, while descending ids travel as far as the highest node.
 //!
 //! # What is claimed
 //!
-//! **Safety: at no moment do two live nodes lead in the same epoch.** An [`Epoch`] is the number of
-//! an election. Ring and randomized ring carry it in their messages. The bully numbers nothing: it
-//! stops everyone before it leads, so that all its elections together are one epoch, and the claim
-//! is that two live nodes never lead at all. The claim is about live nodes and about moments, not
-//! about all time. No election without a majority can promise more: a node that was down the whole
-//! time and comes back when all others are gone leads in epochs that others led in before it.
+//! **Safety: two live nodes never lead in the same epoch at the same moment.** An [`Epoch`] numbers
+//! an election; both rings carry it in their messages. The bully algorithm has a single epoch,
+//! because it halts all nodes before one leads, so there two live nodes never lead at once. The
+//! claim covers only live nodes at one moment. No election without a majority can guarantee more: a
+//! node that restarts after all others have crashed leads in epochs in which others led before.
 //!
-//! **Rest: where nothing is on its way, those who know a live leader know the same one; and where
-//! no timer runs and no report of the detector is due either, everyone knows one.** That is half of
-//! "in the end there is a leader". It catches every system that has *stopped* without one: a node
-//! that waits for somebody who is dead, a message lost in a broken ring. What it cannot catch is a
-//! system that never stops: a timer that starts election after election, a message that goes round
-//! for ever, coins that fall alike for ever. A message that goes round for ever is caught by a
-//! claim of its own (on the ring an election message passes no node twice). That coins differ in the
-//! end has probability one and is not certain: in its place each storm ends with a phase without
-//! faults in which an election must be won.
+//! **Quiescence: when no messages are in flight, all nodes that know a live leader know the same
+//! one; if no timer or crash report is pending either, all nodes know one.** This is part of "there
+//! is eventually a leader". It catches every system that *stops* without one, such as a node
+//! waiting for a crashed peer or a message lost in a broken ring. It cannot catch a system that
+//! never stops: endless elections, a message that circulates forever, or random ids that always
+//! tie. A separate invariant catches circulating messages (no election message passes a node
+//! twice). Ties end with probability one but not with certainty, so instead each simulation ends
+//! with a fault-free phase in which an election must succeed.
 //!
-//! **Once crashes have ceased, all live nodes of the bully come to know one leader**, on every
-//! schedule. This assumes that silence means death.
+//! **After crashes stop, all live nodes in the bully algorithm agree on one leader**, on every
+//! schedule. This assumes that a timeout implies a crash.
 //!
 //! Not modelled:
 //! - What leaders are for, because it changes no election.
 //! - The bully's third phase, Ready, which hands out the task.
-//! - The bully's check whether all are in order: who restarts calls an election.
-//! - A ring that no node knows whole: the paper's nodes know the next one only, and these know all,
-//!   to skip those that crashed.
-//! - Nodes that lie, and a cluster that grows or shrinks.
+//! - The bully algorithm's periodic check of the nodes: a restarted node calls an election.
+//! - Partial knowledge of the ring: the paper's nodes know only their successor, while these know
+//!   all nodes in order to skip crashed ones.
+//! - Byzantine nodes, and a cluster that grows or shrinks.
 //! - Elections by majority, which are Raft's and ZAB's.
-//! - Crashes on the ring without names, which must know its own size.
-//! - Fairness: that lots differ in the end is checked in storms only.
+//! - Crashes on the anonymous ring, which must know its own size.
+//! - Fairness: only simulations check that random ids eventually differ.
 //!
 //! Sources: H. Garcia-Molina, *Elections in a Distributed Computing System*, IEEE Transactions on
 //! Computers C-31(1), 1982. E. Chang, R. Roberts, *An Improved Algorithm for Decentralized
@@ -79,12 +76,12 @@ pub use bugs::Bug;
 pub use invariants::Passed;
 pub use model::ElectionModel;
 
-/// The code of one node of an election.
+/// The protocol of one node of an election.
 #[data(Saved)]
 pub struct Election {
     /// How a leader is elected.
     pub algorithm: Algorithm,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -94,16 +91,16 @@ pub struct Election {
 pub enum Algorithm {
     /// The highest node that answers in time takes over: Garcia-Molina 1982.
     Bully,
-    /// The highest name that comes round the ring wins: Chang & Roberts 1979. Names rise along it.
+    /// The highest id to complete the ring wins: Chang & Roberts 1979. Ids ascend along the ring.
     Ring,
-    /// The same, where names stand in another order.
+    /// The ring algorithm with ids in a given order.
     RingInOrder {
-        /// Every node once, a digit each: 321 is n2, n1, n0, and then n2 again.
+        /// Every node once, one digit each: 321 is n2, n1, n0, and then n2 again.
         order: u32,
     },
-    /// Nodes without names draw lots: Itai & Rodeh 1990.
+    /// Anonymous nodes choose random ids: Itai & Rodeh 1990.
     Randomized {
-        /// How many ids there are to draw from.
+        /// The number of ids to choose from.
         ids: u8,
     },
 }
@@ -113,7 +110,7 @@ pub enum Algorithm {
 pub struct Epoch(pub u32);
 
 impl Epoch {
-    /// The one after it.
+    /// Returns the one after it.
     pub fn next(self) -> Epoch {
         Epoch(self.0 + 1)
     }
@@ -125,7 +122,7 @@ impl fmt::Display for Epoch {
     }
 }
 
-/// What one node remembers.
+/// The state of one node.
 #[data]
 pub enum State {
     /// Of the bully algorithm.
@@ -136,7 +133,7 @@ pub enum State {
     Randomized(randomized::Member),
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Message {
     /// In the bully algorithm.
@@ -147,7 +144,7 @@ pub enum Message {
     Randomized(randomized::Message),
 }
 
-/// As the algorithm writes it: every story is of one algorithm, and says which.
+/// Formats as the inner message, because a trace has only one algorithm.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -167,7 +164,7 @@ pub enum Input {
     Report(Suspect),
 }
 
-/// What a node tells the outside.
+/// The events emitted by a node.
 #[data(Copy)]
 pub enum Event {
     /// It leads now.
@@ -179,18 +176,18 @@ pub enum Event {
         /// Who would lead if the message came home.
         candidate: NodeId,
     },
-    /// It let an election message go no further along the ring: a better one is on its way.
+    /// The node discarded an election message, because a higher one is in flight.
     Swallows {
         /// Who would have led if the message had come home.
         candidate: NodeId,
         /// Who sent it here: the candidate itself, or a node that passed it on.
         from: NodeId,
     },
-    /// Ids met that were drawn alike, and it draws another in that round.
+    /// The node's random id tied with another, and it chooses again in that round.
     DrawsAgain(u8),
 }
 
-/// How a node stands to the leadership: what all algorithms have in common.
+/// A node's leadership status, common to all algorithms.
 #[data(Copy)]
 pub enum Standing {
     /// It knows no leader, and has heard of no election.
@@ -204,7 +201,7 @@ pub enum Standing {
 }
 
 impl State {
-    /// How node `me` stands to the leadership.
+    /// Returns the leadership status of node `me`.
     pub fn standing(&self, me: NodeId) -> Standing {
         match self {
             State::Bully(member) => member.standing(me),
@@ -261,7 +258,7 @@ impl Protocol for Election {
                 me != *node && !member.suspects.contains(*node)
             }
             (State::Randomized(member), Input::Elect) => member.is_at_rest(),
-            // Nodes without names can be told of no crash.
+            // Anonymous nodes cannot receive crash reports.
             (State::Randomized(_), Input::Report(_)) => false,
         }
     }
@@ -291,7 +288,7 @@ impl Election {
     }
 }
 
-/// How a live node stands to the leadership.
+/// Returns the leadership status of a live node.
 fn live_standing(at: usize, node: &Node<Election>) -> Option<(NodeId, Standing)> {
     let me = NodeId::at(at);
     node.up.then(|| (me, node.state.standing(me)))

@@ -15,8 +15,8 @@ impl Listed for ElectionModel {
 
     const INFO: ModelInfo<Election> = ModelInfo {
         name: "election",
-        about: "Leader election behind one interface: the bully, a ring of names, and a ring \
-                without names that draws lots.",
+        about: "Leader election with one interface: the bully algorithm, a ring with unique ids, \
+                and an anonymous ring with random ids.",
         source: "Garcia-Molina, Elections in a Distributed Computing System (1982); Chang & \
                  Roberts, An Improved Algorithm for Decentralized Extrema-Finding (1979); Itai & \
                  Rodeh, Symmetry Breaking in Distributed Networks (1990), and Fokkink & Pang \
@@ -55,37 +55,38 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "reports",
-        about: "How often a node can be told of another's crash.",
+        about: "Crash reports that a node can receive.",
         default: 1,
         range: 0..=1_000,
     },
     Parameter {
         name: "retries",
-        about: "How often nodes wait for a coordinator in vain (bully).",
+        about: "Timeouts while waiting for a coordinator (bully).",
         default: 0,
         range: 0..=9,
     },
     Parameter {
         name: "synchrony",
-        about: "1: silence means death, which the bully rests on; 0: it may be slowness.",
+        about: "1: a timeout implies a crash, as the bully algorithm assumes; 0: the node may just \
+                be slow.",
         default: 1,
         range: 0..=1,
     },
     Parameter {
         name: "order",
-        about: "The nodes along the ring of names, a digit each: 321 is n2, n1, n0. 0: names rise.",
+        about: "The order of the ring, one digit per node: 321 is n2, n1, n0. 0: ascending ids.",
         default: 0,
         range: 0..=987_654_321,
     },
     Parameter {
         name: "ids",
-        about: "Ids that nodes without names draw from.",
+        about: "The number of random ids on the anonymous ring.",
         default: 2,
         range: 1..=9,
     },
     Parameter {
         name: "rounds",
-        about: "Rounds of an election without names that are followed.",
+        about: "The maximum number of rounds explored on the anonymous ring.",
         default: 2,
         range: 1..=100,
     },
@@ -100,32 +101,32 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "bully-calls",
-        about: "Two nodes call elections though the leader is well, and it stays.",
+        about: "Two nodes call elections although the leader is alive, and it stays leader.",
         engine: Engine::Explore,
         settings: &[("callers", 2)],
     },
     ScenarioInfo {
         name: "bully-return",
-        about: "The leader crashes and comes back, and bullies whoever leads then.",
+        about: "The leader crashes, restarts, and takes over from the current leader.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("mortal", 1)],
     },
     ScenarioInfo {
         name: "bully-crashes",
-        about: "The leader crashes, and so does whoever was to follow it.",
+        about: "The leader crashes, and so does its successor.",
         engine: Engine::Explore,
         settings: &[("crashes", 2), ("retries", 1), ("mortal", 2)],
     },
     ScenarioInfo {
         name: "ring",
-        about: "All nodes call an election at once: one name comes home.",
+        about: "All nodes call an election at once, and one id completes the ring.",
         engine: Engine::Explore,
         settings: &[("callers", 3)],
     },
     ScenarioInfo {
         name: "ring-falling",
-        about: "Names fall along the ring: they are passed on, meet a better one, and are \
-                swallowed.",
+        about: "Ids descend along the ring: they are forwarded until they meet a higher one, and \
+                are discarded.",
         engine: Engine::Explore,
         settings: &[("callers", 3), ("order", 321)],
     },
@@ -137,19 +138,19 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "ring-return",
-        about: "A node crashes and comes back, and the ring is closed twice.",
+        about: "A node crashes and restarts, and the ring is closed twice.",
         engine: Engine::Explore,
         settings: &[("callers", 1), ("crashes", 1), ("restarts", 1)],
     },
     ScenarioInfo {
         name: "randomized",
-        about: "All nodes call an election and draw one of two ids.",
+        about: "All nodes call an election and choose one of two random ids.",
         engine: Engine::Explore,
         settings: &[("callers", 3)],
     },
     ScenarioInfo {
         name: "randomized-twice",
-        about: "Two nodes call two elections each, and draw one of three ids.",
+        about: "Two nodes call two elections each, and choose one of three random ids.",
         engine: Engine::Explore,
         settings: &[("callers", 2), ("calls", 2), ("ids", 3)],
     },
@@ -161,7 +162,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "ring-deep",
-        about: "Four nodes, one of which crashes and comes back.",
+        about: "Four nodes, one of which crashes and restarts.",
         engine: Engine::ExploreDeep,
         settings: &[("nodes", 4), ("callers", 1), ("crashes", 1), ("restarts", 1)],
     },
@@ -173,32 +174,32 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "ring-returns",
-        about: "Two nodes crash, and one of them comes back, perhaps to nobody.",
+        about: "Two nodes crash, and one restarts, possibly with no other node up.",
         engine: Engine::ExploreDeep,
         settings: &[("callers", 1), ("crashes", 2), ("restarts", 1), ("mortal", 2)],
     },
     ScenarioInfo {
         name: "randomized-deep",
-        about: "Four nodes that all call an election and draw one of three ids.",
+        about: "Four nodes all call an election and choose one of three random ids.",
         engine: Engine::ExploreDeep,
         settings: &[("nodes", 4), ("callers", 4), ("ids", 3), ("rounds", 3)],
     },
     ScenarioInfo {
         name: "storm-bully",
-        about: "Four nodes crash, restart and stand still; silence means death, however long it \
+        about: "Four nodes crash, restart and pause; a timeout implies a crash, however long it \
                 takes.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("callers", 4), ("calls", 6_000), ("reports", 100)],
     },
     ScenarioInfo {
         name: "storm-ring",
-        about: "Four nodes crash, restart and stand still, on a slow ring.",
+        about: "Four nodes crash, restart and pause, on a slow ring.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("callers", 4), ("calls", 6_000), ("reports", 100)],
     },
     ScenarioInfo {
         name: "storm-randomized",
-        about: "Four nodes without names stand still for a while, on a slow ring.",
+        about: "Four anonymous nodes pause for a while, on a slow ring.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("callers", 4), ("calls", 6_000), ("ids", 4)],
     },

@@ -1,37 +1,36 @@
-//! The randomized ring: nodes without names draw lots until one is alone.
+//! The randomized ring: anonymous nodes choose random ids until one is the unique highest.
 //!
 //! Itai & Rodeh, *Symmetry Breaking in Distributed Networks* (1990), in the form of Fokkink & Pang,
-//! *Variations on Itai-Rodeh Leader Election for Anonymous Rings* (2006). Nodes are alike: they
-//! have no names, run the same code and begin in the same state. All they know is how many they
-//! are, n. Without chance no algorithm can elect one of them, since whatever one does all may do
-//! (Angluin 1980); and without knowing n none can be sure to have elected only one.
+//! *Variations on Itai-Rodeh Leader Election for Anonymous Rings* (2006). Nodes are anonymous: they
+//! have no ids, run the same code and start in the same state. They know only their number, n. No
+//! deterministic algorithm can elect one of them, since whatever one does, all may do (Angluin
+//! 1980); and without knowing n, no algorithm can be sure to have elected only one.
 //!
-//! **An election.** Whoever calls it is *active*: it draws an id and sends a token round the ring,
-//! with its id, its round (from 1), a count of hops (from 1) and whether the id is *unique* as far
-//! as the token knows (yes). The others are *passive*: they pass tokens on, one hop further. An
-//! active node that receives a token looks, in this order:
+//! **An election.** A node that calls it is *active*: it chooses a random id and sends a token
+//! round the ring, with its id, its round (from 1), a count of hops (from 1) and whether the id is
+//! *unique* as far as the token knows (yes). The others are *passive*: they pass tokens on, one hop
+//! further. An active node that receives a token checks these cases in order:
 //!
-//! - it has come n hops: it is the node's own. If it is still unique, the node leads. If not, the
-//!   node draws another id in the next round;
-//! - its round and id are the node's own, but it has come fewer hops: another node drew the same.
-//!   It is passed on, and is no longer unique;
+//! - it has travelled n hops: it is the node's own. If it is still unique, the node leads. If not,
+//!   the node chooses another id in the next round;
+//! - its round and id are the node's own, but it has travelled fewer hops: another node chose the
+//!   same. It is passed on, and is no longer unique;
 //! - its round, or its id in the same round, is higher: the node is passive from now on, and passes
 //!   it on;
 //! - it is lower: it goes no further.
 //!
-//! The hop count is what names are on other rings: it tells a node its own token from one that
-//! looks the same. Take it away, and two nodes that drew the same id take each other's token for
-//! their own, and both lead.
+//! The hop count does the job of unique ids: it lets a node distinguish its own token from an
+//! identical one. Without it, two nodes that chose the same id mistake each other's token for their
+//! own, and both lead.
 //!
-//! **Why there is one leader.** A token that comes home unique has passed every other node, and
-//! each was passive or lower and became passive. **Why there is one at all:** each round, the
-//! active nodes that drew the highest id go on; that all of them draw alike for ever has
-//! probability zero. A model checker sees that it *can* go on for ever, and bounds the rounds; that
-//! is all it can say.
+//! **Why there is at most one leader.** A token that returns as unique has passed every other node,
+//! and each was passive or became passive. **Why there is a leader.** In each round, the active
+//! nodes with the highest id continue, and the probability that they tie forever is zero. A model
+//! checker sees only that they *can* tie forever, so it bounds the rounds.
 //!
-//! FIFO links matter here for `Elected`, by which the leader tells the others, so that nodes know
-//! when they may call the next election: it drives every token of its election before it. (Fokkink
-//! & Pang also have algorithms that need FIFO links, and finitely many states in exchange.)
+//! FIFO links matter here for `Elected`, which announces the leader, so that nodes know when they
+//! may call the next election: it flushes all tokens of its election ahead of it. (Fokkink & Pang
+//! also have algorithms that need FIFO links, and finitely many states in exchange.)
 //!
 //! Not modelled: crashes and lost messages. A ring of n that has lost a node no longer has n.
 
@@ -39,16 +38,16 @@ use splitbrain::{NodeId, Outbox, data};
 
 use super::{Algorithm, Bug, Election, Epoch, Event, Standing};
 
-/// What a node remembers.
+/// The state of a node.
 #[data(Copy, Default)]
 pub struct Member {
     /// The last election it has heard of.
     pub epoch: Epoch,
-    /// How it stands in it.
+    /// The node's role in that election.
     pub stance: Stance,
 }
 
-/// How a node stands in its election.
+/// A node's role in its election.
 #[data(Copy, Default)]
 pub enum Stance {
     /// It has heard of no election.
@@ -67,7 +66,7 @@ pub enum Stance {
     Follower,
 }
 
-/// What was drawn, and in which round. A later round beats an earlier one, whatever was drawn.
+/// A random id and its round. A later round beats an earlier one, whatever the id.
 #[data(Copy, Saved)]
 pub struct Lot {
     /// The round, from 1.
@@ -85,7 +84,7 @@ pub enum Message {
         epoch: Epoch,
         /// The lot.
         lot: Lot,
-        /// How many links it has come when it arrives.
+        /// The number of links travelled on arrival.
         hop: u8,
         /// Whether nobody on the way had the same.
         unique: bool,
@@ -94,7 +93,7 @@ pub enum Message {
     Elected {
         /// The election.
         epoch: Epoch,
-        /// How many links it has come when it arrives.
+        /// The number of links travelled on arrival.
         hop: u8,
     },
 }
@@ -121,8 +120,8 @@ impl Member {
                     Stance::Passive if usize::from(hop) < out.cluster() => {
                         self.pass_on(token, out);
                     }
-                    // Its own token, of before it became passive. Whoever drew more is in its way,
-                    // so only without hops and rounds does one come so far.
+                    // The node's own token from before it became passive. A higher node would have
+                    // stopped it, so this happens only without hop counts and rounds.
                     Stance::Passive => {}
                     Stance::Asleep => unreachable!("a token wakes a node up"),
                     // With FIFO links none is left. If one were, it could not lead any more.
@@ -181,7 +180,7 @@ impl Member {
         send_next(Message::Token { epoch: self.epoch, lot, hop: hop + 1, unique }, out);
     }
 
-    /// Whether it is in no election now.
+    /// Returns whether it is in no election now.
     pub(super) fn is_at_rest(&self) -> bool {
         match self.stance {
             Stance::Asleep | Stance::Leader | Stance::Follower => true,
@@ -189,7 +188,7 @@ impl Member {
         }
     }
 
-    /// How it stands to the leadership.
+    /// Returns the node's leadership status.
     pub(super) fn standing(&self) -> Standing {
         match self.stance {
             Stance::Asleep => Standing::Outside,
@@ -207,7 +206,7 @@ struct Token {
     unique: bool,
 }
 
-/// Sends to the next node: where it stands is all that a node without a name knows.
+/// Sends to the next node, the only one that an anonymous node knows.
 fn send_next(message: Message, out: &mut Out) {
     let next = NodeId::at((out.me().index() + 1) % out.cluster());
     out.send(next, message.into());

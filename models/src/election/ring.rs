@@ -1,62 +1,60 @@
-//! The ring: the highest name that comes round wins.
+//! The ring algorithm: the highest id to complete the ring wins.
 //!
 //! Chang & Roberts, *An Improved Algorithm for Decentralized Extrema-Finding in Circular
-//! Configurations of Processes* (1979). Nodes have names and stand in a ring; messages go one way,
-//! and the network may take its time over them.
+//! Configurations of Processes* (1979). Nodes have unique ids and form a unidirectional ring with
+//! unbounded message delays.
 //!
-//! **An election.** Whoever calls it sends its name to the next node. A name that reaches a higher
-//! node goes no further: if that node takes no part yet, it sends its own instead. A lower node
-//! passes the name on, and takes part from then on, too. So only the highest name comes home, its
-//! node leads, and sends `Elected` round for all to know. Several may call the same election: a
-//! *participant* that is higher swallows names, since its own is on its way and will do. Of all who
-//! call, n log n names are passed on average, and n² at worst, when names fall along the ring.
+//! **An election.** The caller sends its id to the next node. A higher node discards the id, and
+//! sends its own if it is not yet a *participant*. A lower node forwards the id and becomes a
+//! participant. So only the highest id completes the ring; its node becomes leader and sends
+//! `Elected` around the ring. Several nodes may call the same election: a higher participant
+//! discards lower ids, because its own is already in flight. If all nodes call, this takes n log n
+//! messages on average, and n² at worst, when ids descend along the ring.
 //!
-//! **The order of names** decides how far they come. Where they rise, each name but the highest is
-//! lower than the next node, and only the highest is ever passed on. Where they fall, a name is
-//! passed on until it comes to the highest node: there it meets a better one and is swallowed. The
-//! paper calls this *selective message extinction*, and it is all that it adds to Le Lann's ring
-//! (1977), where every name goes all the way round.
+//! **The order of ids** determines how far they travel. If they ascend, only the highest is ever
+//! forwarded. If they descend, each id is forwarded until the highest node discards it. The paper
+//! calls this *selective message extinction*. It is the only addition to Le Lann's ring (1977),
+//! where every id travels the whole ring.
 //!
-//! **Epochs.** The paper has one election and no crashes. Here they are numbered: each begins at
-//! the greatest number known and one more, everyone follows the greatest number it hears of, and
-//! messages of lower ones are dropped where they arrive.
+//! **Epochs.** The paper has one election and no crashes. Here elections are numbered: a new one
+//! takes the greatest known epoch plus one, every node adopts the greatest epoch that it sees, and
+//! messages of lower epochs are dropped.
 //!
-//! **Crashes and restarts.** A perfect detector tells of crashes ([`crate::parts::detector`]).
-//! Nodes skip those they suspect, so the ring closes again. What was on its way in the gap is lost,
-//! hence a simple rule: *a node whose successor or leader has crashed begins a new election*. A
-//! node that restarts says `Join` to all; it is trusted again, and the same rule makes the node
-//! before it begin. The paper leaves all this to the reader, and it has corners. A node that
-//! restarts must take no part in the election it was in, or its name goes round twice. So it goes
-//! on to the next number; but others may not know that number, so when it hears of an election
-//! below it, it calls the one it follows.
+//! **Crashes and restarts.** A perfect failure detector reports crashes
+//! ([`crate::parts::detector`]). Nodes skip suspected nodes, which closes the ring again. Messages
+//! in the gap are lost, hence the rule: *a node whose successor or leader has crashed begins a new
+//! election*. A restarted node sends `Join` to all; it is trusted again, and by the same rule its
+//! predecessor begins an election. The paper leaves all this to the reader, and there are corner
+//! cases. A restarted node must not rejoin its old election, or its id would circulate twice, so it
+//! moves to the next epoch. Others may not know that epoch, so when it sees an election of a lower
+//! one, it calls an election in its own.
 //!
-//! **A message whose sender is gone.** Nobody takes a name home whose node has crashed. If it were
-//! passed on past the gap it would go round for ever, as every node on the way is lower. But only a
-//! node that suspects the crashed one sends past it, and that node knows that the name is nobody's:
-//! it counts as the lowest of all, and that node sends its own instead. (Only dropped, the election
-//! might end there, and leave a lone survivor without a leader.) But whoever passed the dead name on
-//! still waits for it, and swallows names that are lower than its own. So where a node may have done
-//! that which is higher than the one before the gap, a new election begins instead, in which nobody
-//! waits. (Where names rise along the ring there is none.) So an election message passes no node
-//! twice, which is an invariant here. A crashed leader's `Elected` comes to that node, too, and is
-//! answered by a new election.
+//! **The id of a crashed node** can never return to its sender. Forwarded past the gap, it would
+//! circulate forever, because every node on the way is lower. But a node skips only nodes that it
+//! suspects, so it knows that the id's owner is down: it treats the id as the lowest and sends its
+//! own instead. (Just dropping it could end the election and leave a lone survivor without a
+//! leader.) However, nodes that forwarded the dead id still wait for it and discard lower ids. So
+//! if one of them may be higher than the node before the gap, that node begins a new election
+//! instead. (With ascending ids there is no such node.) As a result no election message passes a
+//! node twice, which is checked as an invariant. A crashed leader's `Elected` also reaches that
+//! node, and triggers a new election.
 //!
-//! **Why there is one leader.** To lead, a name passes every node that is up; one that leads in
-//! that epoch already, or knows who does, drops it, and of two candidates the higher one swallows
-//! the lower's name. Nothing here rests on time. It rests on the detector: if it suspected a node
-//! that is up, two halves of the ring would elect a leader each.
+//! **Why there is at most one leader.** To win, an id must pass every live node. A node that
+//! already leads in that epoch, or knows the leader, drops it, and the higher of two candidates
+//! discards the lower one's id. This depends on the failure detector but not on timing: if a live
+//! node were suspected, two halves of the ring could each elect a leader.
 
 use splitbrain::{NodeId, Outbox, data};
 
 use super::{Algorithm, Bug, Election, Epoch, Event, Standing};
 use crate::parts::detector::{Suspect, Suspects};
 
-/// What a node remembers. Of it only the epoch survives a crash.
+/// The state of a node. Of it only the epoch survives a crash.
 #[data(Default)]
 pub struct Member {
     /// The greatest election it has heard of.
     pub epoch: Epoch,
-    /// Whether its own name or a higher one that it passed on is on its way in that election.
+    /// Whether the node has sent its own id, or forwarded a higher one, in that election.
     pub participant: bool,
     /// Who won it.
     pub leader: Option<NodeId>,
@@ -64,7 +62,7 @@ pub struct Member {
     pub suspects: Suspects,
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
     /// Round the ring: this one would lead.
@@ -88,9 +86,8 @@ pub enum Message {
 type Out = Outbox<Election>;
 
 impl Member {
-    /// A node that comes back has forgotten whom it skipped and who leads, and makes itself known.
-    /// The epoch is on its disk. Its name may be on its way in that one still, so it goes on to the
-    /// next, in which it has sent nothing.
+    /// A restarted node has forgotten its suspects and its leader, and announces itself. Only the
+    /// epoch is on disk. Its id may still be in flight in that epoch, so it moves to the next.
     pub(super) fn restart(&self, out: &mut Out) -> Member {
         let epoch = self.epoch.next();
         out.broadcast(Message::Join(epoch).into());
@@ -145,7 +142,7 @@ impl Member {
         }
     }
 
-    /// A name comes by, in the election that this node follows.
+    /// Handles a candidate's id in the current election.
     fn consider(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
         let me = out.me();
         let mut nobodys = self.skips(protocol, candidate, out);
@@ -172,12 +169,12 @@ impl Member {
             out.mark(Bug::RingPassesLower.name());
             self.pass_on(protocol, candidate, out);
         } else {
-            // The name goes no further: a better one is on its way.
+            // Discard the id, because a higher one is in flight.
             out.emit(Event::Swallows { candidate, from });
         }
     }
 
-    /// The winner of the election that this node follows comes by.
+    /// Handles the announcement of the current election's winner.
     fn settle(&mut self, protocol: &Election, leader: NodeId, out: &mut Out) {
         if self.skips(protocol, leader, out) {
             return self.elect(protocol, self.epoch.next(), out);
@@ -196,7 +193,7 @@ impl Member {
         }
     }
 
-    /// Takes part with its own name.
+    /// Becomes a participant and sends its own id.
     fn stand(&mut self, protocol: &Election, out: &mut Out) {
         self.participant = true;
         let (epoch, candidate) = (self.epoch, out.me());
@@ -214,36 +211,36 @@ impl Member {
         out.send(self.successor(protocol, out), message.into());
     }
 
-    /// The next node that is up, for all this one knows; itself if all others are down.
+    /// Returns the next node that is up, for all this one knows; itself if all others are down.
     fn successor(&self, protocol: &Election, out: &Out) -> NodeId {
         let mut others = protocol.after(out.me(), out.cluster());
         others.find(|&node| !self.suspects.contains(node)).unwrap_or(out.me())
     }
 
-    /// Whether it follows an election that it has heard nothing of: since it restarted.
+    /// Returns whether it follows an election that it has heard nothing of: since it restarted.
     fn is_idle(&self) -> bool {
         !self.participant && self.leader.is_none()
     }
 
-    /// Whether a node that is higher than this one may have passed that name on, and waits for it:
-    /// a lower one than the name, which is up for all this one knows.
+    /// Returns whether a higher node may have forwarded that id and be waiting for it: one that is
+    /// lower than the id and is not suspected.
     fn is_awaited_above(&self, candidate: NodeId, out: &Out) -> bool {
         let mut between = (out.me().index() + 1..candidate.index()).map(NodeId::at);
         between.any(|node| !self.suspects.contains(node))
     }
 
-    /// Whether that node stands in the gap between this one and the next that is up.
+    /// Returns whether that node stands in the gap between this one and the next that is up.
     fn skips(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
         let others = protocol.after(out.me(), out.cluster());
         others.take_while(|&other| self.suspects.contains(other)).any(|skipped| skipped == node)
     }
 
-    /// Whether that node's crash or return is this one's business: it leads or comes next.
+    /// Returns whether that node's crash or return is this one's business: it leads or comes next.
     fn concerns(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
         self.leader == Some(node) || self.successor(protocol, out) == node
     }
 
-    /// How node `me` stands to the leadership.
+    /// Returns the leadership status of node `me`.
     pub(super) fn standing(&self, me: NodeId) -> Standing {
         match self.leader {
             Some(leader) if leader == me => Standing::Leads(self.epoch),
@@ -255,7 +252,8 @@ impl Member {
 }
 
 impl Election {
-    /// The other nodes in the order in which a name comes to them that `me` sends round the ring.
+    /// Returns the other nodes in the order in which a name comes to them that `me` sends round the
+    /// ring.
     pub(super) fn after(&self, me: NodeId, nodes: usize) -> impl Iterator<Item = NodeId> {
         let at = self.place(me, nodes);
         (1..nodes).map(move |step| self.node_at((at + step) % nodes, nodes))

@@ -1,4 +1,4 @@
-//! The systems that elections are checked in.
+//! The scenarios in which elections are checked.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -10,7 +10,7 @@ use super::{Algorithm, Bug, Election, Event, Input, Message, State, invariants};
 use crate::parts::detector::Suspect;
 use crate::parts::named::nodes_named;
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     let nodes = ask.get("nodes");
     let callers = ask.get("callers");
@@ -44,7 +44,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     Ok(goals(ask, algorithm).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// The algorithm that a scenario is of, by its name.
+/// Returns the algorithm that a scenario is of, by its name.
 fn algorithm(ask: &Ask<'_>) -> Result<Algorithm, String> {
     let is_of = |name: &str| ask.scenario.trim_start_matches("storm-").starts_with(name);
     if is_of("bully") {
@@ -56,7 +56,7 @@ fn algorithm(ask: &Ask<'_>) -> Result<Algorithm, String> {
     }
 }
 
-/// The ring with its nodes in the order asked for.
+/// Returns the ring with its nodes in the order asked for.
 fn ring(ask: &Ask<'_>) -> Result<Algorithm, String> {
     let nodes = ask.get("nodes") as u8;
     let order = nodes_named(ask, "order", 0..nodes, "set `nodes` higher")?;
@@ -76,7 +76,7 @@ fn ring(ask: &Ask<'_>) -> Result<Algorithm, String> {
     Ok(Algorithm::RingInOrder { order: ask.get("order") as u32 })
 }
 
-/// The node that an input is about. An election may be called whoever is up.
+/// Returns the node that an input is about. An election may be called whoever is up.
 fn about(input: &Input) -> NodeId {
     match input {
         Input::Elect => NodeId(0),
@@ -84,13 +84,13 @@ fn about(input: &Input) -> NodeId {
     }
 }
 
-/// The nodes that may crash.
+/// Returns the nodes that may crash.
 fn mortal(ask: &Ask<'_>) -> Vec<NodeId> {
     let (nodes, mortal) = (ask.get("nodes"), ask.get("mortal"));
     (nodes.saturating_sub(mortal)..nodes).map(|node| NodeId(node as u8)).collect()
 }
 
-/// The bully needs the mail of nodes that are down out of the way. A ring does not care.
+/// Returns the bully algorithm needs messages to crashed nodes to be dropped. The rings do not.
 fn faults(ask: &Ask<'_>, algorithm: Algorithm) -> Faults {
     let crashes = ask.count("crashes");
     let drops = match algorithm {
@@ -103,7 +103,7 @@ fn faults(ask: &Ask<'_>, algorithm: Algorithm) -> Faults {
     Faults { crashes, restarts: ask.count("restarts"), drops, ..Faults::NONE }
 }
 
-/// The bully's assumptions on the network.
+/// Returns the bully's assumptions on the network.
 fn bully(scenario: Scenario<Election>, ask: &Ask<'_>) -> Scenario<Election> {
     let scenario = scenario.links(Links::Fifo).may_crash(mortal(ask)).lost_only_when_down().timer(
         "retries",
@@ -127,8 +127,8 @@ fn bully(scenario: Scenario<Election>, ask: &Ask<'_>) -> Scenario<Election> {
     )
 }
 
-/// FIFO links, and a bound on rounds: a function for each number, since scenarios capture nothing. A storm
-/// is over before there are too many.
+/// FIFO links, and a bound on rounds: a function for each number, since scenarios capture nothing.
+/// A simulation is over before there are too many.
 fn randomized(scenario: Scenario<Election>, ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     if ask.get("crashes") > 0 {
         return Err("a ring without names survives no crash: set `crashes` to 0".to_string());
@@ -145,7 +145,7 @@ fn randomized(scenario: Scenario<Election>, ask: &Ask<'_>) -> Result<Scenario<El
     })
 }
 
-/// The round a node is in, if it draws lots.
+/// Returns the round a node is in, if it draws lots.
 fn round(state: &State) -> u8 {
     match state {
         State::Randomized(member) => match member.stance {
@@ -156,7 +156,7 @@ fn round(state: &State) -> u8 {
     }
 }
 
-/// The callers, and the detector: a client for each node to tell and each to tell of.
+/// Returns the callers, and for the detector one client per pair of reporting and reported node.
 fn lanes(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
     let storm = ask.scenario.starts_with("storm-");
     let times = |parameter: &str, to: NodeId, input: Input| {
@@ -179,14 +179,14 @@ fn lanes(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
     lanes
 }
 
-/// How the simulator runs it: with faults that the algorithm is made for.
+/// The simulation settings: with faults that the algorithm is made for.
 ///
-/// - The bully: pauses and crashes. Lost messages and partitions are silence without death. The
-///   simulator keeps to the scenario's patience, so delays may be as long as they like.
+/// - The bully: pauses and crashes. Loss and partitions would cause timeouts without a crash. The
+///   simulator respects the scenario's timing assumption, so delays may be arbitrary.
 /// - The ring: pauses and crashes. Whoever passes a message on does not ask whether it arrived.
-/// - The ring without names: pauses.
+/// - The anonymous ring: pauses.
 ///
-/// No algorithm is made for copies; FIFO links make none.
+/// No algorithm tolerates duplicates; FIFO links produce none.
 fn storm(algorithm: Algorithm) -> Storm<Election> {
     let crashes = match algorithm {
         Algorithm::Bully | Algorithm::Ring | Algorithm::RingInOrder { .. } => true,
@@ -199,7 +199,7 @@ fn storm(algorithm: Algorithm) -> Storm<Election> {
         .progress(invariants::elected())
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Goal<Election>> {
     let some = |parameter| ask.get(parameter) > 0;
     let storm = ask.scenario.starts_with("storm-");

@@ -1,35 +1,33 @@
-//! Flexible Paxos: Multi-Paxos with quorums of each phase as one likes them, so long as they meet.
+//! Flexible Paxos: Multi-Paxos with any quorums for the two phases, provided that they intersect.
 //!
 //! Howard, Malkhi and Spiegelman, *Flexible Paxos: Quorum Intersection Revisited* (2016).
 //!
-//! Paxos asks that any two quorums meet, and majorities do. But look at what its proof uses:
-//! a leader must hear of whatever was chosen before. So each quorum of *promises* (phase 1)
-//! must meet each quorum of *acceptances* (phase 2) of earlier ballots. That two quorums of one
-//! phase meet is never used: of two leaders that are prepared by different acceptors, or of two
-//! slots that are chosen by different ones, neither needs to know of the other by that.
+//! Paxos requires any two quorums to intersect, as majorities do. But its proof needs only that a
+//! leader learns of every value chosen before. So each quorum of *promises* (phase 1) must
+//! intersect each quorum of *acceptances* (phase 2) of earlier ballots. Two quorums of the same
+//! phase never need to intersect.
 //!
-//! It changes nothing in the protocol, so there is no other one here: it is
-//! [`MultiPaxos`](crate::multi_paxos::MultiPaxos) with other
-//! [`Phases`](crate::parts::quorum::Phases). It changes what one may choose. Phase 2 happens for
-//! every command, phase 1 when a leader is replaced, which is rare. So let phase 2 be small, and
-//! phase 1 large:
+//! The protocol is unchanged: this model is [`MultiPaxos`](crate::multi_paxos::MultiPaxos) with
+//! different [`Phases`](crate::parts::quorum::Phases). Phase 2 runs for every command and phase 1
+//! only when the leader changes, so it pays to make phase 2 quorums small and phase 1 quorums
+//! large:
 //!
 //! - **Counts:** of N acceptors Q1 promise and Q2 accept, where Q1 + Q2 > N. With 3 + 2 of 4 a
 //!   command waits for one acceptor beside the leader instead of two, and still any one acceptor
 //!   may be down; with 4 + 2 of 5, too.
-//! - **Grids:** acceptors stand in rows and columns. A column promises, a row accepts, and
-//!   every column meets every row. In the 2x2 grid both phases have two of four acceptors, which as
-//!   counts would not do.
+//! - **Grids:** acceptors are arranged in rows and columns. A column promises, a row accepts, and
+//!   every column intersects every row. In the 2x2 grid both phases have two of four acceptors,
+//!   which would not be enough as counts.
 //! - **Weights:** acceptors have votes (Gifford, *Weighted Voting for Replicated Data*, 1979), and
-//!   the votes of two quorums together are more than there are.
+//!   the two phases' quorums together need more votes than exist.
 //!
-//! What it costs is who may be down: a phase is held up when every quorum of it has lost somebody.
-//! With small quorums of acceptances, a leader that is there goes on with few; a new leader needs
-//! many. A system whose quorums need not meet is refused, and the two that do not are named.
+//! The cost is fault tolerance: a phase blocks when each of its quorums has a crashed member. With
+//! small phase 2 quorums, an established leader needs few acceptors, but a new leader needs many. A
+//! system whose quorums need not intersect is rejected, with an error that names two disjoint ones.
 //!
-//! **In the end** all is executed, as in Multi-Paxos. Here that rests on a rule which majorities can
-//! do without: an acceptor takes part in a ballot though it was never asked to promise it. A column
-//! of a grid has promised, and no row is in it.
+//! **Liveness.** Every command is eventually executed, as in Multi-Paxos. This needs a rule that
+//! majorities can do without: an acceptor accepts in a ballot even if it was never asked to promise
+//! it. In a grid, the column that promised contains no row.
 //!
 //! Not modelled:
 //! - Quorums that change from ballot to ballot.

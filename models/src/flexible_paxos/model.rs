@@ -9,7 +9,7 @@ use crate::multi_paxos::MultiPaxos;
 use crate::multi_paxos::model as multi;
 use crate::parts::machine::Total;
 
-/// Multi-Paxos with quorums that meet only where they must, replicating a counter.
+/// Multi-Paxos with quorums that intersect only where they must, replicating a counter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct FlexiblePaxosModel;
 
@@ -18,8 +18,8 @@ impl Listed for FlexiblePaxosModel {
 
     const INFO: ModelInfo<MultiPaxos<Total>> = ModelInfo {
         name: "flexible_paxos",
-        about: "Multi-Paxos in which quorums of promises meet quorums of acceptances, and no \
-                others need meet: counts, grids and weights.",
+        about: "Multi-Paxos in which only phase 1 and phase 2 quorums must intersect: counts, \
+                grids and weights.",
         source: "Howard, Malkhi and Spiegelman, Flexible Paxos: Quorum Intersection Revisited, \
                  2016",
         prose: include_str!("mod.rs"),
@@ -35,25 +35,25 @@ impl Listed for FlexiblePaxosModel {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "system",
-        about: "What makes a quorum: 0 how many there are, 1 a row or a column of a grid, 2 weights.",
+        about: "The quorum system: 0 by count, 1 rows and columns of a grid, 2 by weight.",
         default: 0,
         range: 0..=2,
     },
     Parameter {
         name: "prepare",
-        about: "Who must promise: how many, or how much weight; in a grid 1 is a row, 2 a column.",
+        about: "The phase 1 quorum: a count or a weight; in a grid, 1 is a row and 2 a column.",
         default: 3,
         range: 1..=99,
     },
     Parameter {
         name: "accept",
-        about: "Who must accept: how many, or how much weight; in a grid 1 is a row, 2 a column.",
+        about: "The phase 2 quorum: a count or a weight; in a grid, 1 is a row and 2 a column.",
         default: 2,
         range: 1..=99,
     },
     Parameter {
         name: "nodes",
-        about: "Replicas, where they are counted.",
+        about: "Replicas, for quorums by count.",
         default: 4,
         range: 1..=9,
     },
@@ -61,7 +61,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "columns", about: "Columns of the grid.", default: 2, range: 1..=3 },
     Parameter {
         name: "weights",
-        about: "The replicas' weights, a digit each.",
+        about: "The replicas' weights, one digit each.",
         default: 2111,
         range: 1..=999_999_999,
     },

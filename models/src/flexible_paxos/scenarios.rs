@@ -1,4 +1,4 @@
-//! The systems that Flexible Paxos is checked in: their quorums, and what they must reach.
+//! The scenarios in which Flexible Paxos is checked: their quorums, and what they must reach.
 
 use splitbrain::catalog::Ask;
 use splitbrain::{Goal, NodeId, Scenario, Step};
@@ -14,7 +14,7 @@ type Counter = MultiPaxos<Total>;
 /// Where it is asked whether every schedule recovers: where that takes little time.
 const RECOVERS: [&str; 3] = ["alone", "half-heard", "storm-grid"];
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let mut scenario = scenarios::system(ask, phases(ask)?)?;
     if let Some((name, steps)) = prefix(ask.scenario) {
@@ -26,8 +26,8 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// The steps a scenario begins behind, and what they stand for: a command of n0's is chosen, and a
-/// rival that has not heard of it lacks one promise.
+/// Returns the steps that precede a scenario, with their description: n0's command is chosen, and a
+/// rival that does not know of it lacks one promise.
 fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     let [n0, n1, n2, n3] = [0, 1, 2, 3].map(NodeId);
     let leads = |promising: &[NodeId]| {
@@ -58,7 +58,7 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     }
 }
 
-/// The quorums asked for, if those of one phase meet those of the other.
+/// Returns the quorums asked for, if those of one phase meet those of the other.
 fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
     let least = |phase: &str| ask.count(phase);
     let system = |phase: &str| -> Result<QuorumSystem, String> {
@@ -89,7 +89,7 @@ fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
         .map_err(|refused| format!("{refused}: change `prepare` or `accept`"))
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::leads(), invariants::answered(), invariants::chosen_by_few()];
     match ask.scenario {

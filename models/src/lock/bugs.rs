@@ -1,26 +1,26 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in the lock.
+/// A known bug in the lock.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// The store takes every write.
     NoFencing,
-    /// The store compares tokens with "at least" and does not look at numbers.
+    /// The store compares tokens with "at least" and does not check numbers.
     TokenGe,
     /// The service's last token does not survive its restart.
     TokenReset,
     /// The service's lease does not survive its restart.
     LeaseForgotten,
-    /// A client believes in its lease to the very end by its own clock.
+    /// A client relies on its lease until the very end, ignoring clock skew.
     ClockSkew,
     /// The service frees the lock whoever says so.
     ReleaseNotOwner,
-    /// A client takes up a lease that has run out on its way, counting it from its arrival.
+    /// A client accepts a lease that expired in transit, counting it from its arrival.
     ReturnAfterExpiry,
-    /// The service renews a lease that has run out.
+    /// The service renews a lease that has expired.
     RenewAfterExpiry,
     /// The store looks at the tokens of writes only.
     ReadsUnfenced,
@@ -28,12 +28,12 @@ pub enum Bug {
     NeverExpires,
 }
 
-/// The mistakes as the catalog lists them. A short lease and margin make for traces with few ticks.
+/// The catalog entries of the bugs. A short lease and margin make for traces with few ticks.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "no-fencing",
-        about: "The store takes every write, so one sent under a lease that has run out since \
-                undoes the next holder's.",
+        about: "The store accepts every write, so a write sent under an expired lease overwrites \
+                the next holder's.",
         source: "Kleppmann 2016, \"Making the lock safe with fencing\"; etcd-io/etcd#10811, etcd-io/etcd#11457",
         invariant: "tokens-never-decrease",
         explored: ("small", &[]),
@@ -41,8 +41,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "token-ge",
-        about: "The store takes every write whose token is at least the newest, so a holder's own \
-                late copy undoes its next write.",
+        about: "The store accepts every write whose token is at least the newest, so a holder's \
+                delayed duplicate overwrites its next write.",
         source: "Kleppmann 2016, whose tokens order holders and not the writes of one; a derivation",
         invariant: "tokens-never-decrease",
         explored: ("copies", &[("clients", 1), ("writes", 2), ("ticks", 0), ("releases", 0)]),
@@ -59,7 +59,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "lease-forgotten",
-        about: "The service forgets in a restart that the lock is out, and grants it again.",
+        about: "The service forgets on restart that the lock is held, and grants it again.",
         source: "Kleppmann 2016 on Redlock, whose nodes may restart without what they had locked",
         invariant: "mutual-exclusion",
         explored: ("restart", &[("ticks", 0), ("writes", 0), ("releases", 0), ("retries", 0)]),
@@ -67,8 +67,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "clock-skew",
-        about: "A client ignores how far clocks may be apart, and believes in its lease while the \
-                service's faster clock has passed the lock on.",
+        about: "A client ignores clock skew and relies on its lease after the service, whose clock \
+                is faster, has granted the lock to another.",
         source: "etcd-io/etcd#11490",
         invariant: "mutual-exclusion",
         explored: ("small", &[]),
@@ -76,8 +76,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "release-not-owner",
-        about: "The service frees the lock at any release, even one that was late and means a \
-                lease long over.",
+        about: "The service frees the lock on any release, even a delayed one for an expired \
+                lease.",
         source: "Redis documentation of SET NX, on releasing with a random value",
         invariant: "mutual-exclusion",
         explored: ("release", &[]),
@@ -85,8 +85,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "return-after-expiry",
-        about: "A client that waited is handed the lock and does not look whether the lease it \
-                was granted has run out on its way.",
+        about: "A waiting client accepts a grant without checking whether the lease expired in \
+                transit.",
         source: "etcd-io/etcd#11456",
         invariant: "mutual-exclusion",
         explored: ("small", &[]),
@@ -94,7 +94,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "renew-after-expiry",
-        about: "The service renews a lease that has run out, though the lock is another's now.",
+        about: "The service renews an expired lease although another client now holds the lock.",
         source: "etcd-io/etcd#21389",
         invariant: "mutual-exclusion",
         explored: ("renewal", &[]),
@@ -112,8 +112,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "never-expires",
-        about: "The service passes the lock on when it is given back, and not when its lease has run \
-                out. Where the holder has crashed, or a grant is lost, nobody gets it any more.",
+        about: "The service passes the lock on after a release, but not after a lease expires. If \
+                the holder crashes or a grant is lost, the lock is never granted again.",
         source: "hazelcast/hazelcast#1348, ThoughtWire/hazelcast-locks#2",
         invariant: "served-in-the-end",
         explored: ("small", &[]),

@@ -1,4 +1,4 @@
-//! What must hold of the lock, and what must be reachable.
+//! The invariants and goals of the lock.
 
 use splitbrain::invariants::{Agreement, Monotonic};
 use splitbrain::{Broken, Goal, Invariant, NodeId, Nodes, Observed, Units, broken};
@@ -25,8 +25,8 @@ pub(super) fn one_holder_per_token() -> Invariant<Lock> {
 pub(super) fn tokens_never_decrease() -> Invariant<Lock> {
     Invariant::history(
         "tokens-never-decrease",
-        "The store takes no write that is older than one it has taken: tokens never decrease, \
-         nor do the numbers of one holder's writes.",
+        "The store accepts no write older than one that it has accepted: tokens never decrease, \
+         nor do one holder's sequence numbers.",
         Monotonic::<(), Fence>::new(),
         |writes, observed| match observed {
             Observed::Event { event: Event::Stored(fence), .. } => {
@@ -40,11 +40,11 @@ pub(super) fn tokens_never_decrease() -> Invariant<Lock> {
     )
 }
 
-/// At most one client at a time believes to hold the lock, each by its own clock.
+/// At most one client at a time believes that it holds the lock, each by its own clock.
 pub(super) fn mutual_exclusion() -> Invariant<Lock> {
     Invariant::nodes(
         "mutual-exclusion",
-        "At any moment at most one client believes, by its own clock, to hold the lock.",
+        "At any moment at most one client believes, by its own clock, that it holds the lock.",
         |_, nodes| {
             let mut believers = believers(nodes);
             match (believers.next(), believers.next()) {
@@ -58,11 +58,11 @@ pub(super) fn mutual_exclusion() -> Invariant<Lock> {
     )
 }
 
-/// Nobody waits for ever.
+/// Nobody waits forever.
 pub(super) fn served_in_the_end() -> Invariant<Lock> {
     Invariant::settles(
         "served-in-the-end",
-        "Without further faults no client waits for the lock for ever.",
+        "Without further faults no client waits for the lock forever.",
         60.s(),
         |_, nodes| {
             let waits = |state: &State| {
@@ -76,7 +76,7 @@ pub(super) fn served_in_the_end() -> Invariant<Lock> {
     )
 }
 
-/// The clients that believe to hold the lock, at their own clocks.
+/// Returns the clients that believe that they hold the lock, at their own clocks.
 fn believers(nodes: &Nodes<Lock>) -> impl Iterator<Item = (NodeId, &Client)> {
     nodes.iter().enumerate().filter_map(|(at, node)| match (&node.state, node.clock) {
         (State::Client(client), Some(now)) if node.up && client.believes(now) => {
@@ -108,16 +108,16 @@ impl UsesStore for Lock {
     }
 }
 
-/// A client takes up the lock.
+/// A client acquires the lock.
 pub(super) fn acquired() -> Goal<Lock> {
-    Goal::event("acquired", "A client takes up the lock.", |event| {
+    Goal::event("acquired", "A client acquires the lock.", |event| {
         matches!(event, Event::Acquired(_))
     })
 }
 
-/// A lease runs out while the lock is wanted.
+/// A lease expires while the lock is wanted.
 pub(super) fn lease_expired() -> Goal<Lock> {
-    Goal::event("lease-expired", "A lease runs out, and the lock is passed on.", |event| {
+    Goal::event("lease-expired", "A lease expires, and the lock is passed on.", |event| {
         matches!(event, Event::Expired(_))
     })
 }
@@ -131,7 +131,7 @@ pub(super) fn waiter_served() -> Goal<Lock> {
 
 /// A late write is turned away.
 pub(super) fn write_fenced() -> Goal<Lock> {
-    Goal::event("write-fenced", "The store turns a late write away.", |event| {
+    Goal::event("write-fenced", "The store rejects a late write.", |event| {
         matches!(event, Event::Fenced(_))
     })
 }
@@ -140,7 +140,7 @@ pub(super) fn write_fenced() -> Goal<Lock> {
 pub(super) fn passed_on_after_crash() -> Goal<Lock> {
     Goal::nodes(
         "lock-passed-on-after-crash",
-        "A holder crashes, and another client takes up the lock.",
+        "A holder crashes, and another client acquires the lock.",
         |_, nodes| {
             let crashed_holder = |taken_by: &Client| {
                 nodes.iter().any(|node| match &node.state {
@@ -156,11 +156,11 @@ pub(super) fn passed_on_after_crash() -> Goal<Lock> {
     )
 }
 
-/// The service comes back with what it had promised.
+/// The service restarts with what it had promised.
 pub(super) fn lease_survives_restart() -> Goal<Lock> {
     Goal::seen(
         "lease-survives-restart",
-        "The service restarts while the lock is out.",
+        "The service restarts while the lock is held.",
         |_, observed| {
             matches!(
                 observed,
@@ -172,7 +172,7 @@ pub(super) fn lease_survives_restart() -> Goal<Lock> {
 
 /// A renewal moves the end of a lease.
 pub(super) fn renewed() -> Goal<Lock> {
-    Goal::event("lease-renewed", "A client learns that its lease lasts longer.", |event| {
+    Goal::event("lease-renewed", "A client learns that its lease was renewed.", |event| {
         matches!(event, Event::Prolonged(_))
     })
 }

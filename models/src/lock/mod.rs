@@ -1,25 +1,25 @@
 //! A lock service that hands out leases with fencing tokens.
 //!
-//! Node n0 is the service, the last node a store that the lock protects, those between are clients.
-//! A client that asks is *granted* the lock, when it is free, with a token and an end: a **lease**
-//! (Gray & Cheriton 1989). Leases make the lock outlive its holder: the service waits until
-//! its own clock says that the lease has run out, and passes the lock on. So the holder must stop
-//! believing first. All clocks are assumed to be within `skew` ticks of each other, and the holder
-//! gives up `skew` ticks early (the ε that Gray & Cheriton take off a lease's term): whoever
-//! believes reads less than `until - skew`, so the service reads less than `until`, and has not
-//! passed the lock on. At any moment at most one client believes to hold it.
+//! Node n0 is the service, the last node is a store that the lock protects, and the others are
+//! clients. When the lock is free, the service *grants* a client a **lease** (Gray & Cheriton 1989)
+//! with a token and an expiry time. A lease lets the lock survive its holder's crash: the service
+//! grants the lock again once the lease has expired by its own clock. The holder must therefore
+//! stop relying on it earlier. Clocks are assumed to be within `skew` ticks of each other, and the
+//! holder gives up `skew` ticks early (Gray & Cheriton's ε). While its clock reads less than `until
+//! - skew`, the service's reads less than `until`. So at any moment at most one client believes
+//! that it holds the lock.
 //!
-//! Belief does not protect the store. A client may look at its clock, find its lease in order, send
-//! a write and stand still, or the write may dawdle in the network until the lease is over and the
-//! lock another's (Kleppmann 2016, "Protecting a resource with a lock"). Nothing the client does
-//! can help. What helps is a number: every lease has a **token** higher than all before, every
-//! request to the store carries it, and the store turns away what is older than what it has seen.
-//! Chubby's sequencers are such tokens (Burrows 2006, §2.4). This needs no clock at all.
+//! That does not protect the store. A client may check its lease, send a write and then pause, or
+//! the write may be delayed in the network until another client holds the lock (Kleppmann 2016,
+//! "Protecting a resource with a lock"). The client cannot prevent this. Instead every lease has a
+//! **fencing token** higher than all earlier ones, every request to the store carries it, and the
+//! store rejects tokens older than the newest that it has seen. Chubby's sequencers are such tokens
+//! (Burrows 2006, §2.4). Fencing needs no clocks.
 //!
-//! Why reads, too? If only writes carried the token, the store would learn of a new holder only when
-//! that one writes. A late write of the holder before could come in after the new holder has read, and
-//! the new holder's own write would undo it. Here each client adds 1 to what it has read, and alice's
-//! lease ends while her write is on its way:
+//! Why reads, too? If only writes carried the token, the store would learn of a new holder only
+//! when that one writes. A late write of the holder before could come in after the new holder has
+//! read, and the new holder's own write would undo it. Here each client adds 1 to what it has read,
+//! and alice's lease ends while her write is in flight:
 //!
 //! ```text
 //! alice, token 1    reads 0    writes 1 ─────────────┐
@@ -27,17 +27,17 @@
 //! the store holds   0                                1    1, after two increments
 //! ```
 //!
-//! So a read shows its token, too: once bob has read, alice's write is refused.
+//! So reads carry the token too: once bob has read, alice's write is rejected.
 //!
-//! **In the end whoever waits is granted the lock**, even if a holder never gives it back. That is asked
-//! of one run without further faults. To try all of them, clocks would have to go on for ever.
+//! **Every waiting client is eventually granted the lock**, even if a holder never releases it.
+//! This is checked on one fault-free run, because checking all runs would need unbounded clocks.
 //!
 //! Not modelled:
-//! - More than one lock, because locks do not meet.
+//! - More than one lock, because locks are independent.
 //! - A replicated service, because this is the state machine one would replicate.
 //! - Chubby's lock-delay: it is for stores that check no tokens, and makes the race rarer but not
 //!   impossible.
-//! - Clocks that run apart without bound: then no lease is safe, and only the fence is.
+//! - Unbounded clock skew, under which no lease is safe and only fencing is.
 //!
 //! Sources: C. Gray, D. Cheriton, *Leases: An Efficient Fault-Tolerant Mechanism for Distributed
 //! File Cache Consistency*, SOSP 1989. M. Burrows, *The Chubby Lock Service for Loosely-Coupled
@@ -66,7 +66,7 @@ pub struct Lock {
     pub lease: u64,
     /// How many ticks before the end a client gives its lease up: as many as clocks may be apart.
     pub skew: u64,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -96,9 +96,9 @@ impl Protocol for Lock {
         out: &mut Outbox<Self>,
     ) {
         match (&mut *state, message) {
-            // Whoever asks stands in the queue once, however often its request arrives. The holder
-            // may ask as well: the service cannot tell a late copy from a client that crashed and
-            // forgot, so it gives neither what it has again nor the lease away.
+            // A client is queued once, however often its request arrives. The holder may ask too:
+            // the service cannot distinguish a delayed duplicate from a restarted client, so it
+            // neither repeats the grant nor revokes the lease.
             (State::Service(service), Message::Acquire) => {
                 if !service.waiting.contains(&from) {
                     service.waiting.push(from);
@@ -114,8 +114,8 @@ impl Protocol for Lock {
             (State::Client(client), Message::Granted { token, until }) => {
                 self.take_up(client, token, until, out);
             }
-            // A renewal of the lease it holds moves the end of its belief, never back: renewals
-            // may overtake each other. One of a lease that it gave up comes too late.
+            // A renewal only ever extends the lease, because renewals may be reordered. One for an
+            // abandoned lease is ignored.
             (State::Client(client), Message::Renewed { token, until }) => {
                 let renewed = self.belief_ends(until, out);
                 if let Stance::Holding { ends, .. } = &mut client.stance
@@ -129,8 +129,8 @@ impl Protocol for Lock {
             (State::Client(client), Message::Written(fence)) => {
                 client.answered(fence, Event::Wrote, out);
             }
-            // Being refused says that somebody else was granted the lock. It does not say that
-            // a write was never taken: an earlier copy may have been, so nothing is concluded.
+            // A rejection means that another client was granted the lock. An earlier copy of the
+            // write may still have been accepted, so its outcome stays unknown.
             (State::Client(client), Message::Refused(fence)) => {
                 client.answered(fence, Event::Abandons, out);
             }
@@ -177,7 +177,7 @@ impl Protocol for Lock {
                 client.stance = Stance::Waiting;
                 ask(out);
             }
-            // It has lost the lock; what it meant to do with it does not come about.
+            // The client has lost the lock, so the request is dropped.
             (Stance::Idle, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
             // Releasing a lease that is over does no harm: it is the token that is released.
             (Stance::Holding { .. }, Input::Release) => {
@@ -209,9 +209,9 @@ impl Protocol for Lock {
     /// or renews. Its queue is gone; clients that still wait ask again. (With the token alone it
     /// would have to grant nothing for a whole lease after a restart: Gray & Cheriton 1989.)
     ///
-    /// A client keeps the highest token it took up, or a late copy of a grant would revive a lease
-    /// it gave back. It forgets that it held the lock: requests under that token would pass for
-    /// copies of those from before the crash. The store keeps everything.
+    /// A client keeps its highest token, or a delayed duplicate grant would revive a released
+    /// lease. It forgets that it held the lock, because new requests under that token would look
+    /// like duplicates of earlier ones. The store keeps everything.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         match crashed {
             State::Service(service) => {
@@ -237,7 +237,7 @@ impl Protocol for Lock {
 
 /// The service.
 impl Lock {
-    /// Hands the lock to the first that waits if it is free or its lease has run out. `asker` is
+    /// Hands the lock to the first that waits if it is free or its lease has expired. `asker` is
     /// the client whose request is being handled.
     fn pass_on(&self, service: &mut Service, asker: Option<NodeId>, out: &mut Outbox<Self>) {
         let Some(&holder) = service.waiting.first() else { return };
@@ -264,8 +264,8 @@ impl Lock {
         }
     }
 
-    /// Lets the lease last a whole term from now, if it is the current one and has not run out.
-    /// Of one that ran out the holder has stopped believing; it may as well ask anew.
+    /// Extends the lease by a full duration from now, if it is current and unexpired. The holder of
+    /// an expired lease has stopped relying on it, and can request the lock again.
     fn renew(&self, service: &mut Service, from: NodeId, token: Token, out: &mut Outbox<Self>) {
         let now = out.now();
         let until = now + self.lease;
@@ -299,8 +299,8 @@ impl Lock {
 
 /// The clients.
 impl Lock {
-    /// Takes up the lock, unless the grant is a late copy or was on its way for too long: then the
-    /// lease, or what the margin leaves of it, is over, and the client's application asks anew.
+    /// Accepts a grant, unless it is a delayed duplicate or its lease, less the margin, expired in
+    /// transit. In that case the application requests the lock again.
     fn take_up(&self, client: &mut Client, token: Token, until: u64, out: &mut Outbox<Self>) {
         if client.stance != Stance::Waiting || token <= client.token {
             return;
@@ -320,8 +320,8 @@ impl Lock {
         }
     }
 
-    /// The tick of its own clock at which a client stops believing in a lease that lasts until
-    /// that tick of the service's clock: early enough for a clock that is as slow as clocks may be.
+    /// Returns the local tick at which a client stops relying on a lease that lasts `until` a tick
+    /// of the service's clock, allowing for the maximum skew.
     fn belief_ends(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
         if self.has(Bug::ClockSkew) && self.skew > 0 {
             out.mark(Bug::ClockSkew.name());
@@ -332,12 +332,12 @@ impl Lock {
 }
 
 impl Client {
-    /// Whether at this tick of its own clock it believes to hold the lock.
+    /// Returns whether at this tick of its own clock it believes that it holds the lock.
     pub fn believes(&self, now: u64) -> bool {
         matches!(self.stance, Stance::Holding { ends, .. } if now < ends)
     }
 
-    /// The write that made the value it works on, if it knows any.
+    /// Returns the write that made the value it works on, if it knows any.
     pub fn value(&self) -> Option<Fence> {
         match self.stance {
             Stance::Holding { value, .. } => value,
@@ -418,8 +418,8 @@ impl Lock {
         Message::Written(fence)
     }
 
-    /// Answers a read unless it is late. From now on older writes are: whoever reads goes on from
-    /// what it is told, and a write that came between would be lost.
+    /// Answers a read unless it is stale. From now on older writes are stale, because the reader
+    /// builds on the value and would overwrite them.
     fn take_read(&self, store: &mut Store, fence: Fence, out: &mut Outbox<Self>) -> Message {
         if self.has(Bug::ReadsUnfenced) && fence.token != store.heard {
             out.mark(Bug::ReadsUnfenced.name());
@@ -442,7 +442,7 @@ fn ask(out: &mut Outbox<Lock>) {
     out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
 }
 
-/// The node that is the store.
+/// Returns the node that is the store.
 fn store(out: &Outbox<Lock>) -> NodeId {
     NodeId::at(out.cluster() - 1)
 }

@@ -103,38 +103,38 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "retries",
-        about: "times clients ask again for what does not come",
+        about: "client retries",
         default: 0,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "nodes that stop", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "nodes that run again", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "nodes that crash", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "nodes that restart", default: 0, range: 0..=10 },
     Parameter {
         name: "duplicates",
-        about: "messages that arrive once more",
+        about: "messages that are duplicated",
         default: 0,
         range: 0..=10,
     },
 ];
 
-/// No scenario has a budget for loss: links are unordered, where a message may be on its way for
-/// ever, and that is all that losing it comes to.
+/// No scenario has a loss budget: on unordered links a message may stay in flight forever, which is
+/// equivalent to loss.
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "Two clients write under leases that run out, by clocks that disagree.",
+        about: "Two clients write under leases that expire, by clocks that disagree.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "crash",
-        about: "A holder crashes, and the lock passes on when its lease has run out.",
+        about: "A holder crashes, and the lock passes on when its lease has expired.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("acquires", 2), ("ticks", 3)],
     },
     ScenarioInfo {
         name: "restart",
-        about: "The service crashes and comes back, and knows what it has promised.",
+        about: "The service crashes and restarts, and knows what it has promised.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("releases", 1), ("retries", 1)],
     },
@@ -170,7 +170,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "rounds",
-        about: "Holders write, release and ask again, under leases that may run out.",
+        about: "Holders write, release and ask again, under leases that may expire.",
         engine: Engine::ExploreDeep,
         settings: &[("acquires", 2), ("releases", 1), ("ticks", 3)],
     },
@@ -182,7 +182,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three clients under loss, copies, pauses, crashes and clocks that disagree.",
+        about: "Three clients under loss, duplication, pauses, crashes and clocks that disagree.",
         engine: Engine::Simulate,
         settings: &[
             ("clients", 3),
@@ -195,7 +195,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// The nodes' names: the service, the clients, the store.
+/// Returns the nodes' names: the service, the clients, the store.
 fn names(clients: usize) -> Vec<&'static str> {
     let mut names = vec!["service"];
     names.extend(["alice", "bob", "carol", "dave"].iter().take(clients));
@@ -237,8 +237,8 @@ fn workload(ask: &Ask<'_>) -> Vec<Input> {
     round.repeat(usize::from(ask.count("acquires")))
 }
 
-/// What clients learn of the store is watched only where they read: its answers to writes alone say
-/// nothing that the order of its writes does not, and who has read nothing has nothing to add to.
+/// The store's responses are checked only where clients read. Responses to writes add nothing to
+/// the order of writes, and a client that reads nothing cannot lose an update.
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Lock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
@@ -277,7 +277,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Lock>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. A tick is a quarter of a second, so a lease lasts two seconds.
+/// The simulation settings. A tick is a quarter of a second, so a lease lasts two seconds.
 fn storm(clients: u8) -> Storm<Lock> {
     Storm::default()
         .lasts(60.s(), 60.s())

@@ -1,4 +1,4 @@
-//! What service, clients and store remember, and what they say to each other.
+//! The state and messages of service, clients and store.
 
 use std::fmt;
 
@@ -11,19 +11,19 @@ use splitbrain::{NodeId, data};
 pub struct Token(pub u32);
 
 impl Token {
-    /// The next one issued.
+    /// Returns the next one issued.
     pub fn next(self) -> Token {
         Token(self.0 + 1)
     }
 }
 
-/// The place of a request among all that the store is ever asked: first by token, then by its
-/// number under that token, from 1. The number tells a late copy from a new request.
+/// Orders requests to the store: by token, then by sequence number under that token, from 1. The
+/// number distinguishes a delayed duplicate from a new request.
 #[data(Copy, Default, Saved)]
 pub struct Fence {
     /// The token of the lease it was asked under.
     pub token: Token,
-    /// How many requests that lease had seen with it.
+    /// The request's sequence number under that lease.
     pub number: u8,
 }
 
@@ -56,7 +56,7 @@ pub enum State {
 pub struct Service {
     /// The last token issued.
     pub issued: Token,
-    /// Who has the lock. A lease that ran out stays here until the lock is passed on.
+    /// Who has the lock. A lease that expired stays here until the lock is passed on.
     pub lease: Option<Lease>,
     /// Who asked and waits, first come first.
     pub waiting: Vec<NodeId>,
@@ -69,12 +69,12 @@ pub struct Lease {
     pub holder: NodeId,
     /// Its token.
     pub token: Token,
-    /// The first tick of the service's clock at which it has run out.
+    /// The first tick of the service's clock at which it has expired.
     pub until: u64,
 }
 
 impl Lease {
-    /// Whether it lasts at this tick of the service's clock.
+    /// Returns whether it lasts at this tick of the service's clock.
     pub fn lasts(&self, now: u64) -> bool {
         now < self.until
     }
@@ -85,11 +85,11 @@ impl Lease {
 pub struct Client {
     /// The highest token it ever took up. Grants that are not newer are late copies.
     pub token: Token,
-    /// How it stands to the lock.
+    /// The client's status with respect to the lock.
     pub stance: Stance,
 }
 
-/// How a client stands to the lock.
+/// A client's status with respect to the lock.
 #[data(Copy, Default)]
 pub enum Stance {
     /// It neither has the lock nor asks for it.
@@ -99,7 +99,7 @@ pub enum Stance {
     Waiting,
     /// It was handed the lock.
     Holding {
-        /// The first tick of its own clock at which it no longer believes to hold the lock.
+        /// The first tick of its own clock at which it no longer believes that it holds the lock.
         ends: u64,
         /// How many requests it has sent to the store under this lease.
         asked: u8,
@@ -120,8 +120,8 @@ pub enum Request {
     Read,
 }
 
-/// The store that the lock protects. What a write says does not matter to the protocol, so a write
-/// is known by its fence, and the store holds the fence of the write it took last.
+/// The store that the lock protects. Written values do not matter to the protocol, so a write is
+/// identified by its fence, and the store keeps the fence of the last one accepted.
 #[data(Copy, Default)]
 pub struct Store {
     /// The write it took last.
@@ -131,14 +131,14 @@ pub struct Store {
 }
 
 impl Store {
-    /// Whether the request is older than one before: of an earlier lease, or of the same lease and
-    /// sent before the newest write.
+    /// Returns whether the request is older than one before: of an earlier lease, or of the same
+    /// lease and sent before the newest write.
     pub fn is_late(&self, fence: Fence) -> bool {
         fence.token < self.heard || fence < self.newest
     }
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
     /// Client to service: give me the lock.
@@ -151,14 +151,14 @@ pub enum Message {
     Granted {
         /// The lease's token.
         token: Token,
-        /// The first tick of the service's clock at which the lease has run out.
+        /// The first tick of the service's clock at which the lease has expired.
         until: u64,
     },
     /// Service to client: the lease lasts until that tick of the service's clock.
     Renewed {
         /// The lease's token.
         token: Token,
-        /// The first tick of the service's clock at which the lease has run out.
+        /// The first tick of the service's clock at which the lease has expired.
         until: u64,
     },
     /// Client to store: take this write.
@@ -183,7 +183,7 @@ pub enum Message {
 pub enum Timer {
     /// A client that waits, for the lock or for the store's answer, asks again.
     Retry,
-    /// The service looks whether the lease that others wait for has run out.
+    /// The service looks whether the lease that others wait for has expired.
     Expire,
 }
 
@@ -202,7 +202,7 @@ pub enum Input {
     Release,
 }
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
     /// The service issued a token.
@@ -214,9 +214,9 @@ pub enum Event {
         /// Whether it had to wait.
         waited: bool,
     },
-    /// The service found a lease run out, and the lock wanted.
+    /// The service found that a lease had expired while the lock was wanted.
     Expired(Token),
-    /// A client took up the lock it was handed.
+    /// A client acquired the lock it was handed.
     Acquired(Token),
     /// A client learned that its lease lasts longer.
     Prolonged(Token),

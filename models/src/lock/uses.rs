@@ -1,5 +1,4 @@
-//! What clients do with the store that the lock protects, and what that must mean, whoever hands
-//! out the lock.
+//! How clients use the protected store, and its invariants, independent of the lock service.
 
 use splitbrain::invariants::{Linearizable, Specification};
 use splitbrain::{Broken, Invariant, NodeId, Observed, Protocol, data};
@@ -41,8 +40,8 @@ pub(crate) enum Asked {
 
 /// The store as its clients see it: a register that turns away writes with an old fence.
 ///
-/// A plain register would not do. A write that comes late is one that took long, and a register
-/// may take it whenever it comes; only the fence says that it must not any more.
+/// A plain register would not do: it may accept a delayed write at any time. Only the fence forbids
+/// that.
 #[data(Copy, Default)]
 pub struct FencedRegister {
     /// The newest write it has taken.
@@ -91,13 +90,12 @@ impl Specification for FencedRegister {
 
 /// The store is linearizable, as a register with a fence.
 ///
-/// A refusal ends nothing: of a doubled write one copy may have been taken before the other was
-/// refused, so a refused write counts as one whose outcome its client never learned.
+/// A rejection does not complete a write: one copy of a duplicated write may have been accepted
+/// before the other was rejected. So a rejected write has an unknown outcome.
 pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
     Invariant::history(
         "store-linearizable",
-        "The answers of the store are those of one register that takes writes in the order of \
-         their fences, each at some moment between request and answer.",
+        "The store behaves as a linearizable register that accepts writes in fencing order.",
         Linearizable::<FencedRegister, NodeId>::default(),
         |store, observed| {
             let Some((node, used)) = P::used(observed) else { return Ok(()) };
@@ -119,8 +117,8 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
 ///
 /// So a write takes effect only where the value still is the one that its client changed: it is a
 /// compare-and-swap. Tokens and leases have no part in this meaning. Where clients count, and write
-/// what they have read plus one, the value is the number of writes that were taken: of all that were
-/// confirmed, and of some whose answer is still open.
+/// what they have read plus one, the value is the number of writes that were taken: of all that
+/// were confirmed, and of some whose answer is still open.
 #[data(Copy, Default)]
 struct SharedValue {
     /// The write that made it.
@@ -154,8 +152,7 @@ impl Specification for SharedValue {
 pub(crate) fn updates_add_up<P: UsesStore>() -> Invariant<P> {
     Invariant::history(
         "updates-add-up",
-        "Updates made under the lock add up: clients read, change and write back as if each did so \
-         at one moment, and no write undoes another.",
+        "Read-modify-write updates made under the lock appear atomic, and none is lost.",
         Linearizable::<SharedValue, NodeId>::default(),
         |value, observed| {
             let Some((node, used)) = P::used(observed) else { return Ok(()) };

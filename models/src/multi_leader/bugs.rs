@@ -1,16 +1,16 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in multi-leader replication.
+/// A known bug in multi-leader replication.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// The last writer wins by times alone, and nobody hears of what was lost.
+    /// The last writer wins by timestamps alone, and lost writes are not reported.
     LwwLostUpdate,
     /// Of equal times a leader keeps its own.
     LwwTie,
-    /// Times are those of clocks that know nothing of each other.
+    /// Timestamps come from unsynchronized clocks.
     WallClocks,
     /// An update is taken although something that it depends on is missing.
     Order,
@@ -26,20 +26,21 @@ pub enum Bug {
     ExchangesOnce,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::LwwLostUpdate.name(),
-        about: "The version with the larger time is taken for one that replaces the other, and a \
-                write that nobody saw is lost without a word.",
-        source: "DeCandia et al. 2007, §4.4, by leaving out the vectors",
+        about: "The version with the later timestamp is assumed to supersede the other, so a \
+                concurrent write is silently lost.",
+        source: "DeCandia et al. 2007, §4.4, by omitting the vectors",
         invariant: "no-silent-loss",
         explored: ("last-writer", &[]),
         simulated: ("storm-last-writer", &[]),
     },
     BugInfo {
         name: Bug::LwwTie.name(),
-        about: "Of two writes with the same time each leader keeps its own, and they stay apart.",
+        about: "When two writes have the same timestamp, each leader keeps its own, and they \
+                diverge.",
         source: "CBaquero/delta-enabled-crdts#7",
         invariant: "same-writes-same-values",
         explored: ("last-writer", &[]),
@@ -47,9 +48,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::WallClocks.name(),
-        about: "Times are those of wall clocks, which may be apart: a write is earlier than the one \
-                that its user read and replaced. It loses against writes that had lost already, or \
-                not, as they arrive.",
+        about: "Timestamps come from skewed wall clocks, so a write can be older than the one that \
+                it replaces. Whether it loses to writes that had already lost depends on arrival \
+                order.",
         source: "Kingsbury, The trouble with timestamps (aphyr.com, 2013)",
         invariant: "same-writes-same-values",
         explored: ("last-writer", &[]),
@@ -57,17 +58,18 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::Order.name(),
-        about: "A leader takes an update whenever it comes, and shows an effect without its cause.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by leaving out what \
-                 an update depends on",
+        about: "A leader applies updates on arrival, and shows an effect without its cause.",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by omitting what an \
+                 update depends on",
         invariant: "causal-order",
         explored: ("causes", &[]),
         simulated: ("storm-siblings", &[]),
     },
     BugInfo {
         name: Bug::CheckThenSet.name(),
-        about: "A leader looks up the next number when a user opens a key, and takes it when the \
-                user saves: two users get the same, and others have the write of one of them.",
+        about: "A leader reads the next version number when a user opens a key and uses it on \
+                save. Two users get the same number, and other leaders keep only one of the \
+                writes.",
         source: "happy-simulator 0.2.5, whose writes check a version, wait and set",
         invariant: "same-writes-same-values",
         explored: ("editors", &[]),
@@ -85,8 +87,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::RuleDrops.name(),
-        about: "The application's rule drops what does not count, and whether that comes before or \
-                after what it loses to was replaced decides what is left.",
+        about: "The application's conflict rule discards losing versions, so the result depends on \
+                whether they arrive before or after the winner is replaced.",
         source: "CouchDB's documentation, Replication and conflict model, by dropping the losers",
         invariant: "same-writes-same-values",
         explored: ("custom", &[]),
@@ -94,7 +96,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::UnionMerge.name(),
-        about: "Stores merge as the union of their versions, and one that was replaced comes back.",
+        about: "Stores merge as the union of their versions, and one that was replaced restarts.",
         source: "happy-simulator 0.2.5, whose OR-set merges so",
         invariant: "no-silent-loss",
         explored: ("repair", &[]),
@@ -102,8 +104,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ExchangesOnce.name(),
-        about: "A leader compares with another once, and what is lost later is never made good.",
-        source: "Demers et al. 1987, §1.3, by leaving out that anti-entropy goes on",
+        about: "A leader runs anti-entropy only once, so later losses are never repaired.",
+        source: "Demers et al. 1987, §1.3, by omitting the rule that anti-entropy goes on",
         invariant: "converges",
         explored: ("repair", &[]),
         simulated: ("storm-siblings", &[]),

@@ -1,4 +1,4 @@
-//! What must hold of leaders that all take writes, and what must be reachable.
+//! The invariants and goals of leaders that all take writes.
 
 use splitbrain::invariants::{CausalOrder, Held};
 use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken, data};
@@ -35,7 +35,7 @@ pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
 pub(super) fn converges() -> Invariant<MultiLeader> {
     Invariant::recovers_despite_loss(
         "converges",
-        "Without further faults all leaders come to have the same values.",
+        "Without further faults all leaders eventually have the same values.",
         Calm::default(),
         |_, nodes| {
             let live = || nodes.iter().enumerate().filter(|(_, node)| node.up);
@@ -61,21 +61,21 @@ fn in_words(leader: &Leader) -> String {
     if told.is_empty() { "nothing".to_string() } else { told.join(", ") }
 }
 
-/// The writes whose words a leader still has.
+/// Returns the writes whose content a leader still has.
 fn live(leader: &Leader) -> Vec<Dot> {
     let all: Vec<Dot> = leader.values.iter().flatten().map(|one| one.dot).collect();
     words(leader, &all)
 }
 
-/// The writes whose words are in these versions of a leader.
+/// Returns the writes whose content is in these versions.
 fn words(leader: &Leader, versions: &[Dot]) -> Vec<Dot> {
     let all = leader.values.iter().flatten();
     let these: Vec<Version> = all.filter(|one| versions.contains(&one.dot)).cloned().collect();
     union(&these)
 }
 
-/// What became of every write. It is known from what users were shown and what was told, and not
-/// from anybody's vectors.
+/// The fate of every write, derived from what users were shown and from loss reports, not from
+/// version vectors.
 #[data(Default)]
 pub struct Accounts {
     /// What users were shown and have not replaced yet, by leader and editor, in order.
@@ -83,7 +83,7 @@ pub struct Accounts {
     /// The writes, in order, each with what its user was shown and put it in place of: versions,
     /// and those of their words that it did not keep.
     writes: Vec<(Dot, Shown)>,
-    /// The writes that were told to be lost, in order.
+    /// The writes that were reported lost, sorted.
     told: Vec<Dot>,
 }
 
@@ -92,7 +92,7 @@ pub struct Accounts {
 pub struct Shown {
     /// The versions.
     pub versions: Vec<Dot>,
-    /// The writes whose words are in them.
+    /// The writes whose content is in those versions.
     pub words: Vec<Dot>,
 }
 
@@ -104,7 +104,7 @@ impl Accounts {
         self.shown.insert(at, (user, shown));
     }
 
-    /// A user has written, and kept some of the words that it was shown.
+    /// Records a write that kept some of the content that its user was shown.
     pub fn writes(&mut self, user: (NodeId, u8), dot: Dot, kept: &[Dot]) {
         let at = self.shown.iter().position(|(other, _)| *other == user);
         let mut replaced = at.map(|at| self.shown.remove(at).1).unwrap_or_default();
@@ -113,7 +113,7 @@ impl Accounts {
         self.writes.insert(at, (dot, replaced));
     }
 
-    /// It is told that this write is lost.
+    /// Records that a write was reported lost.
     pub fn tells(&mut self, dot: Dot) {
         if let Err(at) = self.told.binary_search(&dot) {
             self.told.insert(at, dot);
@@ -125,9 +125,9 @@ impl Accounts {
         self.shown.retain(|((at, _), _)| *at != leader);
     }
 
-    /// The words of every write that this leader has seen are there, were left out by somebody who
-    /// was shown them, or were told to be lost; and no version that was replaced is there. Words of
-    /// it may be: who had not heard of its replacement may have kept them in another version.
+    /// Checks that the content of every write that this leader has seen is present, was dropped by
+    /// a user who saw it, or was reported lost, and that no replaced version is present. Its
+    /// content may be, in a version by a user who had not seen the replacement.
     pub fn balance(&self, me: NodeId, leader: &Leader) -> Held {
         let live = live(leader);
         let versions = || leader.values.iter().flatten().map(|one| one.dot);
@@ -154,9 +154,8 @@ impl Accounts {
 pub(super) fn no_silent_loss() -> Invariant<MultiLeader> {
     Invariant::history(
         "no-silent-loss",
-        "What a write says is there wherever it was seen, until somebody who was shown it has \
-         replaced it, or it was told that it is lost; and a version that was replaced does not \
-         come back.",
+        "A write stays visible wherever it was seen until a user who saw it replaces it or its \
+         loss is reported, and a replaced version never reappears.",
         Accounts::default(),
         |accounts, observed| match observed {
             Observed::Event { node, event, state } => match event {
@@ -228,11 +227,11 @@ pub(super) fn settled_by_user() -> Goal<MultiLeader> {
     })
 }
 
-/// What others have written is not written anew.
+/// A user builds on another's write.
 pub(super) fn goes_on() -> Goal<MultiLeader> {
     Goal::seen(
         "goes-on",
-        "A user goes on from what a user of another leader has written.",
+        "A user builds on a write made at another leader.",
         |_, observed| match observed {
             Observed::Event { event: Event::Writes { dot, kept, .. }, .. } => {
                 kept.iter().any(|one| one.by != dot.by)
@@ -244,7 +243,7 @@ pub(super) fn goes_on() -> Goal<MultiLeader> {
 
 /// A conflict is settled by time.
 pub(super) fn loss_told() -> Goal<MultiLeader> {
-    Goal::event("loss-told", "It is told that a write is lost.", |event| {
+    Goal::event("loss-told", "A lost write is reported.", |event| {
         matches!(event, Event::Loses(_))
     })
 }
@@ -258,7 +257,7 @@ pub(super) fn cause_missing() -> Goal<MultiLeader> {
 
 /// Anti-entropy makes something good.
 pub(super) fn repaired() -> Goal<MultiLeader> {
-    Goal::event("repaired", "A leader catches up by comparison with another.", |event| {
+    Goal::event("repaired", "A leader catches up by anti-entropy.", |event| {
         matches!(event, Event::Sees { repaired: true, .. })
     })
 }

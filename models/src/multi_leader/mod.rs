@@ -1,46 +1,46 @@
-//! Multi-leader replication: everybody takes writes, and conflicts are found and settled later.
+//! Multi-leader replication: every node accepts writes, and conflicts are detected and resolved
+//! later.
 //!
-//! Each node is a leader: it takes the writes of its users at once, asks nobody, and sends them to
-//! the others. So it goes on writing when it is cut off, and two users may write the same key
-//! without knowing of each other: a *conflict*. No order of such writes is the right one, and
-//! whatever a store does about it, it has to notice.
+//! Each node is a leader: it accepts its users' writes without coordination and sends them to the
+//! others. It keeps accepting writes during a partition, so two users may write the same key
+//! concurrently: a *conflict*. Such writes have no correct order, and however a store resolves
+//! them, it must first detect them.
 //!
-//! **Noticing.** Each write has a name, its *dot*: its leader and a number. A user opens a key, and
-//! saves it later; the write carries as its *context* all that the leader had seen when the key was
-//! *opened*. It replaces the versions that are in its context, and no others: those its user never
-//! saw. Versions that nobody has replaced stand side by side, as *siblings*. These are version
-//! vectors (Parker et al. 1983) with a dot beside them (Preguiça et al. 2010), without which two
-//! users of one leader could not be told apart.
+//! **Detection.** Each write is identified by a *dot*: its leader and a number. A user opens a key
+//! and saves it later. The write's *context* is everything that the leader had seen when the key
+//! was *opened*, and the write replaces only the versions in that context. Versions that were not
+//! replaced are kept as *siblings*. These are version vectors (Parker et al. 1983) with dots
+//! (Preguiça et al. 2010), which distinguish two users of one leader.
 //!
-//! **Settling.** Four ways, a scenario or more for each ([`Resolution`]):
+//! **Resolution.** There are four strategies, each with its own scenarios ([`Resolution`]):
 //!
 //! - *Siblings* (Dynamo, §4.4): all versions are shown to the next user, whose write replaces them.
 //! - *Merge*: they are shown as one, here as their union (Dynamo's shopping cart). Nothing is lost.
-//! - *Custom*: a rule of the application's says which of them counts: here the leaders have ranks.
-//!   What counts is what a user goes on from: the next write says what that version says, and one
-//!   thing more. The others stay beside it, and are shown with it, until such a write has replaced
-//!   them (CouchDB's losing revisions). A rule may not drop them: what wins over them may be
-//!   replaced by something that does not, and then it depends on the order of arrival what is left.
+//! - *Custom*: an application rule picks the winner, here by the leaders' ranks. The next write
+//!   builds on the winning version. The others are kept and shown with it until such a write
+//!   replaces them (CouchDB's losing revisions). The rule must not drop them: the winner may be
+//!   replaced by a version that would lose to them, and the result would then depend on arrival
+//!   order.
 //! - *Last writer wins*: the version with the largest Lamport time is kept. It may drop the others,
 //!   since whatever replaces the largest has a larger time still. Wall clocks do not promise that:
 //!   one that is behind gives a write an earlier time than that of the write it replaces (the bug
-//!   `wall-clocks`). Somebody's write is lost, so somebody is told. Without vectors there would be
-//!   nothing to tell: by times alone a write that was lost looks like one that was replaced.
+//!   `wall-clocks`). A lost write is reported. That needs vectors: by timestamps alone, a lost
+//!   write looks like one that was replaced.
 //!
-//! **Causal order.** An update says what its leader had seen before, whatever the key, and is taken
-//! where all of that was seen. If something is missing the leader drops the update and asks its
-//! sender for all it has. So a vector says truly which writes were seen: it has no holes.
+//! **Causal order.** An update lists what its leader had seen, across all keys, and is applied only
+//! where all of that has been seen. Otherwise the receiver drops it and asks the sender for its
+//! full state. So a version vector has no gaps, and describes exactly the writes seen.
 //!
-//! **Anti-entropy.** (Demers et al. 1987.) From time to time a leader sends another its vector. Who
-//! has seen more sends its versions and its vector; who has seen less asks for them. Versions merge
-//! by the vectors alone: a version that only one side has was replaced if the other has seen its
-//! write, and is new if not. Here lost updates, partitions and crashes are made good.
+//! **Anti-entropy** (Demers et al. 1987). A leader periodically sends its vector to another. The
+//! one that has seen more sends its versions and vector; the one that has seen less asks for them.
+//! Merging uses only the vectors: a version that only one side has was replaced if the other side
+//! has seen its write, and is new otherwise. This repairs lost messages, partitions and crashes.
 //!
 //! Not modelled:
 //! - Deleted keys, because a deletion is a write of nothing.
 //! - Leaders that come and go, whose entries would have to be forgotten.
 //! - Logs: versions and a vector are all that is ever sent again.
-//! - Leaders that lose their disk, which would give their dots a second time.
+//! - Leaders that lose their disk, which would reuse their dots.
 //!
 //! Sources: D. S. Parker et al., *Detection of Mutual Inconsistency in Distributed Systems*, IEEE
 //! TSE 9(3), 1983. A. Demers et al., *Epidemic Algorithms for Replicated Database Maintenance*,
@@ -66,14 +66,14 @@ pub use state::{
     Draft, Event, Input, Leader, Message, Timer, Update, Values, Version, is_in, shown, union,
 };
 
-/// The code of one leader.
+/// The protocol of one leader.
 #[data(Saved)]
 pub struct MultiLeader {
     /// How conflicts are settled.
     pub resolution: Resolution,
     /// How many keys there are.
     pub keys: u8,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -83,12 +83,12 @@ pub struct MultiLeader {
 pub enum Resolution {
     /// All versions are kept, and the next user who writes settles it.
     Siblings,
-    /// The version with the largest time is kept, and the loss of the others told.
+    /// The version with the largest timestamp is kept, and the others are reported lost.
     LastWriter,
     /// Values are sets, and all versions are shown as their union.
     Merge,
-    /// The application has a rule which of them counts: users go on from that one, and the others
-    /// are kept beside it until they do.
+    /// An application rule picks the winner. Users build on it, and the others are kept until they
+    /// do.
     Custom,
 }
 
@@ -231,7 +231,7 @@ impl MultiLeader {
         version
     }
 
-    /// Takes in all that another leader has.
+    /// Merges all that another leader has.
     fn merge(&self, leader: &mut Leader, seen: &VersionVector, values: &Values, out: &mut Out) {
         let dots = leader.lacks(seen);
         if dots.is_empty() {
@@ -252,8 +252,7 @@ impl MultiLeader {
         out.emit(Event::Sees { dots, repaired: true });
     }
 
-    /// Where the last writer wins one version is left, and whose write is lost is told. Elsewhere
-    /// all of them are.
+    /// Under last-writer-wins, keeps one version and reports the lost writes. Otherwise keeps all.
     fn settle(&self, leader: &mut Leader, key: u8, out: &mut Out) {
         let versions = &mut leader.values[usize::from(key)];
         if versions.len() < 2 {
@@ -287,8 +286,8 @@ impl MultiLeader {
         *versions = vec![winner];
     }
 
-    /// What a user's write begins with: all that is there, if values are merged; what counts, if
-    /// there is a rule; and else nothing.
+    /// Returns the content that a write starts from: the union under merging, the winner under a
+    /// custom rule, and otherwise nothing.
     fn begun(&self, versions: &[Version]) -> Vec<Dot> {
         match self.resolution {
             Resolution::Merge => union(versions),

@@ -14,8 +14,8 @@ impl Listed for MultiLeaderModel {
 
     const INFO: ModelInfo<MultiLeader> = ModelInfo {
         name: "multi_leader",
-        about: "Replication with a leader everywhere: conflicts found by version vectors, kept, \
-                merged, settled by a rule or won by the last writer, and anti-entropy.",
+        about: "Multi-leader replication with anti-entropy. Version vectors detect conflicts, \
+                which are kept, merged, or resolved by a rule or by the last writer.",
         source: "Parker et al., Detection of Mutual Inconsistency (1983); Demers et al., Epidemic \
                  Algorithms (1987); DeCandia et al., Dynamo (SOSP 2007); Preguiça et al., Dotted \
                  Version Vectors (2010)",
@@ -46,12 +46,12 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "exchanges",
-        about: "How often leaders compare with another.",
+        about: "Anti-entropy exchanges.",
         default: 0,
         range: 0..=9,
     },
-    Parameter { name: "crashes", about: "Leaders that stop.", default: 0, range: 0..=9 },
-    Parameter { name: "restarts", about: "Leaders that run again.", default: 0, range: 0..=9 },
+    Parameter { name: "crashes", about: "Leaders that crash.", default: 0, range: 0..=9 },
+    Parameter { name: "restarts", about: "Leaders that restart.", default: 0, range: 0..=9 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -81,8 +81,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "custom",
-        about: "Three leaders take writes of one key; the first leader's users go first, and the \
-                next user goes on from theirs.",
+        about: "Three leaders accept writes to one key; the first leader's users have priority, \
+                and the next user builds on their write.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -94,7 +94,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "repair",
-        about: "Two leaders lose messages and a leader, and compare with each other.",
+        about: "Two leaders lose messages, one crashes, and they run anti-entropy.",
         engine: Engine::Explore,
         settings: &[
             ("leaders", 2),
@@ -106,7 +106,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "siblings-deep",
-        about: "Three leaders with users that write one key, and a comparison.",
+        about: "Three leaders whose users write one key, and one anti-entropy exchange.",
         engine: Engine::ExploreDeep,
         settings: &[("exchanges", 1)],
     },
@@ -118,31 +118,31 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "last-writer-deep",
-        about: "The last writer wins, of two leaders' users that write twice and compare.",
+        about: "The users of two leaders write twice, with last-writer-wins and anti-entropy.",
         engine: Engine::ExploreDeep,
         settings: &[("writers", 2), ("saves", 2), ("exchanges", 1)],
     },
     ScenarioInfo {
         name: "storm-siblings",
-        about: "Versions are kept side by side, under every kind of fault but wiped disks.",
+        about: "Versions are kept side by side, under every kind of fault except disk loss.",
         engine: Engine::Simulate,
         settings: &[("keys", 2)],
     },
     ScenarioInfo {
         name: "storm-last-writer",
-        about: "The last writer wins, under every kind of fault but wiped disks.",
+        about: "The last writer wins, under every kind of fault except disk loss.",
         engine: Engine::Simulate,
         settings: &[("keys", 2)],
     },
     ScenarioInfo {
         name: "storm-merge",
-        about: "Values are merged, under every kind of fault but wiped disks.",
+        about: "Values are merged, under every kind of fault except disk loss.",
         engine: Engine::Simulate,
         settings: &[("keys", 2)],
     },
     ScenarioInfo {
         name: "storm-custom",
-        about: "A rule of the application's decides, under every kind of fault but wiped disks.",
+        about: "A rule of the application's decides, under every kind of fault except disk loss.",
         engine: Engine::Simulate,
         settings: &[("keys", 2)],
     },

@@ -11,7 +11,7 @@ const STORMY: u64 = 3;
 /// How often a user of the simulator writes: what became of every write is kept.
 const SAVES: u32 = 12;
 
-/// Builds a scenario of the resolution that its name tells.
+/// Builds the scenario, with the resolution that its name implies.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
     let storm = ask.scenario.starts_with("storm-");
     if storm && ask.get("leaders") != STORMY {
@@ -92,7 +92,7 @@ fn request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Inpu
     Some((To::Node(NodeId(leader)), input))
 }
 
-/// Where leaders compare they are also held to converge.
+/// Convergence is checked only where leaders run anti-entropy.
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<MultiLeader>> {
     let mut all = vec![
         invariants::same_writes_same_values(),

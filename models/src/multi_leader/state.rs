@@ -1,12 +1,11 @@
-//! What a leader remembers, and what leaders say to each other.
+//! The state and messages of a leader.
 
 use splitbrain::{NodeId, data};
 
 use crate::parts::dots::Dot;
 use crate::parts::version_vector::VersionVector;
 
-/// Whether whoever has seen so much has seen that write. Vectors say of each leader how many of its
-/// writes were seen, from the first on.
+/// Returns whether `seen` includes `write`. A vector counts each leader's writes from the first.
 pub fn is_in(write: Dot, seen: &VersionVector) -> bool {
     write.number <= seen.get(write.by.node())
 }
@@ -19,15 +18,15 @@ pub struct Version {
     pub dot: Dot,
     /// How many writes its leader had seen with it: a Lamport time, for the last writer to win by.
     pub time: u32,
-    /// What it says: the writes whose words are in it, in order. Its own alone, unless values are
-    /// merged or users go on from the one that counts.
+    /// The value: the writes whose content it includes, sorted. That is only its own write, unless
+    /// values are merged or users build on the winner.
     pub items: Vec<Dot>,
 }
 
 /// The keys of a leader with the versions of each. What is not here was written over, or lost.
 pub type Values = Vec<Vec<Version>>;
 
-/// What one leader remembers.
+/// The state of one leader.
 #[data(Default)]
 pub struct Leader {
     /// Which writes it has seen.
@@ -41,22 +40,22 @@ pub struct Leader {
 /// A user has opened a key, and has not saved it yet.
 #[data]
 pub struct Draft {
-    /// Whose it is.
+    /// The node at which the event happened.
     pub editor: u8,
     /// Which writes the leader had seen when the user looked: the *context* of what will be saved.
     pub context: VersionVector,
-    /// What the user goes on from.
+    /// The content that the user builds on.
     pub items: Vec<Dot>,
 }
 
-/// What leaders say to each other.
+/// The messages between leaders.
 #[data(Saved)]
 pub enum Message {
     /// A write.
     Update(Update),
-    /// What have you that I have not, and what have I that you have not?
+    /// Starts a two-way exchange of missing writes.
     Digest(VersionVector),
-    /// What have you that I have not?
+    /// Requests the writes that the sender lacks.
     Pull(VersionVector),
     /// All that somebody has.
     Store {
@@ -67,7 +66,7 @@ pub enum Message {
     },
 }
 
-/// A write on its way.
+/// A write in transit.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Update {
@@ -75,16 +74,16 @@ pub struct Update {
     pub key: u8,
     /// Its name.
     pub dot: Dot,
-    /// Which writes its leader had seen before it: what it must not be seen without.
+    /// The writes that its leader had seen before it: its causal dependencies.
     pub after: VersionVector,
     /// Which writes its user had seen: what it replaces.
     pub context: VersionVector,
-    /// What it says.
+    /// Returns the value that a reader sees.
     pub items: Vec<Dot>,
 }
 
 impl Update {
-    /// The version that it makes.
+    /// Returns the version that it makes.
     pub fn version(&self) -> Version {
         let seen: u32 = self.after.iter().map(|(_, number)| number).sum();
         Version { dot: self.dot, time: seen + 1, items: self.items.clone() }
@@ -117,7 +116,7 @@ pub enum Input {
     },
 }
 
-/// What leaders tell the outside.
+/// The events emitted by leaders.
 #[data]
 pub enum Event {
     /// An editor was shown a key.
@@ -142,7 +141,7 @@ pub enum Event {
     Sees {
         /// The writes, in order.
         dots: Vec<Dot>,
-        /// Whether it was told of them by comparison.
+        /// Whether they arrived by anti-entropy.
         repaired: bool,
     },
     /// Two users wrote without knowing of each other, and this one's write lost.
@@ -150,7 +149,7 @@ pub enum Event {
 }
 
 impl Leader {
-    /// A leader of so many keys, before anything was written.
+    /// Creates a leader with `keys` unwritten keys.
     pub fn new(keys: u8) -> Leader {
         Leader { values: vec![Vec::new(); usize::from(keys)], ..Leader::default() }
     }
@@ -163,8 +162,8 @@ impl Leader {
         versions.insert(at, version);
     }
 
-    /// Takes in all that another leader has. A version that only one of them has was written over,
-    /// or lost, where the other has seen its write; and else the other has not heard of it.
+    /// Merges another leader's state. A version that only one side has was overwritten or lost if
+    /// the other has seen its write, and is new otherwise.
     pub fn merge(&mut self, seen: &VersionVector, values: &Values) {
         for (ours, theirs) in self.values.iter_mut().zip(values) {
             ours.retain(|one| theirs.contains(one) || !is_in(one.dot, seen));
@@ -174,7 +173,7 @@ impl Leader {
         self.seen.merge(seen);
     }
 
-    /// The writes that others have seen and this one has not, in order.
+    /// Returns the writes that others have seen and this one has not, in order.
     pub fn lacks(&self, seen: &VersionVector) -> Vec<Dot> {
         let ours = &self.seen;
         let of = |(leader, last): (NodeId, u32)| {
@@ -184,9 +183,9 @@ impl Leader {
     }
 }
 
-/// The versions of a key, as a user is shown them: the one that counts by the application's rule
-/// first. Versions are in order of their leaders, and the rule is that the first leader's users go
-/// before the others.
+/// Returns the versions of a key, as a user is shown them: the one that counts by the application's
+/// rule first. Versions are in order of their leaders, and the rule is that the first leader's
+/// users go before the others.
 pub fn shown(versions: &[Version]) -> Vec<Dot> {
     versions.iter().map(|one| one.dot).collect()
 }

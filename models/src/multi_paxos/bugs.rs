@@ -3,21 +3,21 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake. [`MultiPaxos`](super::MultiPaxos) branches on it at the one place where it
-/// parts from the protocol, and marks the line when that makes a difference.
+/// A known bug to inject. [`MultiPaxos`](super::MultiPaxos) branches on it at the one point where
+/// it departs from the protocol, and marks the step if that changes the behavior.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A replica executes what it learns, though it does not know what comes before.
     ExecuteGap,
-    /// A new leader takes what it has not accepted itself for a gap.
+    /// A new leader treats every slot that it has not accepted itself as a gap.
     NoopOverwrites,
     /// A leader that has led before skips phase 1.
     StaleLeaderBallot,
     /// An acceptor stores what lies beyond the end of its log at its end.
     AppendAtLast,
-    /// A new leader does not look at what is in the promises.
+    /// A new leader does not check what is in the promises.
     IgnorePromisedLog,
-    /// An acceptor takes its last slot to stand for all before it.
+    /// An acceptor's acknowledgement of a slot covers all earlier slots.
     GappedCumulativeAck,
     /// A candidate goes on under the ballot that it was preempted by.
     AdoptsForeignBallot,
@@ -46,18 +46,17 @@ impl Bug {
         Bug::AcceptSentOnce,
     ];
 
-    /// Those of quorums that need not meet.
+    /// Those of quorums that need not intersect.
     pub const OF_FLEXIBLE_PAXOS: [Bug; 4] =
         [Bug::CountsTooSmall, Bug::MajorityRecovery, Bug::GridRowRow, Bug::OnlyAsPromised];
 }
 
-/// The bugs of Multi-Paxos as the catalog lists them.
+/// The catalog entries of the bugs of Multi-Paxos.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ExecuteGap.name(),
-        about: "A replica that learns what is chosen in a slot executes it, though it does not \
-                know what comes before.",
-        source: "PMS §3: commands behind a gap cannot be executed yet",
+        about: "A replica executes a chosen slot although it does not know the earlier ones.",
+        source: "PMS §3: commands after a gap cannot be executed yet",
         invariant: "prefix-order",
         explored: ("slots", &[]),
         simulated: ("storm", &[]),
@@ -66,23 +65,23 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::NoopOverwrites.name(),
         about: "A new leader fills every slot that it has not accepted itself with a no-op, \
                 whatever the promises say was accepted there.",
-        source: "PMS §3, on gaps, by forgetting that promises tell where there are none",
+        source: "PMS §3, on gaps, by ignoring the values that promises report",
         invariant: "agreement",
         explored: ("takeover", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::StaleLeaderBallot.name(),
-        about: "A replica that led before takes phase 1 for done when it leads again, and knows \
-                nothing of what was chosen meanwhile.",
-        source: "PMS §3: phase 1 is done for all slots, but anew in each ballot",
+        about: "A former leader skips phase 1 when it leads again, and misses what was chosen \
+                meanwhile.",
+        source: "PMS §3: phase 1 covers all slots, but must be repeated in each ballot",
         invariant: "agreement",
         explored: ("three-ballots", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::AppendAtLast.name(),
-        about: "An acceptor that lacks earlier slots stores what it accepts behind its last one, \
+        about: "An acceptor that lacks earlier slots stores what it accepts after its last one, \
                 and acknowledges the slot it was asked for.",
         source: "seen in happy-simulator 0.2.5",
         invariant: "agreement",
@@ -91,8 +90,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::IgnorePromisedLog.name(),
-        about: "A new leader counts promises and does not look at what their acceptors have \
-                accepted, so it puts commands of its own where others are chosen.",
+        about: "A new leader ignores the accepted values reported in promises, and proposes its \
+                own commands for slots that are already chosen.",
         source: "PMS §2.2, phase 2a, by forgetting it; seen in happy-simulator 0.2.5",
         invariant: "agreement",
         explored: ("takeover", &[("commands", 2), ("at", 12)]),
@@ -109,8 +108,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AdoptsForeignBallot.name(),
-        about: "A candidate that is told of a higher ballot makes it its own instead of giving \
-                up, and a late promise of the old one completes it.",
+        about: "A candidate adopts a higher ballot instead of giving up, and a late promise for \
+                its old ballot completes the quorum.",
         source: "PMS §2.5, disjoint sets of numbers; seen in happy-simulator 0.2.5",
         invariant: "one-leader-per-ballot",
         explored: ("election", &[]),
@@ -118,8 +117,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AcceptSentOnce.name(),
-        about: "A leader asks the acceptors to accept a value once. If that is lost, the slot is never \
-                chosen, and what lies behind it is never executed.",
+        about: "A leader sends each accept request only once. If it is lost, the slot is never \
+                chosen and later slots are never executed.",
         source: "haraldng/omnipaxos#56",
         invariant: "executed-in-the-end",
         explored: ("catch-up", &[]),

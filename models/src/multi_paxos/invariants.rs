@@ -1,4 +1,4 @@
-//! What must hold of a state machine replicated by Paxos, and what must be reachable.
+//! The invariants and goals of a state machine replicated by Paxos.
 
 use std::collections::BTreeSet;
 
@@ -26,9 +26,8 @@ pub(crate) fn all<S: StateMachine>(protocol: &MultiPaxos<S>) -> Vec<Invariant<Mu
 
 /// What was accepted, as far as it may still be chosen, and what was chosen, known or not.
 ///
-/// A value is chosen as soon as a quorum has accepted it in one ballot, which nobody may learn for
-/// a long time, or ever. What acceptors accept is all there is to see of it, and a later acceptance
-/// takes the place of an earlier one in an acceptor, so it is seen here.
+/// A value is chosen as soon as a quorum has accepted it in one ballot, even if no node ever learns
+/// that. An acceptor overwrites earlier acceptances, so the monitor records them as they happen.
 #[data]
 pub struct Votes<C> {
     /// The quorums of phase 2.
@@ -48,7 +47,7 @@ impl<C: Data> Votes<C> {
     /// An acceptor accepts a proposal.
     ///
     /// # Errors
-    /// The value is chosen by that, where another one was before.
+    /// Fails if that chooses a second value for the slot.
     pub fn accept(&mut self, acceptor: NodeId, slot: Slot, proposal: &Proposal<C>) -> Held {
         if self.chosen.get(&slot) == Some(&proposal.value) {
             return Ok(());
@@ -74,7 +73,7 @@ impl<C: Data> Votes<C> {
     /// That value is chosen in that slot, for this reason.
     ///
     /// # Errors
-    /// Another one was chosen before.
+    /// Fails if a different value was chosen before.
     pub fn choose(&mut self, slot: Slot, value: &Value<C>, why: impl Fn() -> String) -> Held {
         self.chosen.agree_or(slot, value.clone(), |slot, first, second| {
             format!("{second:?} is chosen in slot {slot} ({}), where {first:?} was before", why())
@@ -106,7 +105,7 @@ pub fn agreement<S: StateMachine>(accept: QuorumSystem) -> Invariant<MultiPaxos<
 pub fn one_leader_per_ballot<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::history(
         "one-leader-per-ballot",
-        "A ballot is led by none but the proposer that it names, so by one at most.",
+        "A ballot is led only by the proposer that it names, so it has at most one leader.",
         (),
         |(), observed| match observed {
             Observed::Event { node, event: Event::Leads { ballot }, .. } => {
@@ -128,18 +127,18 @@ pub fn is_led_by(ballot: Ballot, leader: NodeId) -> Held {
     }
 }
 
-/// How many slots durability looks back: each was the last one when it was executed, and is looked
-/// at until so many more are. In a long run all of them at every step would take too long.
+/// The number of most recently executed slots that durability checks. Checking all slots at every
+/// step would be too slow in long runs.
 const RECENT: u32 = 8;
 
-/// *Durability*: what a replica has executed is with so many acceptors that every later leader
-/// hears of it. Crashed ones count with what they will have again. What every replica has executed
-/// is durable without that.
+/// *Durability*: every executed slot is held by enough acceptors that every later leader learns of
+/// it. Crashed acceptors count with their persistent state. A slot that all replicas have executed
+/// is durable regardless.
 pub fn durability<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::nodes(
         "durability",
-        "What is executed, up to eight slots back, stays accepted by acceptors of every quorum that \
-         may promise.",
+        "Each of the last eight executed slots stays accepted by some acceptor in every phase 1 \
+         quorum.",
         |protocol, nodes| {
             let executed = nodes.iter().map(|node| node.state.executed);
             let by_all = executed.min().expect("a cluster has nodes");
@@ -196,7 +195,7 @@ impl<C: Data> Executions<C> {
     /// A replica executes what is in a slot.
     ///
     /// # Errors
-    /// It leaves slots out, or another replica executed something else there.
+    /// Fails if it skips a slot, or another replica executed a different value there.
     pub fn execute(&mut self, node: NodeId, slot: Slot, value: &Value<C>) -> Held {
         let at = self.done.binary_search_by_key(&node, |(done, _)| *done).unwrap_or_else(|at| {
             self.done.insert(at, (node, Slot(0)));
@@ -230,7 +229,7 @@ impl<C: Data> Default for Executions<C> {
 pub fn prefix_order<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::history(
         "prefix-order",
-        "All replicas execute the same in the same order: slot after slot, none left out.",
+        "All replicas execute the same commands in slot order, without gaps.",
         Executions::<S::Operation>::new(),
         |executions, observed| match observed {
             Observed::Event { node, event: Event::Executed { slot, value }, .. } => {
@@ -245,7 +244,7 @@ pub fn prefix_order<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
 pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> {
     Invariant::history(
         "linearizability",
-        "Every command seems to be done once, between its first try and its answer.",
+        "Every command appears to take effect once, between its first attempt and its response.",
         Replies::new(machine),
         |replies, observed| match observed {
             Observed::Input { input, .. } => {
@@ -260,12 +259,12 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> 
     )
 }
 
-/// Nobody waits for ever: there is a leader, and nothing that it knows of is left undone.
+/// Nobody waits forever: there is a leader, and nothing that it knows of is left undone.
 pub(crate) fn executed_in_the_end<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::recovers_despite_loss(
         "executed-in-the-end",
-        "Without further faults a replica comes to lead, and all that run come to have executed whatever it \
-         knows of.",
+        "Without further faults, a leader eventually emerges and all running replicas execute \
+         every command that it knows of.",
         Calm::default(),
         |_, nodes| {
             let running = || nodes.iter().enumerate().filter(|(_, node)| node.up);
@@ -327,7 +326,7 @@ pub(crate) fn taken_over<S: StateMachine>() -> Goal<MultiPaxos<S>> {
 
 /// A gap is filled.
 pub(crate) fn gap_filled<S: StateMachine>() -> Goal<MultiPaxos<S>> {
-    Goal::seen("gap-filled", "A no-op is executed, and what lies behind it.", |_, observed| {
+    Goal::seen("gap-filled", "A no-op is executed, and so are the slots after it.", |_, observed| {
         matches!(
             observed,
             Observed::Event { event: Event::Executed { slot, .. }, state, .. }
@@ -385,7 +384,7 @@ pub(crate) fn chosen_by_few<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     )
 }
 
-/// A replica comes back with what it had accepted.
+/// A replica restarts with what it had accepted.
 pub(crate) fn restarted<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::seen(
         "restarted",

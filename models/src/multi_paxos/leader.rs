@@ -8,7 +8,7 @@ use crate::parts::machine::{Request, Seen, StateMachine};
 use crate::parts::quorum::QuorumSystem;
 
 impl<S: StateMachine> MultiPaxos<S> {
-    /// Begins phase 1 in a ballot above all it has seen, with its own promise.
+    /// Starts phase 1 with a ballot above all those seen, and promises it.
     pub(super) fn stand_for_election(&self, state: &mut State<S>, out: &mut Out<S>) {
         let led_before = |proposal: &Proposal<_>| proposal.ballot.proposer == out.me();
         let has_led = state.accepted.iter().any(|(_, proposal)| led_before(proposal));
@@ -24,7 +24,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         self.note_promise(state, out.me(), state.accepted.from(first), out);
     }
 
-    /// Notes a promise, and what its acceptor has accepted; with a quorum of them it leads.
+    /// Records a promise and its accepted values. With a quorum, the candidate becomes leader.
     pub(super) fn note_promise(
         &self,
         state: &mut State<S>,
@@ -55,8 +55,8 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
     }
 
-    /// Leads, and brings to an end what earlier leaders began: of each slot the value of the
-    /// highest ballot that was reported, and no-ops in the gaps (PMS §3).
+    /// Becomes leader and completes earlier leaders' work: proposes the highest-ballot value
+    /// reported for each slot, and no-ops for the gaps (PMS §3).
     fn take_over(
         &self,
         state: &mut State<S>,
@@ -95,11 +95,11 @@ impl<S: StateMachine> MultiPaxos<S> {
     ) {
         let (client, serial) = (request.client, request.serial);
         match state.applied.seen(client, serial) {
-            // The first answer was lost on its way, so it is given again.
+            // The first answer was lost, so repeat it.
             Seen::Again(output) => out.emit(Event::Replied { client, serial, output }),
-            // The client has asked for something later: it waits for no answer to this.
+            // The client has sent a later command, so it no longer waits for this one.
             Seen::Old => {}
-            // It is on its way, so that copies of a forwarded command take no slots.
+            // It is in flight, so that copies of a forwarded command take no slots.
             Seen::New if state.proposes(&request) => {}
             // An earlier leader may have proposed it elsewhere: the sessions see to that.
             Seen::New => {
@@ -126,7 +126,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         self.note_accepted(state, out.me(), slot, out);
     }
 
-    /// Notes that an acceptor has accepted; with a quorum of them the value is chosen.
+    /// Records that an acceptor has accepted; with a quorum of them the value is chosen.
     pub(super) fn note_accepted(
         &self,
         state: &mut State<S>,
@@ -150,7 +150,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
     }
 
-    /// Whether these promises let a candidate lead.
+    /// Returns whether these promises let a candidate lead.
     fn is_prepared(&self, promises: &[NodeId], out: &mut Out<S>) -> bool {
         let is_prepared = self.phases.prepare.is_quorum(promises);
         let of = self.phases.prepare.size();

@@ -1,10 +1,10 @@
 //! Multi-Paxos: a replicated state machine, each of whose commands is decided by Paxos.
 //!
-//! Lamport, *Paxos Made Simple* (2001), §3 (PMS), which says in two pages how; van Renesse and
-//! Altinbuken, *Paxos Made Moderately Complex* (2015), which says the rest (PMMC); Chandra,
+//! Lamport, *Paxos Made Simple* (2001), §3 (PMS), which outlines it in two pages; van Renesse and
+//! Altinbuken, *Paxos Made Moderately Complex* (2015), which fills in the details (PMMC); Chandra,
 //! Griesemer and Redstone, *Paxos Made Live: An Engineering Perspective* (2007). Here every node is
-//! replica, acceptor and, at times, leader in one. PMMC keeps them apart; its scout is what
-//! a candidate does here, its commanders are what a leader does for each slot.
+//! replica, acceptor and, at times, leader in one. PMMC keeps them apart; its scout is what a
+//! candidate does here, its commanders are what a leader does for each slot.
 //!
 //! **Slots.** The commands are executed in the order of *slots* 1, 2, 3 and so on. Each slot has an
 //! instance of Paxos of its own, which chooses its value: a leader proposes a value under its
@@ -16,38 +16,37 @@
 //! what it has accepted. With a quorum of promises it leads, and needs phase 2 alone for each
 //! command, until somebody with a higher ballot preempts it.
 //!
-//! **Taking over.** A new leader does not know what was chosen, but whatever was chosen was accepted
-//! by a quorum, and one of those has told it: for each slot it proposes once more the value of the
-//! highest ballot among the promises. A slot below those, of which nobody has told it, is a *gap*.
-//! Nothing was chosen there; it proposes a *no-op*, a command that does nothing, so that what comes
-//! behind can be executed.
+//! **Taking over.** A new leader does not know what was chosen. But every chosen value was accepted
+//! by a quorum, so some promise reports it. For each slot, the leader proposes the value with the
+//! highest ballot among the promises. An earlier slot for which no promise reports a value is a
+//! *gap*. Nothing was chosen there, so the leader proposes a *no-op*, which lets later slots
+//! execute.
 //!
 //! **Why it is safe.** For each slot, as for single-decree Paxos (PMS §2.2): once a value is chosen
-//! in a ballot, the quorum of promises of any later ballot meets the quorum that accepted it, so
-//! the later leader hears of it and proposes the same. That asks for no more than that quorums of
-//! phase 1 meet those of phase 2, which is what [`flexible_paxos`](crate::flexible_paxos) lives on.
+//! in a ballot, the quorum of promises of any later ballot intersects the quorum that accepted it,
+//! so the later leader hears of it and proposes the same. This requires only that phase 1 quorums
+//! intersect phase 2 quorums, which is what [`flexible_paxos`](crate::flexible_paxos) exploits.
 //!
 //! **Clients.** A replica that does not lead forwards commands to the leader it knows of:
 //! the proposer of the ballot it has promised. The leader answers when it executes the command. A
 //! client that hears nothing asks again; each replica keeps the last answer for each client, so
 //! that a command that is chosen in two slots is executed once.
 //!
-//! **In the end** nobody waits: once it is calm, a replica comes to lead, and all that run execute
-//! whatever it knows of. For that, messages that were lost are made up for. With each heartbeat a
-//! leader asks those again who have not accepted, and who has executed less than it asks for the
-//! rest.
+//! **Liveness.** After faults stop, a leader eventually emerges and all running replicas execute
+//! every command that it knows of. This needs retransmission: with each heartbeat, the leader
+//! resends to acceptors that have not accepted, and replicas that lag behind ask for the rest.
 //!
 //! Not modelled:
 //! - Reconfiguration (PMS §3, a window of α slots): the cluster is fixed.
 //! - Compaction: slots are few, and remembered.
 //! - Leases and reads that bypass the slots: every request is decided in a slot.
 //! - Batching, and disks that fail (Paxos Made Live §5.1): a handler's change is durable when its
-//!   messages leave.
-//! - Replaying what is chosen after a restart: it would end in the very state machine that there
-//!   was, so that one is kept.
+//!   messages are sent.
+//! - Replaying chosen commands after a restart: that would rebuild the same state machine, so it is
+//!   kept.
 //! - Connections: the leader that executes a command answers its client, whichever replica took it.
-//! - Leaders that give up because no quorum answers them: one that does not hear the others, and that
-//!   they hear, leads on, and its clients wait.
+//! - Leaders that step down when no quorum responds: a leader that can send but not receive stays
+//!   leader, and its clients wait.
 
 mod bugs;
 pub(crate) mod invariants;
@@ -70,26 +69,25 @@ pub use invariants::{
 pub use model::MultiPaxosModel;
 pub use state::{Event, Message, Pending, Proposal, Role, Slot, Slots, State, Timer, Value};
 
-/// How long a follower waits for its leader, at least: several times as long as a message takes to
-/// all replicas and back on a slow network.
+/// The minimum election timeout: several round trips to all replicas on a slow network.
 const ELECTION_LEAST: Span = Span::millis(600);
-/// How long it waits at most. The two are apart so that candidates rarely preempt each other.
+/// The maximum election timeout. Randomizing keeps candidates from preempting each other.
 const ELECTION_MOST: Span = Span::millis(1_200);
-/// How long a leader is silent: well below the shortest election timeout.
+/// The heartbeat interval, well below the minimum election timeout.
 const HEARTBEAT: Span = Span::millis(150);
 
-/// The code of one replica of a state machine.
+/// The protocol of one replica of a state machine.
 #[data(Saved)]
 pub struct MultiPaxos<S> {
     /// The state machine as every replica starts with it.
     pub machine: S,
     /// The quorums of the two phases.
     pub phases: Phases,
-    /// The mistake it makes, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What a replica sends and tells goes through here.
+/// The outbox for a replica's messages, timers and events.
 type Out<S> = Outbox<MultiPaxos<S>>;
 
 impl<S: StateMachine> Protocol for MultiPaxos<S> {
@@ -120,7 +118,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         out: &mut Out<S>,
     ) {
         match message.asks_under() {
-            // It has promised to take no part in this. The sender learns that its time is over.
+            // The ballot is below the promised one, so notify the sender that it was preempted.
             Some(ballot) if ballot < state.promised => {
                 return out.send(from, Message::Preempted { by: state.promised });
             }
@@ -139,7 +137,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 let accepted = state.accepted.from(first);
                 out.send(from, Message::Promise { ballot, accepted });
             }
-            // Promises to this replica are for its own ballots, so the round tells which.
+            // Promises to this replica are for its own ballots, so the round identifies the ballot.
             (Role::Candidate { .. }, Message::Promise { ballot, accepted })
                 if ballot.round == state.promised.round =>
             {
@@ -245,8 +243,8 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         }
     }
 
-    /// Answers to what it does not ask any more, and news that it has: a ballot is asked for by its
-    /// proposer once, and what is promised or known to be chosen survives a crash.
+    /// Ignores responses to outdated requests, and what is already known: a proposer uses a ballot
+    /// once, and promises and chosen values survive crashes.
     fn ignores(&self, _: NodeId, state: &State<S>, from: NodeId, message: &Self::Message) -> bool {
         let now = state.promised;
         match (&state.role, message) {
@@ -277,19 +275,19 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         }
     }
 
-    /// Everything is on disk but what the replica was in the ballot. If it led, another will.
+    /// Everything but the role is durable. If this replica was the leader, a new one is elected.
     fn restart(&self, crashed: &State<S>, out: &mut Out<S>) -> State<S> {
         wait_for_leader(out);
         State { role: Role::Follower, ..crashed.clone() }
     }
 }
 
-/// Waits for a sign of a leader, anew.
+/// Resets the election timer.
 fn wait_for_leader<S: StateMachine>(out: &mut Out<S>) {
     out.set_timer(Timer::Election, ELECTION_LEAST..ELECTION_MOST);
 }
 
-/// The leader gave a sign.
+/// Handles contact from the leader.
 fn hear_of_leader<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
     if !state.leads() {
         wait_for_leader(out);
@@ -329,7 +327,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
     }
 
-    /// Tells the leader what was accepted. Each slot is acknowledged for itself: there may be holes.
+    /// Acknowledges to the leader. Slots are acknowledged individually, because there may be gaps.
     fn acknowledge(&self, state: &State<S>, leader: NodeId, slot: Slot, out: &mut Out<S>) {
         let ballot = state.promised;
         out.send(leader, Message::Accepted { ballot, slot });

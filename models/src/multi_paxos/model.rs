@@ -16,9 +16,8 @@ impl Listed for MultiPaxosModel {
 
     const INFO: ModelInfo<MultiPaxos<Total>> = ModelInfo {
         name: "multi_paxos",
-        about: "A replicated state machine whose every command is decided by Paxos, under a leader \
-                that did phase 1 for all slots at once: takeovers, gaps, catch-up, forwarded \
-                commands.",
+        about: "A replicated state machine in which Paxos decides every command, with a leader \
+                that runs phase 1 once for all slots: takeovers, gaps, catch-up and forwarding.",
         source: "Lamport, Paxos Made Simple, 2001, §3; van Renesse and Altinbuken, Paxos Made \
                  Moderately Complex, 2015; Chandra, Griesemer and Redstone, Paxos Made Live, 2007",
         prose: include_str!("mod.rs"),
@@ -46,7 +45,7 @@ pub(crate) const ELECTIONS: Parameter = Parameter {
 };
 pub(crate) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "Whose election timers fire, a digit each: 121 is n0, n1, n0. 0 is any replica.",
+    about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any replica.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -60,14 +59,14 @@ pub(crate) const COMMANDS: Parameter = Parameter {
 };
 pub(crate) const AT: Parameter = Parameter {
     name: "at",
-    about: "Where the commands are asked, a digit each: 12 is n0, n1. 0 is any replica that leads \
-            or knows who does.",
+    about: "Where the commands are asked, one digit each: 12 is n0, n1. 0 is any replica that \
+            leads or knows who does.",
     default: 0,
     range: 0..=999_999_999,
 };
 pub(crate) const RETRIES: Parameter = Parameter {
     name: "retries",
-    about: "How often the first client asks once more.",
+    about: "Retries by the first client.",
     default: 0,
     range: 0..=5,
 };
@@ -80,11 +79,11 @@ pub(crate) const CRASHES: Parameter = Parameter {
 pub(crate) const DROPS: Parameter =
     Parameter { name: "drops", about: "Lost messages.", default: 0, range: 0..=5 };
 pub(crate) const DUPLICATES: Parameter =
-    Parameter { name: "duplicates", about: "Doubled messages.", default: 0, range: 0..=5 };
+    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=5 };
 pub(crate) const SET_LINKS: Parameter = Parameter {
     name: "set-links",
-    about: "1: what was sent stays on its way, so any loss and any number of copies; 0: each \
-            message arrives at most once.",
+    about: "1: sent messages stay in the network, which models any loss and any duplication; 0: \
+            each message arrives at most once.",
     default: 1,
     range: 0..=1,
 };
@@ -161,8 +160,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "retry",
-        about: "A client's command is proposed by n0 in slot 2 and, asked again, by n1 in slot 1: \
-                whatever n0 makes of it when it leads again, it is done once.",
+        about: "n0 proposes a command in slot 2, and n1 proposes its retry in slot 1. Whatever n0 \
+                does when it leads again, the command is applied once.",
         engine: Engine::ExploreDeep,
         settings: &[("turns", 121), ("commands", 3), ("at", 111), ("retries", 1)],
     },

@@ -1,4 +1,4 @@
-//! The systems that Multi-Paxos is checked in.
+//! The scenarios in which Multi-Paxos is checked.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -13,7 +13,7 @@ use crate::parts::quorum::Phases;
 
 type Counter = MultiPaxos<Total>;
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = ask.get("nodes");
     let mut scenario =
@@ -27,8 +27,8 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// Where it is asked whether every schedule recovers: in all small scenarios but `slots`, which takes
-/// too long with it, and in the storm of three replicas.
+/// The scenarios in which recovery is checked on every schedule: all small ones except `slots`,
+/// which would take too long, and the simulation of three replicas.
 const RECOVERS: [&str; 8] =
     ["election", "takeover", "rivals", "gap", "forward", "catch-up", "crash", "storm"];
 
@@ -62,7 +62,7 @@ pub(crate) fn system(ask: &Ask<'_>, phases: Phases) -> Result<Scenario<Counter>,
     Ok(invariants.into_iter().fold(scenario, Scenario::invariant))
 }
 
-/// The steps a scenario begins behind, and what they stand for.
+/// Returns the steps that precede a scenario, with their description.
 fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
     let (first, second) = (Ballot::first_of(n0), Ballot::first_of(n1));
@@ -125,14 +125,14 @@ pub(crate) fn accepts(ballot: Ballot, slot: Slot, by: NodeId, client: u8) -> Ste
     Step::new(by, Act::Deliver { from: ballot.proposer, message })
 }
 
-/// The leader hears that an acceptor has accepted.
+/// Returns the leader hears that an acceptor has accepted.
 pub(crate) fn accepted(ballot: Ballot, slot: Slot, by: NodeId) -> Step<Counter> {
     let message = Message::Accepted { ballot, slot };
     Step::new(ballot.proposer, Act::Deliver { from: by, message })
 }
 
-/// A client's command in exploration. Its addend is its own power of two, so that a total tells
-/// which commands are in it.
+/// Returns a client's command for exploration. Each client adds a different power of two, so a
+/// total identifies the commands in it.
 fn first_request(client: u8) -> Request<Add> {
     let command = Add { add: 1 << client };
     Request { client: ClientId(client), serial: Serial(0), command }
@@ -141,7 +141,8 @@ fn first_request(client: u8) -> Request<Add> {
 /// How there may be more nodes to name.
 const LARGER: &str = "take a larger cluster";
 
-/// How election timers fire: in turns if the scenario names them, or so many times anywhere.
+/// Returns how election timers fire: in the order of `turns` if set, otherwise a bounded number of
+/// times at any server.
 fn elections(ask: &Ask<'_>, nodes: u8) -> Result<Firing, String> {
     let turns = nodes_named(ask, "turns", 0..nodes, LARGER)?;
     Ok(match turns.is_empty() {
@@ -150,7 +151,7 @@ fn elections(ask: &Ask<'_>, nodes: u8) -> Result<Firing, String> {
     })
 }
 
-/// What one client asks, and where.
+/// One client's script: its requests and their destinations.
 type Lane = Vec<(To, Request<Add>)>;
 
 /// One client for each command.
@@ -159,7 +160,7 @@ fn lanes(ask: &Ask<'_>, nodes: u8) -> Result<Vec<Lane>, String> {
     let tries = usize::from(ask.count("retries")) + 1;
     let lane = |client: u8| {
         let to = at.get(usize::from(client)).map_or(To::Any, |&node| To::Node(node));
-        // Only the first client asks again, wherever it likes.
+        // Only the first client retries, at any server.
         let tries = if client == 0 { tries } else { 1 };
         let tries = (0..tries).map(|attempt| if attempt == 0 { to } else { To::Any });
         tries.map(|to| (to, first_request(client))).collect()
@@ -167,7 +168,7 @@ fn lanes(ask: &Ask<'_>, nodes: u8) -> Result<Vec<Lane>, String> {
     Ok((0..ask.get("commands") as u8).map(lane).collect())
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::leads()];
     let more = match ask.scenario {
@@ -195,13 +196,13 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     goals
 }
 
-/// Whether a command can reach its leader in no other way than from n1.
+/// Returns whether a command can reach its leader in no other way than from n1.
 fn only_forwarded(ask: &Ask<'_>) -> bool {
     ["turns", "at", "commands", "retries"].map(|parameter| ask.get(parameter)) == [1, 2, 1, 0]
 }
 
-/// Three clients that add up, each asking again until it is answered, under every kind of fault but
-/// clocks, which no replica reads, and wiped disks, which Paxos does not survive.
+/// Simulation settings: three clients that add, retrying until answered, under every fault except
+/// clock faults (no replica reads a clock) and disk loss (which Paxos does not tolerate).
 fn storm() -> Storm<Counter> {
     Storm::default()
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
@@ -221,8 +222,8 @@ fn storm() -> Storm<Counter> {
         }))
 }
 
-/// What a client asks as its k-th request. All commands are alike, so that few orders of them can
-/// be told apart by the monitor of answers.
+/// Returns a client's k-th request. All commands are equal, so the linearizability checker has few
+/// orders to distinguish.
 fn request(client: ClientId, asked: u32) -> Request<Add> {
     Request { client, serial: Serial(asked), command: Add { add: 1 } }
 }

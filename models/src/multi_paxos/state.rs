@@ -1,4 +1,4 @@
-//! What a replica remembers, what replicas say to each other, and what the outside hears.
+//! The state and messages of a replica.
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use splitbrain::{ClientId, NodeId, data};
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Applied, Request, Serial, StateMachine};
 
-/// A slot: the place of one command in the order of all. Each is decided by an instance of Paxos of
-/// its own. Slots count from 1; 0 is before the first.
+/// A position in the command sequence, decided by its own instance of Paxos. Slots count from 1; 0
+/// precedes the first.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Slot(pub u32);
 
 impl Slot {
-    /// The slot behind this one.
+    /// Returns the slot after this one.
     pub fn next(self) -> Slot {
         Slot(self.0 + 1)
     }
@@ -26,7 +26,7 @@ impl fmt::Display for Slot {
     }
 }
 
-/// Something for each of some slots, in the order of slots. There may be holes.
+/// A sparse map from slots to values, in slot order.
 #[data(Saved)]
 #[serde(transparent)]
 pub struct Slots<T>(Vec<(Slot, T)>);
@@ -37,22 +37,22 @@ impl<T> Slots<T> {
         Slots(Vec::new())
     }
 
-    /// What there is for that slot.
+    /// Returns the value of `slot`.
     pub fn get(&self, slot: Slot) -> Option<&T> {
         self.place(slot).ok().map(|at| &self.0[at].1)
     }
 
-    /// What there is for that slot, to be changed.
+    /// Returns the value of `slot` mutably.
     pub fn get_mut(&mut self, slot: Slot) -> Option<&mut T> {
         self.place(slot).ok().map(|at| &mut self.0[at].1)
     }
 
-    /// Whether there is something for that slot.
+    /// Returns whether `slot` has a value.
     pub fn has(&self, slot: Slot) -> bool {
         self.place(slot).is_ok()
     }
 
-    /// Sets what there is for that slot.
+    /// Sets the value of `slot`.
     pub fn set(&mut self, slot: Slot, value: T) {
         match self.place(slot) {
             Ok(at) => self.0[at].1 = value,
@@ -60,22 +60,22 @@ impl<T> Slots<T> {
         }
     }
 
-    /// Takes out what there is for that slot.
+    /// Removes and returns the value of `slot`.
     pub fn take(&mut self, slot: Slot) -> Option<T> {
         self.place(slot).ok().map(|at| self.0.remove(at).1)
     }
 
-    /// The last slot there is something for; 0 if there is none.
+    /// Returns the last occupied slot, or 0.
     pub fn last(&self) -> Slot {
         self.0.last().map_or(Slot(0), |(slot, _)| *slot)
     }
 
-    /// The slots and what there is for them, in order.
+    /// Returns the occupied slots and their values, in order.
     pub fn iter(&self) -> impl Iterator<Item = (Slot, &T)> {
         self.0.iter().map(|(slot, value)| (*slot, value))
     }
 
-    /// What there is from that slot on.
+    /// Returns the entries from `first` on.
     pub fn from(&self, first: Slot) -> Slots<T>
     where
         T: Clone,
@@ -83,7 +83,7 @@ impl<T> Slots<T> {
         Slots(self.behind(first).to_vec())
     }
 
-    /// What there is from that slot on, as a slice.
+    /// Returns the entries from `first` on, as a slice.
     fn behind(&self, first: Slot) -> &[(Slot, T)] {
         &self.0[self.0.partition_point(|(slot, _)| *slot < first)..]
     }
@@ -138,11 +138,11 @@ pub struct Pending<C> {
     pub accepted_by: Vec<NodeId>,
 }
 
-/// What a replica is, with what it needs for that alone. All of it is volatile. Candidates and
-/// leaders act under the ballot that they have promised, which is their own.
+/// A replica's role, with the volatile state specific to it. Candidates and leaders act under their
+/// promised ballot, which is their own.
 #[data]
 pub enum Role<C> {
-    /// It answers leaders and candidates.
+    /// Responds to leaders and candidates.
     Follower,
     /// It does phase 1, for all slots at once.
     Candidate {
@@ -161,8 +161,8 @@ pub enum Role<C> {
 /// What one replica remembers: it is acceptor, learner and, at times, leader in one.
 #[data]
 pub struct State<S: StateMachine> {
-    /// The acceptor: it takes part in no ballot below this one. Whose ballot it is, that replica is
-    /// the leader as far as this one knows. Durable.
+    /// The acceptor's promise to reject lower ballots. The ballot's proposer is the presumed
+    /// leader. Durable.
     pub promised: Ballot,
     /// The acceptor: for each slot the last proposal it accepted. Durable.
     pub accepted: Slots<Proposal<S::Operation>>,
@@ -172,17 +172,17 @@ pub struct State<S: StateMachine> {
     pub executed: Slot,
     /// The state machine, with everything up to there executed. Durable.
     pub applied: Applied<S>,
-    /// What it is. Volatile.
+    /// The server's role. Volatile.
     pub role: Role<S::Operation>,
 }
 
 impl<S: StateMachine> State<S> {
-    /// Whether it leads.
+    /// Returns whether it leads.
     pub fn leads(&self) -> bool {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// Whether it has proposed that command in its ballot, and not executed it.
+    /// Returns whether it has proposed that command in its ballot, and not executed it.
     pub fn proposes(&self, request: &Request<S::Operation>) -> bool {
         let open = self.accepted.behind(self.executed.next());
         open.iter().any(|(_, proposal)| {
@@ -191,14 +191,15 @@ impl<S: StateMachine> State<S> {
         })
     }
 
-    /// The leader it knows of, itself not counted. It may be one that has not finished phase 1.
+    /// Returns the leader it knows of, itself not counted. It may be one that has not finished
+    /// phase 1.
     pub fn knows_leader(&self, me: NodeId) -> Option<NodeId> {
         let proposer = self.promised.proposer;
         (self.promised > Ballot::NONE && proposer != me).then_some(proposer)
     }
 }
 
-/// What replicas say to each other.
+/// The messages between replicas.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message<C> {
@@ -266,7 +267,7 @@ pub enum Message<C> {
 }
 
 impl<C> Message<C> {
-    /// The ballot under which it asks an acceptor for something.
+    /// Returns the ballot under which it asks an acceptor for something.
     pub fn asks_under(&self) -> Option<Ballot> {
         match self {
             Message::Prepare { ballot, .. }
@@ -287,13 +288,13 @@ impl<C> Message<C> {
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Timer {
-    /// Followers and candidates: no leader was heard of for too long.
+    /// The election timeout of followers and candidates.
     Election,
-    /// Leaders: it is time to let the others know, and to send again what may be lost.
+    /// A leader's interval for sending heartbeats and resending what may be lost.
     Heartbeat,
 }
 
-/// What a replica tells the outside.
+/// The events emitted by a replica.
 #[data]
 pub enum Event<S: StateMachine> {
     /// It leads from now on, under that ballot.
@@ -325,7 +326,7 @@ pub enum Event<S: StateMachine> {
         /// The value.
         value: Value<S::Operation>,
     },
-    /// It leads, and answers a client.
+    /// The leader answered a client.
     Replied {
         /// Who asked.
         client: ClientId,

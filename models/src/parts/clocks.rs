@@ -1,8 +1,7 @@
-//! Logical clocks, as plain values: Lamport's, vectors, and hybrids of logical and physical time.
+//! Lamport, vector and hybrid logical clocks, as plain values.
 //!
-//! A process ticks its clock at each event of its own, stamps what it sends, and lets the clock
-//! take in the stamp of what it receives. The [model](crate::clocks) holds them to what they
-//! promise.
+//! A process ticks its clock at each local event, timestamps the messages that it sends, and merges
+//! the timestamps that it receives. The [model](crate::clocks) checks their guarantees.
 
 use std::error::Error;
 use std::fmt;
@@ -17,11 +16,11 @@ pub(crate) fn ticks(number: u64) -> String {
     format!("{number} {}", if number == 1 { "tick" } else { "ticks" })
 }
 
-/// Lamport's logical clock: a count that never lags behind what it has heard of (Lamport 1978,
-/// rules IR1 and IR2).
+/// Lamport's logical clock: a counter that is never behind a timestamp it has received (Lamport
+/// 1978, rules IR1 and IR2).
 ///
-/// If one event happened before another, its time is smaller. The converse is not true: of two
-/// times the smaller may belong to an event that nobody at the other had heard of.
+/// If one event happened before another, its time is smaller. The converse does not hold: the
+/// events may be concurrent.
 ///
 /// ```
 /// use splitbrain_models::parts::clocks::LamportClock;
@@ -39,31 +38,31 @@ pub struct LamportClock {
 }
 
 impl LamportClock {
-    /// A clock that shows 0: nothing happened yet.
+    /// Creates a clock at time 0.
     pub const fn new() -> LamportClock {
         LamportClock { time: 0 }
     }
 
-    /// What it shows: the time of the last event.
+    /// Returns the time of the last event.
     pub fn time(self) -> u64 {
         self.time
     }
 
-    /// Something happens here, or is sent: its time.
+    /// Records a local or send event and returns its time.
     pub fn tick(&mut self) -> u64 {
         self.time += 1;
         self.time
     }
 
-    /// A message of that time arrives: the time of its arrival, above both.
+    /// Records a receive event and returns its time, which exceeds both the clock's and `sent`.
     pub fn receive(&mut self, sent: u64) -> u64 {
         self.time = self.time.max(sent);
         self.tick()
     }
 }
 
-/// A Lamport time and whose it is: where times are equal the nodes decide, so that all events are
-/// in one total order (Lamport 1978, the relation ⇒).
+/// A Lamport time with its node, which breaks ties so that events are totally ordered (Lamport
+/// 1978, the relation ⇒).
 ///
 /// ```
 /// use splitbrain::NodeId;
@@ -78,7 +77,7 @@ impl LamportClock {
 pub struct LamportStamp {
     /// The time.
     pub time: u64,
-    /// Whose it is.
+    /// The node at which the event happened.
     pub node: NodeId,
 }
 
@@ -89,15 +88,14 @@ impl fmt::Display for LamportStamp {
     }
 }
 
-/// As it is written, because stamps are everywhere in states and messages.
+/// Same as `Display`, for brevity: timestamps are everywhere in states and messages.
 impl fmt::Debug for LamportStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// A vector clock: of every node, how many of its events one has heard of (Fidge 1988; Mattern
-/// 1989).
+/// A vector clock: the number of known events of each node (Fidge 1988; Mattern 1989).
 ///
 /// One event happened before another if and only if its vector is smaller.
 ///
@@ -122,50 +120,50 @@ pub struct VectorClock {
 }
 
 impl VectorClock {
-    /// That node's clock, before anything happened.
+    /// Creates the initial clock of `node`.
     pub const fn of(node: NodeId) -> VectorClock {
         VectorClock { node, vector: VersionVector::new() }
     }
 
-    /// Whose clock it is.
+    /// Returns the node that owns the clock.
     pub fn node(&self) -> NodeId {
         self.node
     }
 
-    /// What it shows: the vector of the last event.
+    /// Returns the vector of the last event.
     pub fn vector(&self) -> &VersionVector {
         &self.vector
     }
 
-    /// Something happens here, or is sent: its vector.
+    /// Records a local or send event and returns its vector.
     pub fn tick(&mut self) -> VersionVector {
         self.vector.increment(self.node);
         self.vector.clone()
     }
 
-    /// A message with that vector arrives: the vector of its arrival, above both.
+    /// Records a receive event and returns its vector, which exceeds both the clock's and `sent`.
     pub fn receive(&mut self, sent: &VersionVector) -> VersionVector {
         self.vector.merge(sent);
         self.tick()
     }
 
-    /// Whether this clock's last event happened before the other's.
+    /// Returns whether this clock's last event happened before the other's.
     pub fn happened_before(&self, other: &VectorClock) -> bool {
         self.vector.happened_before(&other.vector)
     }
 
-    /// Whether neither clock's last event happened before the other's.
+    /// Returns whether neither clock's last event happened before the other's.
     pub fn concurrent(&self, other: &VectorClock) -> bool {
         self.vector.concurrent(&other.vector)
     }
 }
 
-/// A hybrid time: *l*, the latest physical time that one has heard of, and *c*, a count of events
-/// within it. Ordered by *l*, then *c*.
+/// A hybrid timestamp: *l*, the latest known physical time, and *c*, a count of events at that
+/// time. Ordered by *l*, then *c*.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HybridStamp {
-    /// *l*: physical time, in ticks of whoever's clock was ahead.
+    /// *l*: the latest known physical time, in ticks.
     pub physical: u64,
     /// *c*: the count of events at that physical time.
     pub counter: u32,
@@ -178,20 +176,19 @@ impl fmt::Display for HybridStamp {
     }
 }
 
-/// As it is written, because stamps are everywhere in states and messages.
+/// Same as `Display`, for brevity: timestamps are everywhere in states and messages.
 impl fmt::Debug for HybridStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// A hybrid logical clock: Lamport's, as close to physical time as the clocks are to each other
+/// A hybrid logical clock: a Lamport clock that stays within the clock skew of physical time
 /// (Kulkarni, Demirbas, Madappa, Avva & Leone, *Logical Physical Clocks*, OPODIS 2014).
 ///
-/// Physical time is a whole number of ticks and comes from outside, with every call. It may stand
-/// still, and jump back: the clock does neither. A message that is further ahead than the clock's
-/// guard lets it be is refused, and leaves the clock as it was; else one clock far in the future
-/// would take all others along.
+/// The caller passes physical time, in ticks, to every call. It may stall or jump back; the hybrid
+/// clock does neither. A message that is further ahead than the guard allows is rejected and leaves
+/// the clock unchanged. Otherwise one clock far in the future would drag all others along.
 ///
 /// ```
 /// use splitbrain_models::parts::clocks::{HybridLogicalClock, HybridStamp};
@@ -214,14 +211,14 @@ pub struct HybridLogicalClock {
     guard: Option<u64>,
 }
 
-/// A message comes from further in the future than is believed.
+/// The error for a message whose timestamp is too far in the future.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TooFarAhead {
-    /// Its time.
+    /// The message's timestamp.
     pub sent: HybridStamp,
     /// The physical time here.
     pub now: u64,
-    /// How far ahead it might have been.
+    /// The maximum allowed lead over physical time.
     pub guard: u64,
 }
 
@@ -236,7 +233,7 @@ impl fmt::Display for TooFarAhead {
 impl Error for TooFarAhead {}
 
 impl HybridLogicalClock {
-    /// A clock that believes every message.
+    /// Creates a clock that accepts every timestamp.
     pub const fn unguarded() -> HybridLogicalClock {
         HybridLogicalClock { stamp: HybridStamp { physical: 0, counter: 0 }, guard: None }
     }
@@ -246,22 +243,22 @@ impl HybridLogicalClock {
         HybridLogicalClock { guard: Some(ticks), ..HybridLogicalClock::unguarded() }
     }
 
-    /// The same clock, showing that time: what it knew before a restart.
+    /// Returns this clock set to `stamp`, for restoring it after a restart.
     pub fn showing(self, stamp: HybridStamp) -> HybridLogicalClock {
         HybridLogicalClock { stamp, ..self }
     }
 
-    /// What it shows: the time of the last event.
+    /// Returns the time of the last event.
     pub fn stamp(&self) -> HybridStamp {
         self.stamp
     }
 
-    /// Something happens here, or is sent, when physical time is `now`: its time.
+    /// Records a local or send event at physical time `now` and returns its timestamp.
     pub fn tick(&mut self, now: u64) -> HybridStamp {
         self.advance(now, None)
     }
 
-    /// A message of that time arrives: the time of its arrival, above both.
+    /// Records a receive event and returns its time, which exceeds both the clock's and `sent`.
     ///
     /// # Errors
     /// The message is further ahead of `now` than the guard allows.

@@ -1,30 +1,29 @@
-//! The object behind a protocol that does not care what it is: clients add one to it, or ask how it
-//! stands, and what they are answered is held to that.
+//! A counter for protocols that do not depend on what they replicate. Clients increment or query
+//! it, and the responses are checked for linearizability.
 //!
-//! Each update is answered with the total, so that one which is lost, taken twice or moved to
-//! another place shows in the answers.
+//! Each update returns the total, so a lost, duplicated or reordered update shows in the responses.
 
 use splitbrain::{ClientId, Goal, Held, Invariant, Observed, Protocol, data};
 
 use super::machine::{Add, Replies, Serial, Total};
 
-/// A client's request, by which it is known however often it is asked. What an update does to the
-/// object does not matter to the protocol: each adds one, and is answered with the total.
+/// The identity of a client's request, which stays the same across retries. Every update adds one
+/// and returns the total.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     /// Who asks.
     pub client: ClientId,
-    /// Which of its requests this is.
+    /// The request's serial number.
     pub serial: Serial,
 }
 
-/// What is seen of clients.
+/// A client's request or response, as observed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Seen {
-    /// One asks that the object be changed.
+    /// A client requests an update.
     Update(Request),
-    /// One asks how it stands.
+    /// A client queries the total.
     Query(Request),
     /// An update is answered with the total after it.
     Updated(Request, u32),
@@ -34,16 +33,16 @@ pub enum Seen {
 
 /// A protocol that replicates such an object.
 pub trait Counted: Protocol {
-    /// What is seen of clients there, if it is anything of them.
+    /// Returns the client request or response in `observed`, if any.
     fn seen(observed: &Observed<'_, Self>) -> Option<Seen>;
 }
 
-/// Clients see one object.
+/// The counter is linearizable.
 pub fn linearizability<P: Counted>() -> Invariant<P> {
     Invariant::history(
         "linearizability",
-        "The answers to clients are those of one object that does one thing after another, each \
-         between its request and its answer.",
+        "The responses to clients are those of a single object on which each operation takes \
+         effect atomically between its request and its response.",
         Replies::new(Total(0)),
         |replies, observed| P::seen(observed).map_or(Ok(()), |seen| enter(replies, seen)),
     )
@@ -58,15 +57,15 @@ pub fn updated<P: Counted>() -> Goal<P> {
 
 /// A query sees an update.
 pub fn queried<P: Counted>() -> Goal<P> {
-    Goal::seen("queried", "A query is answered with an update that was answered.", |_, observed| {
+    Goal::seen("queried", "A query reflects an acknowledged update.", |_, observed| {
         matches!(P::seen(observed), Some(Seen::Queried(_, 1..)))
     })
 }
 
-/// Enters what is seen among what clients asked and were answered.
+/// Records a request or response in the history.
 ///
 /// # Errors
-/// No order of their requests explains the answer.
+/// Fails if the history is not linearizable.
 pub fn enter(replies: &mut Replies<Total>, seen: Seen) -> Held {
     match seen {
         Seen::Update(Request { client, serial }) => {

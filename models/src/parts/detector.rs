@@ -7,9 +7,9 @@
 //! - **strongly complete**: in the end every node that crashed is suspected by each that runs;
 //! - **strongly accurate**: no node is suspected before it crashes.
 //!
-//! Nothing in an asynchronous network can do that, so it is an assumption on the system, and here
-//! it comes from outside: the detector's report is an input, [`Suspect`], and a scenario *offers*
-//! it only while the node it names is down, which is accuracy:
+//! No detector can guarantee this in an asynchronous network, so it is an assumption about the
+//! system. Here a report is an input, [`Suspect`], which a scenario offers only while the named
+//! node is down. That gives accuracy:
 //!
 //! ```
 //! # use splitbrain::{Node, NodeId, Nothing, Outbox, Protocol, Scenario};
@@ -28,13 +28,13 @@
 //!     .inputs_about_if(|report: &Suspect| report.0, |_, node| !node.up);
 //! ```
 //!
-//! Completeness is for the scenario to grant, by inputs enough to report every crash to everyone.
-//! A check cut off before a report shows less than P allows, and never more: an invariant about
-//! rest must not blame a node that has not been told yet ([`Suspects::lacks`]).
+//! The scenario provides completeness by offering enough inputs to report every crash to every
+//! node. A check that ends before a report covers less than P allows, never more; a quiescence
+//! invariant must not blame a node that has not yet received its report ([`Suspects::lacks`]).
 //!
-//! Chandra & Toueg's nodes never recover. Where they do, whoever comes back says so itself, and is
-//! trusted again. Messages it sent before it crashed may arrive late and be taken for that; then it
-//! is reported anew, for it is still down.
+//! Chandra & Toueg's nodes never recover. Here a restarted node announces itself and is trusted
+//! again. A delayed message from before its crash may be mistaken for that announcement; the node
+//! is then reported again, because it is still down.
 
 use splitbrain::{NodeId, data};
 
@@ -50,7 +50,7 @@ pub struct Suspects {
 }
 
 impl Suspects {
-    /// Takes up a report. Says whether it was news.
+    /// Records a report. Returns whether it was new.
     pub fn suspect(&mut self, Suspect(node): Suspect) -> bool {
         match self.nodes.binary_search(&node) {
             Ok(_) => false,
@@ -61,7 +61,7 @@ impl Suspects {
         }
     }
 
-    /// That node is back. Says whether it was suspected.
+    /// Stops suspecting `node`. Returns whether it was suspected.
     pub fn trust(&mut self, node: NodeId) -> bool {
         match self.nodes.binary_search(&node) {
             Ok(at) => {
@@ -72,22 +72,23 @@ impl Suspects {
         }
     }
 
-    /// Whether that node is suspected.
+    /// Returns whether that node is suspected.
     pub fn contains(&self, node: NodeId) -> bool {
         self.nodes.binary_search(&node).is_ok()
     }
 
-    /// The nodes that are suspected, in order.
+    /// Returns the nodes that are suspected, in order.
     pub fn nodes(&self) -> &[NodeId] {
         &self.nodes
     }
 
-    /// Whether a report is still to come, given which nodes are down.
+    /// Returns whether a report is still to come, given which nodes are down.
     pub fn lacks(&self, mut down: impl Iterator<Item = NodeId>) -> bool {
         down.any(|node| !self.contains(node))
     }
 
-    /// The next node after `me` on a ring of `nodes` that is not suspected; `me` if all others are.
+    /// Returns the next node after `me` on a ring of `nodes` that is not suspected; `me` if all
+    /// others are.
     pub fn successor(&self, me: NodeId, nodes: usize) -> NodeId {
         let after = (1..nodes).map(|step| NodeId::at((me.index() + step) % nodes));
         after.into_iter().find(|&node| !self.contains(node)).unwrap_or(me)

@@ -2,7 +2,7 @@
 //!
 //! A [`Dot`] is the k-th update of one replica. A [`DotContext`] is a set of them, the *causal
 //! context* of a replicated value: it says which updates went into the value, also those that left
-//! no trace in it. Where a value and its context disagree, the update was seen and is gone.
+//! no trace in it. An update that is in the context but not in the value was removed.
 //!
 //! Updates of a replica mostly come in order, so a context is a number for each replica, and
 //! beyond it the few dots that came early:
@@ -33,11 +33,11 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use splitbrain::NodeId;
 
-/// Who updates: a node in one of its lives. Written `n0`, and `n0'1` after it forgot everything
-/// once.
+/// A replica's identity: a node and its incarnation. Written `n0`, and `n0'1` after one loss of
+/// state.
 ///
-/// Two replicas that update under one id are taken for one, and so is a replica that forgot what it
-/// did: of two updates with the same number one is lost.
+/// Updates are numbered per id. If two replicas share an id, or a replica reuses its id after
+/// losing its state, two updates get the same number and one is lost.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplicaId {
     node: NodeId,
@@ -45,22 +45,22 @@ pub struct ReplicaId {
 }
 
 impl ReplicaId {
-    /// The replica at that node, in its first life.
+    /// Returns the id of the first incarnation of `node`.
     pub const fn new(node: u8) -> ReplicaId {
         ReplicaId { node: NodeId(node), life: 0 }
     }
 
-    /// The replica at that node, when it forgot everything that many times.
+    /// Returns the id of `node` after it has lost its state `life` times.
     pub const fn in_life(node: NodeId, life: u8) -> ReplicaId {
         ReplicaId { node, life }
     }
 
-    /// The node.
+    /// Returns the node.
     pub const fn node(self) -> NodeId {
         self.node
     }
 
-    /// Its place in the order, as one number: what is compared all the time is compared at once.
+    /// Returns a single number as the sort key, because ids are compared very often.
     const fn place(self) -> u16 {
         u16::from_be_bytes([self.node.0, self.life])
     }
@@ -99,9 +99,9 @@ impl FromStr for ReplicaId {
 /// One update: the `number`-th of a replica, from 1. Written `n0.1`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Dot {
-    /// Whose.
+    /// The replica that made the update.
     pub by: ReplicaId,
-    /// Which of its updates, from 1.
+    /// The update's sequence number, from 1.
     pub number: u32,
 }
 
@@ -143,7 +143,7 @@ impl fmt::Debug for Dot {
     }
 }
 
-/// As it is written, so that maps by replica or dot are objects in JSON.
+/// Serializes as a string, so that maps keyed by replica or dot are JSON objects.
 impl Serialize for ReplicaId {
     fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_str(self)
@@ -168,7 +168,7 @@ impl<'de> Deserialize<'de> for Dot {
     }
 }
 
-/// A set of dots, in the one shortest form it has: equal sets are equal values.
+/// A set of dots in canonical compact form, so that equal sets are equal values.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(from = "Written", into = "Written")]
 pub struct DotContext {
@@ -181,7 +181,7 @@ pub struct DotContext {
     last: Vec<Dot>,
 }
 
-/// A set of dots as it is in files.
+/// The serialized form of a set of dots.
 #[derive(Serialize, Deserialize)]
 struct Written {
     upto: BTreeMap<ReplicaId, u32>,
@@ -202,30 +202,30 @@ impl From<Written> for DotContext {
 }
 
 impl DotContext {
-    /// No dot.
+    /// Creates an empty context.
     pub const fn new() -> DotContext {
         DotContext { upto: Vec::new(), beyond: Vec::new(), last: Vec::new() }
     }
 
-    /// The set of these, each in order and once.
+    /// Returns the set of these, each in order and once.
     fn of(upto: Vec<(ReplicaId, u32)>, beyond: Vec<Dot>) -> DotContext {
         let mut context = DotContext { upto, beyond, last: Vec::new() };
         context.close_gaps();
         context
     }
 
-    /// Whether no dot is in it.
+    /// Returns whether no dot is in it.
     pub fn is_empty(&self) -> bool {
         self.upto.is_empty() && self.beyond.is_empty()
     }
 
-    /// Whether the dot is in it.
+    /// Returns whether the dot is in it.
     pub fn contains(&self, dot: Dot) -> bool {
         let beyond = || self.beyond.binary_search_by_key(&dot.place(), |one| one.place());
         dot.number <= self.upto(dot.by) || beyond().is_ok()
     }
 
-    /// Whether all dots of the other are in it.
+    /// Returns whether all dots of the other are in it.
     pub fn includes(&self, other: &DotContext) -> bool {
         let mut mine = self.upto.iter().peekable();
         let upto = other.upto.iter().all(|&(by, upto)| {
@@ -236,7 +236,8 @@ impl DotContext {
         upto && (self.reaches(&other.last) || self.includes_beyond(&other.beyond))
     }
 
-    /// Whether all dots up to these are in it, which are in order and of different replicas.
+    /// Returns whether all dots up to these are in it, which are in order and of different
+    /// replicas.
     fn reaches(&self, dots: &[Dot]) -> bool {
         let mut mine = self.upto.iter();
         dots.iter().all(|dot| {
@@ -245,7 +246,7 @@ impl DotContext {
         })
     }
 
-    /// Whether all these are in it, which are in order.
+    /// Returns whether all these are in it, which are in order.
     fn includes_beyond(&self, dots: &[Dot]) -> bool {
         let mut mine = self.beyond.iter().peekable();
         dots.iter().all(|dot| {
@@ -254,7 +255,7 @@ impl DotContext {
         })
     }
 
-    /// Up to which number all dots of the replica are in it.
+    /// Returns the number up to which the set has all dots of replica `by`.
     pub fn upto(&self, by: ReplicaId) -> u32 {
         self.place(by).map_or(0, |at| self.upto[at].1)
     }
@@ -263,8 +264,8 @@ impl DotContext {
         self.upto.binary_search_by_key(&by, |(by, _)| *by)
     }
 
-    /// The first dot of the replica behind all of its dots that are in it: what it calls its next
-    /// update. Only the replica itself may use it, and must remember that it did.
+    /// Returns the dot for the next update of replica `by`. Only that replica may use it, and must
+    /// record that it did.
     pub fn next(&self, by: ReplicaId) -> Dot {
         let beyond = self.last.iter().find(|dot| dot.by == by).map_or(0, |dot| dot.number);
         Dot { by, number: 1 + beyond.max(self.upto(by)) }
@@ -328,7 +329,7 @@ impl DotContext {
         all.chain(self.beyond.iter().copied())
     }
 
-    /// The dots in it that are not in the other, in the same order.
+    /// Returns the dots in it that are not in the other, in the same order.
     pub fn dots_beyond(&self, other: &DotContext) -> impl Iterator<Item = Dot> {
         let upto = self.upto.iter().flat_map(|&(by, upto)| {
             (other.upto(by) + 1..=upto).map(move |number| Dot { by, number })
@@ -337,7 +338,7 @@ impl DotContext {
         upto.chain(beyond).filter(|dot| !other.contains(*dot))
     }
 
-    /// Brings it to its shortest form: dots that follow without a gap become part of the number.
+    /// Compacts the set: contiguous dots are absorbed into the per-replica number.
     fn close_gaps(&mut self) {
         let DotContext { upto, beyond, last } = self;
         if beyond.is_empty() {

@@ -1,4 +1,4 @@
-//! What arrives in any order, taken in one: a numbered history and what came too early for it.
+//! A reorder buffer: a numbered history, and the items that arrived too early for it.
 
 /// The number of an update, from 1; 0 stands for none.
 #[splitbrain::data(Copy, Default, Saved)]
@@ -6,14 +6,14 @@
 pub struct Sequence(pub u32);
 
 impl Sequence {
-    /// The number after it.
+    /// Returns the number after it.
     pub fn next(self) -> Sequence {
         Sequence(self.0 + 1)
     }
 }
 
-/// A history that takes numbered things in the order of their numbers, whatever the order in which
-/// they arrive. What comes early waits; what comes again is known already.
+/// A history that accepts numbered items in sequence, whatever order they arrive in. Early items
+/// are buffered and duplicates are ignored.
 ///
 /// ```
 /// use splitbrain_models::parts::in_order::{InOrder, Sequence};
@@ -37,29 +37,29 @@ impl<T> Default for InOrder<T> {
 }
 
 impl<T> InOrder<T> {
-    /// What was taken, in order.
+    /// Returns the accepted items, in order.
     pub fn taken(&self) -> &[T] {
         &self.taken
     }
 
-    /// The number of what was taken last.
+    /// Returns the number of what was taken last.
     pub fn last(&self) -> Sequence {
         Sequence(u32::try_from(self.taken.len()).expect("fewer things than numbers"))
     }
 
-    /// What was taken after that number.
+    /// Returns the accepted items after `number`.
     pub fn after(&self, number: Sequence) -> &[T] {
         &self.taken[(number.0 as usize).min(self.taken.len())..]
     }
 
-    /// Gives something the next number, and takes it.
+    /// Appends an item and returns its number.
     pub fn append(&mut self, thing: T) -> Sequence {
         self.taken.push(thing);
         self.last()
     }
 
-    /// Takes something under its number as soon as its turn has come. Says how many were taken now:
-    /// with it, those that waited for it.
+    /// Offers an item, which is buffered until its turn. Returns how many items were accepted,
+    /// including buffered ones.
     pub fn offer(&mut self, number: Sequence, thing: T) -> usize {
         if number <= self.last() {
             return 0;
@@ -80,7 +80,7 @@ impl<T> InOrder<T> {
         self.early.clear();
     }
 
-    /// Takes another history for its own, and forgets what came early.
+    /// Replaces the history and discards the buffered items.
     pub fn replace(&mut self, history: Vec<T>) {
         *self = InOrder { taken: history, early: Vec::new() };
     }

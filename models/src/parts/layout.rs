@@ -1,4 +1,4 @@
-//! Who stands where in a chain of replicas, epoch by epoch.
+//! The configuration of a chain of replicas in each epoch.
 
 use std::fmt;
 
@@ -11,20 +11,20 @@ use splitbrain::{NodeId, data};
 pub struct Epoch(pub u32);
 
 impl Epoch {
-    /// The number after it.
+    /// Returns the number after it.
     pub fn next(self) -> Epoch {
         Epoch(self.0 + 1)
     }
 }
 
-/// How often a server has started: its first life is 1. A fail-stop server never recovers, so what
-/// comes back is another one, and this tells them apart.
+/// A server's incarnation, from 1. A fail-stop server never recovers, so a restarted server counts
+/// as a new one, distinguished by this number.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Life(pub u16);
 
 impl Life {
-    /// The one after it.
+    /// Returns the one after it.
     pub fn next(self) -> Life {
         Life(self.0 + 1)
     }
@@ -72,28 +72,28 @@ impl fmt::Debug for Replica {
 #[data(Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Layout {
-    /// Its number. Of two layouts the one with the higher holds.
+    /// The layout's number. A higher epoch supersedes a lower one.
     pub epoch: Epoch,
     /// The members, head first.
     pub chain: Vec<Replica>,
-    /// The server that is given what the last member has, to become the tail.
+    /// The server that is copying the last member's state to become the tail.
     pub joining: Option<Replica>,
 }
 
 impl Layout {
-    /// The first layout: these servers, in their first lives.
+    /// Returns the first layout: these servers, in their first lives.
     pub fn of(chain: impl IntoIterator<Item = NodeId>) -> Layout {
         let chain = chain.into_iter().map(Replica::first).collect();
         Layout { epoch: Epoch(1), chain, joining: None }
     }
 
-    /// The first member.
+    /// Returns the first member.
     pub fn head(&self) -> Option<NodeId> {
         self.chain.first().map(|member| member.server)
     }
 
-    /// The last member; none while a server joins: the last member then is the tail no more, and
-    /// the server that joins is not the tail yet.
+    /// Returns the tail, or `None` while a server joins: the last member is then no longer the
+    /// tail, and the joining server not yet.
     pub fn tail(&self) -> Option<NodeId> {
         match self.joining {
             Some(_) => None,
@@ -101,23 +101,23 @@ impl Layout {
         }
     }
 
-    /// The last member.
+    /// Returns the last member.
     pub fn last(&self) -> Option<NodeId> {
         self.chain.last().map(|member| member.server)
     }
 
-    /// Whether that server is a member, in whichever life.
+    /// Returns whether that server is a member, in whichever life.
     pub fn contains(&self, server: NodeId) -> bool {
         self.place(server).is_some()
     }
 
-    /// Whom that member passes updates on to: the next, or the server that joins.
+    /// Returns the server that `of` forwards updates to: the next member, or the joining server.
     pub fn successor(&self, of: NodeId) -> Option<NodeId> {
         let next = self.place(of)? + 1;
         self.chain.get(next).or(self.joining.as_ref()).map(|next| next.server)
     }
 
-    /// Whom that server is passed updates by.
+    /// Returns the server that forwards updates to `of`.
     pub fn predecessor(&self, of: NodeId) -> Option<NodeId> {
         if self.joins(of) {
             return self.last();
@@ -126,12 +126,12 @@ impl Layout {
         Some(self.chain[before].server)
     }
 
-    /// Whether that server joins, in whichever life.
+    /// Returns whether that server joins, in whichever life.
     pub fn joins(&self, server: NodeId) -> bool {
         self.joining.is_some_and(|joining| joining.server == server)
     }
 
-    /// The next layout, without that server.
+    /// Returns the next layout, without that server.
     pub fn without(&self, server: NodeId) -> Layout {
         let mut next = self.renewed();
         next.chain.retain(|member| member.server != server);
@@ -139,12 +139,12 @@ impl Layout {
         next
     }
 
-    /// The next layout, in which that server joins.
+    /// Returns the next layout, in which that server joins.
     pub fn with_joining(&self, replica: Replica) -> Layout {
         Layout { joining: Some(replica), ..self.renewed() }
     }
 
-    /// The next layout, in which the server that joined is a member: the last one.
+    /// Returns the next layout, in which the server that joined is a member: the last one.
     pub fn joined(&self) -> Layout {
         let mut next = self.renewed();
         next.chain.extend(next.joining.take());

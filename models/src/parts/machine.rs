@@ -1,4 +1,4 @@
-//! The replicated state machine, what clients ask of it, their sessions, and a small machine.
+//! The replicated state machine, client requests and sessions, and a simple counter.
 //!
 //! Sessions are those of Ongaro's dissertation, *Consensus: Bridging Theory and Practice* (2014),
 //! §6.3.
@@ -8,8 +8,8 @@ use serde::de::DeserializeOwned;
 use splitbrain::invariants::{Linearizable, Specification};
 use splitbrain::{ClientId, Held, data};
 
-/// What a protocol replicates: any sequential object whose commands can be saved. Its specification is
-/// also what the replies to clients are held to.
+/// A sequential object with serializable commands, for a protocol to replicate. It is also the
+/// specification that responses are checked against.
 pub trait StateMachine:
     Specification<Operation: Serialize + DeserializeOwned, Output: Serialize + DeserializeOwned>
     + Serialize
@@ -29,19 +29,19 @@ impl<S> StateMachine for S where
 #[serde(transparent)]
 pub struct Serial(pub u32);
 
-/// What a client asks: a command under its number (dissertation §6.3).
+/// A client's command with its serial number (dissertation §6.3).
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Request<C> {
     /// Who asks.
     pub client: ClientId,
-    /// Which of its commands this is.
+    /// The command's serial number.
     pub serial: Serial,
-    /// What the state machine shall do.
+    /// The command for the state machine.
     pub command: C,
 }
 
-/// A state machine to which entries were applied, and what it answered each client last.
+/// A state machine with its client sessions, which hold the last response to each client.
 #[data(Saved)]
 #[serde(deny_unknown_fields, bound = "")]
 pub struct Applied<S: StateMachine> {
@@ -60,19 +60,19 @@ struct Session<O> {
     output: O,
 }
 
-/// What a session makes of a request.
+/// How a request relates to its client's session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Seen<O> {
     /// It is the client's next command.
     New,
-    /// It is the client's last command once more, and this was its first answer.
+    /// A retry of the client's last command, with the original response.
     Again(O),
     /// The client has since asked for something later, so it waits for no answer.
     Old,
 }
 
 impl<S: StateMachine> Applied<S> {
-    /// Nothing was applied yet.
+    /// Wraps the initial state machine, without sessions.
     pub fn new(machine: S) -> Applied<S> {
         Applied { machine, sessions: Vec::new() }
     }
@@ -105,8 +105,8 @@ impl<S: StateMachine> Applied<S> {
     }
 }
 
-/// What clients asked and were answered. A retry is no operation of its own: it asks once more for
-/// the answer to the one that is under way.
+/// The history of client requests and responses. A retry is not a new operation; it belongs to the
+/// one in progress.
 #[data]
 pub struct Replies<S: StateMachine> {
     /// Each client's latest command, in order of clients.
@@ -115,12 +115,12 @@ pub struct Replies<S: StateMachine> {
 }
 
 impl<S: StateMachine> Replies<S> {
-    /// Nobody asked anything yet of a machine that starts like this.
+    /// Creates an empty history for the initial state `machine`.
     pub fn new(machine: S) -> Replies<S> {
         Replies { asked: Vec::new(), history: Linearizable::new(machine) }
     }
 
-    /// A client asks: for something new, or once more.
+    /// Records a new request or a retry.
     pub fn ask(&mut self, client: ClientId, serial: Serial, command: S::Operation) {
         match self.asked.binary_search_by_key(&client, |(asker, _)| *asker) {
             Ok(at) if self.asked[at].1 >= serial => return,
@@ -130,10 +130,10 @@ impl<S: StateMachine> Replies<S> {
         self.history.invoke(client, command);
     }
 
-    /// A client is answered; it listens only to the answer to its latest command.
+    /// Records a response. Only a response to the client's latest command counts.
     ///
     /// # Errors
-    /// The answer fits no order of the commands.
+    /// Fails if the history is not linearizable.
     pub fn answer(&mut self, client: ClientId, serial: Serial, output: S::Output) -> Held {
         match self.asked.contains(&(client, serial)) {
             true => self.history.respond(client, output),
@@ -148,11 +148,11 @@ impl<S: StateMachine> Replies<S> {
 #[serde(transparent)]
 pub struct Total(pub u32);
 
-/// Adds that many. To add nothing is to read.
+/// A command that adds to the total. Adding zero is a read.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
-    /// How many.
+    /// The amount to add.
     pub add: u32,
 }
 

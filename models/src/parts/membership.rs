@@ -1,18 +1,18 @@
-//! What a member of a group knows of another one, and which of two such records is the newer.
+//! Membership records and the order in which they supersede each other.
 //!
 //! A. Das, I. Gupta, A. Motivala, *SWIM: Scalable Weakly-consistent Infection-style Process Group
-//! Membership Protocol* (DSN 2002), §4.2. Records reach a node in any order, again, or never. What
-//! makes that harmless is an order on them, in which a node keeps the greatest it has seen:
+//! Membership Protocol* (DSN 2002), §4.2. Records may be reordered, duplicated or lost. That is
+//! harmless because they are totally ordered, and a node keeps the greatest that it has seen:
 //!
-//! - A member's *incarnation* comes first. Only the member itself raises it: to say "I am alive,
-//!   and whatever you heard of me before is over".
-//! - Within an incarnation bad news goes before good: alive, suspected, dead, left.
+//! - The *incarnation* is compared first. Only the member itself increments it, to announce that it
+//!   is alive and to override all earlier records.
+//! - Within an incarnation, the order is alive < suspected < dead < left.
 //!
-//! Keeping the greatest is commutative, associative and idempotent: views that have seen the same
-//! records are the same, however they came. The paper's rules are this order, but for one: there
-//! nothing undoes a death, and whoever was declared dead by mistake has to join under another
-//! name. Here a death of one incarnation is undone by the next, as in the implementations that
-//! came after (memberlist, Akka's and others'), so that a wrong verdict can be refuted.
+//! Taking the maximum is commutative, associative and idempotent, so views that have seen the same
+//! records are equal. The paper's rules give the same order with one exception: there a death is
+//! final, and a member that is wrongly declared dead must rejoin under a new name. Here the next
+//! incarnation overrides a death, as in later implementations (memberlist, Akka and others), so
+//! that a mistake can be refuted.
 //!
 //! ```
 //! use splitbrain_models::parts::membership::{Incarnation, Record, Status};
@@ -30,13 +30,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// How often a member has said anew that it is alive, from 1.
+/// A member's incarnation number, from 1. It increases each time the member reasserts that it is
+/// alive.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Incarnation(pub u32);
 
 impl Incarnation {
-    /// The one after it.
+    /// Returns the one after it.
     pub fn next(self) -> Incarnation {
         Incarnation(self.0 + 1)
     }
@@ -48,17 +49,17 @@ impl fmt::Display for Incarnation {
     }
 }
 
-/// What is known of a member in an incarnation. What comes later in this list goes first.
+/// A member's status within an incarnation. Later variants override earlier ones.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
-    /// It is a member and well.
+    /// The member is alive.
     Alive,
-    /// It did not answer somebody, and has not said yet that it is well.
+    /// The member failed a probe and has not refuted the suspicion yet.
     Suspect,
     /// It was suspected for too long. (The paper's *Confirm*, and *faulty*.)
     Dead,
-    /// It has said itself that it is no longer a member.
+    /// The member has left voluntarily.
     Left,
 }
 
@@ -82,12 +83,12 @@ impl Record {
         Record { status, ..self }
     }
 
-    /// Whether it is newer than the other.
+    /// Returns whether it is newer than the other.
     pub fn supersedes(self, other: Record) -> bool {
         self > other
     }
 
-    /// Keeps the newer one. Says whether that was the other.
+    /// Keeps the newer record. Returns whether that was `other`.
     pub fn merge(&mut self, other: Record) -> bool {
         let news = other.supersedes(*self);
         if news {
@@ -96,7 +97,7 @@ impl Record {
         news
     }
 
-    /// Whether it says that the member is gone: declared dead, or left.
+    /// Returns whether it says that the member is gone: declared dead, or left.
     pub fn is_gone(self) -> bool {
         matches!(self.status, Status::Dead | Status::Left)
     }

@@ -1,21 +1,21 @@
-//! What several protocols are made of: pure values with tables of tests, and no handlers.
+//! Building blocks that several protocols share. They are plain values without handlers.
 //!
-//! - [`ballot`]: the numbers under which proposers propose.
+//! - [`ballot`]: Paxos proposal numbers.
 //! - [`clocks`]: Lamport's, vector and hybrid clocks.
-//! - [`counted`]: an object that clients add one to, and what their answers are held to.
+//! - [`counted`]: a counter whose responses are checked for linearizability.
 //! - [`crdt`]: replicated data types that converge by merging.
 //! - [`detector`]: the perfect failure detector of fail-stop systems.
 //! - [`dots`]: names for single updates, and sets of them.
-//! - [`in_order`]: what arrives in any order, taken in one.
-//! - [`layout`]: who stands where in a chain of replicas.
+//! - [`in_order`]: a reorder buffer.
+//! - [`layout`]: the configuration of a chain of replicas.
 //! - [`machine`]: the replicated state machine, what clients ask of it, and their sessions.
-//! - [`membership`]: what is known of a member, and which of two such records is the newer.
+//! - [`membership`]: membership records and their order.
 //! - [`named`]: parameters that name nodes.
-//! - [`phi_accrual`]: how much a silence is to be suspected, as a number.
-//! - [`quorum`]: which nodes decide together.
-//! - [`segments`]: a list that is sent in parts, and shares what they have in common.
+//! - [`phi_accrual`]: the φ accrual failure detector.
+//! - [`quorum`]: quorum systems.
+//! - [`segments`]: a list whose copies and slices share storage.
 //! - [`table`]: a map with few keys.
-//! - [`version_vector`]: how much of every node's doing somebody has seen.
+//! - [`version_vector`]: version vectors.
 //! - [`view`]: who is the primary and who are its backups.
 
 pub mod ballot;

@@ -1,13 +1,14 @@
-//! Parameters that name nodes, a digit each.
+//! Parameters that name nodes, one digit each.
 
 use splitbrain::NodeId;
 use splitbrain::catalog::Ask;
 
-/// The nodes that a parameter names, a digit each: 121 is the first of `among`, the second, the
-/// first. 0 names none. `more` says what to do for there to be more of them: "set `nodes` higher".
+/// Returns the nodes that a parameter names, one digit each: 121 is the first of `among`, the
+/// second, then the first. 0 names none. `more` is the error's advice on how to get more nodes,
+/// such as "set `nodes` higher".
 ///
 /// # Errors
-/// A digit that names none of them.
+/// Fails if a digit is out of range.
 pub fn nodes_named(
     ask: &Ask<'_>,
     parameter: &str,
@@ -25,7 +26,7 @@ pub fn nodes_named(
     named.collect()
 }
 
-/// The decimal digits of a number, the first one first; 0 has none.
+/// Returns the decimal digits of a number, the first one first; 0 has none.
 fn digits(mut number: u64) -> Vec<u64> {
     let mut digits = Vec::new();
     while number > 0 {

@@ -1,16 +1,16 @@
-//! The φ accrual failure detector: how much a silence is to be suspected, as a number.
+//! The φ accrual failure detector, which outputs a suspicion level.
 //!
 //! N. Hayashibara, X. Défago, R. Yared, T. Katayama, *The φ Accrual Failure Detector* (SRDS 2004).
-//! A detector of the usual kind answers yes or no, and decides for everybody how long is too long.
-//! An *accrual* detector hands out a level of suspicion that rises while nothing is heard, and
-//! leaves it to each application where to draw the line. Here the level is
+//! A conventional detector answers yes or no, with one timeout for all applications. An *accrual*
+//! detector outputs a suspicion level that rises while no heartbeat arrives, and each application
+//! chooses its own threshold. Here the level is
 //!
 //! > φ(t) = −log₁₀ P(t),
 //!
 //! where P(t) is the probability that a heartbeat comes later than t after the last one, if it
-//! comes at all. P is taken from the intervals that were seen lately, as if they were normally
-//! distributed. Who suspects at φ ≥ 1 is wrong about once in ten heartbeats, at φ ≥ 2 once in a
-//! hundred, as far as heartbeats keep to the assumption.
+//! comes at all. P is estimated from recent intervals, assuming a normal distribution. As far as
+//! that assumption holds, a threshold of φ ≥ 1 is wrong about once in ten heartbeats, and φ ≥ 2
+//! once in a hundred.
 //!
 //! ```
 //! use splitbrain_models::parts::phi_accrual::{Phi, PhiAccrual, Settings};
@@ -41,15 +41,17 @@
 //!
 //! > P = 1 / (1 + e^z),  z = y (1.5976 + 0.070566 y²)
 //!
-//! is close to the normal distribution's tail (S. R. Bowling, M. T. Khasawneh, S. Kaewkuekool,
-//! B. R. Cho, *A logistic approximation to the cumulative normal distribution*, Journal of
-//! Industrial Engineering and Management 2(1), 2009; Akka uses it, too), and so φ = log₁₀(1 + e^z). Computed as written in floating point that ends early: 1 − F(t) is 0 once
-//! F(t) rounds to 1, and φ infinite. But log₁₀(1 + e^z) is z · log₁₀ e + log₁₀(1 + e^−z): a product, and
-//! something that lies between 0 and 0.302 and is read from a table. It never underflows, and it
-//! never falls as z rises.
+//! is close to the normal distribution's tail (S. R. Bowling, M. T. Khasawneh, S. Kaewkuekool, B.
+//! R. Cho, *A logistic approximation to the cumulative normal distribution*, Journal of Industrial
+//! Engineering and Management 2(1), 2009; Akka uses it, too), and so φ = log₁₀(1 + e^z). In
+//! floating point the direct formula soon fails: 1 − F(t) is 0 once F(t) rounds to 1, and φ
+//! infinite. But log₁₀(1 + e^z) is z · log₁₀ e + log₁₀(1 + e^−z): a product, and something that
+//! lies between 0 and 0.302 and is read from a table. It never underflows, and it never falls as z
+//! rises.
 //!
-//! How close? Up to φ = 1.8 within 0.002, up to φ = 2 within 0.005; at 2.87 it is 2.91, at 4.50 it is 4.74, at 9.0 it is 10.8:
-//! far out in the tail it suspects a little sooner than the normal distribution would.
+//! How close? Up to φ = 1.8 within 0.002, up to φ = 2 within 0.005; at 2.87 it is 2.91, at 4.50 it
+//! is 4.74, at 9.0 it is 10.8: far out in the tail it suspects a little sooner than the normal
+//! distribution would.
 //!
 //! # What is promised whatever the history
 //!
@@ -60,8 +62,7 @@
 //!   [`Settings::first_estimate`]: with no sample at all nothing is suspected.
 //! - **Accuracy, at once**: a silence shorter than [`Settings::grace`] is not. That rests on
 //!   [`Settings::least_deviation`]: of heartbeats that all came after the very same interval the
-//!   deviation is 0, and one that is late by nothing worth mentioning would be infinitely
-//!   surprising.
+//! deviation is 0, and the slightest delay would be infinitely surprising.
 //!
 //! Beyond that accuracy is a matter of probability.
 
@@ -81,8 +82,8 @@ pub struct Phi(pub u64);
 impl Phi {
     /// Nothing is suspected.
     pub const NONE: Phi = Phi(0);
-    /// What −log₁₀ 0 would be. No [`PhiAccrual`] gives it, since it has a least deviation; a
-    /// [`History`] does where that is 0.
+    /// The value of −log₁₀ 0. A [`PhiAccrual`] never returns it, because it has a minimum
+    /// deviation; a [`History`] does if that minimum is 0.
     pub const INFINITE: Phi = Phi(u64::MAX);
 
     /// A level that is a whole number.
@@ -101,41 +102,41 @@ impl fmt::Display for Phi {
     }
 }
 
-/// What a detector is set to. Times are in whatever unit its moments are.
+/// A detector's settings. Durations use the same unit as its timestamps.
 #[data(Copy, Saved)]
 pub struct Settings {
-    /// The level from which on a silence is suspected.
+    /// The level at or above which a node is suspected.
     pub threshold: Phi,
     /// How many intervals are remembered.
     pub window: usize,
-    /// How long an interval is thought to be before any was seen. With no sample at all nothing is
-    /// suspected: without an estimate nobody is before the second heartbeat, and who stops after the
-    /// first never is; nor is whoever is never heard twice within the longest sample.
+    /// The assumed interval before any is sampled. Without samples nothing is suspected, so with no
+    /// estimate a node is never suspected if it stops after its first heartbeat, or if all its
+    /// intervals exceed the longest sample.
     pub first_estimate: Option<u64>,
-    /// The deviation is taken to be at least this.
+    /// The minimum standard deviation.
     pub least_deviation: u64,
-    /// How much later than usual is not worth mentioning.
+    /// The extra delay that is tolerated.
     pub acceptable_pause: u64,
-    /// Intervals that are longer were outages, and are no samples (Cassandra's
-    /// `fd_max_interval_ms`). Without it every interval is one.
+    /// Longer intervals count as outages and are not sampled (Cassandra's `fd_max_interval_ms`).
+    /// With `None`, every interval is sampled.
     pub longest_sample: Option<u64>,
 }
 
 impl Settings {
-    /// The shortest silence that is suspected whatever was seen before, if there is any sample.
+    /// Returns the shortest silence that is suspected under every history with at least one sample.
     ///
     /// φ is least when mean and deviation are greatest; no sample is longer than the longest, so
     /// the mean is not either, and the deviation is at most half of it.
     ///
     /// # Panics
-    /// When samples may be of any length, so that there is none.
+    /// Panics if samples are unbounded, because there is no such silence then.
     pub fn detection(&self) -> u64 {
         let longest = self.longest_sample.expect("with samples of any length nothing is promised");
         let deviation = longest.div_ceil(2).max(self.least_deviation);
         self.first_suspected(longest, deviation)
     }
 
-    /// The shortest silence that may be suspected at all, whatever was seen before.
+    /// Returns the shortest silence that can be suspected under any history.
     ///
     /// Of a heartbeat that is late φ is greatest when mean and deviation are least; and one that is
     /// not late is at 0.302 at most, which no sensible threshold lies below.
@@ -146,7 +147,7 @@ impl Settings {
     fn first_suspected(&self, mean: u64, deviation: u64) -> u64 {
         let late = |silence: u64| (silence.saturating_sub(mean + self.acceptable_pause), deviation);
         let suspected = |silence: &u64| level(late(*silence)) >= self.threshold;
-        // The level rises with silence, so the place may be halved.
+        // The level is monotone in the silence, so use binary search.
         let (mut below, mut above) = (0, 1);
         while !suspected(&above) {
             (below, above) = (above, above * 2);
@@ -173,10 +174,10 @@ pub struct History {
 }
 
 impl History {
-    /// A heartbeat has arrived.
+    /// Records a heartbeat.
     ///
-    /// The first one brings two samples about the first estimate, a quarter of it to either side.
-    /// A moment before the last is a clock that went back, and says nothing of any interval.
+    /// The first heartbeat adds two samples, a quarter above and below the first estimate. A time
+    /// before the last heartbeat means that the clock went back, and adds no sample.
     pub fn heartbeat(&mut self, settings: &Settings, at: u64) {
         match (self.last, settings.first_estimate) {
             (Some(last), _) if at >= last => self.sample(settings, at - last),
@@ -189,7 +190,8 @@ impl History {
         self.last = Some(at);
     }
 
-    /// Takes an interval for a sample, unless it was an outage. Beyond the window the oldest goes.
+    /// Adds an interval as a sample, unless it was an outage. Drops the oldest if the window is
+    /// full.
     pub fn sample(&mut self, settings: &Settings, interval: u64) {
         if settings.takes(interval) {
             self.intervals.push(interval.min(MOST));
@@ -198,13 +200,13 @@ impl History {
         }
     }
 
-    /// How much its silence is to be suspected at that moment.
+    /// Returns the suspicion level at time `now`.
     pub fn phi(&self, settings: &Settings, now: u64) -> Phi {
         // A clock that went back makes no silence.
         self.last.map_or(Phi::NONE, |last| self.phi_after(settings, now.saturating_sub(last)))
     }
 
-    /// How much a silence of that length is to be suspected.
+    /// Returns the suspicion level after a silence of the given length.
     pub fn phi_after(&self, settings: &Settings, silence: u64) -> Phi {
         let count = self.intervals.len() as u128;
         if count == 0 {
@@ -219,12 +221,12 @@ impl History {
         phi_of(late, deviation.max(least) as i128)
     }
 
-    /// Whether all the intervals were alike to the last tick, so that there is no deviation.
+    /// Returns whether all intervals are equal, so that the deviation is 0.
     pub fn is_uniform(&self) -> bool {
         self.spread().1 == 0
     }
 
-    /// The sum of the samples, and their deviation times their count, in [`FINE`] parts.
+    /// Returns the sum of the samples, and their deviation times their count, in [`FINE`] parts.
     fn spread(&self) -> (u128, u128) {
         let count = self.intervals.len() as u128;
         let intervals = || self.intervals.iter().map(|&interval| u128::from(interval));
@@ -245,10 +247,10 @@ impl PhiAccrual {
     /// A detector that has heard nothing.
     ///
     /// # Panics
-    /// When it would remember no interval; when the least deviation is 0, so that heartbeats that
-    /// come to the tick make the smallest delay infinitely suspicious; when the window may stay
-    /// empty and a silence be suspected never, because there is no first estimate, or because an
-    /// estimate and a quarter of it is no sample.
+    /// Panics if the window size is 0; if the minimum deviation is 0, which would make the
+    /// slightest delay infinitely suspicious; or if the window could stay empty, so that nothing is
+    /// ever suspected, because there is no first estimate or because 1.25 times the estimate
+    /// exceeds the longest sample.
     pub fn new(settings: Settings) -> PhiAccrual {
         assert!(settings.window > 0, "a window of no intervals: make `window` at least 1");
         assert!(settings.least_deviation > 0, "no deviation: make `least_deviation` at least 1");
@@ -261,25 +263,25 @@ impl PhiAccrual {
         PhiAccrual { settings, history: History::default() }
     }
 
-    /// A heartbeat has arrived.
+    /// Records a heartbeat.
     pub fn heartbeat(&mut self, at: u64) {
         self.history.heartbeat(&self.settings, at);
     }
 
-    /// How much the silence is to be suspected at that moment.
+    /// Returns the suspicion level at time `now`.
     pub fn phi(&self, now: u64) -> Phi {
         self.history.phi(&self.settings, now)
     }
 
-    /// Whether the node is thought to be up at that moment.
+    /// Returns whether the node is thought to be up at that moment.
     pub fn is_available(&self, now: u64) -> bool {
         self.phi(now) < self.settings.threshold
     }
 }
 
-/// What a whole is counted in.
+/// The fixed-point scale.
 const ONE: u64 = 1_000_000;
 /// Parts of a unit of time in which deviations are computed.
 const FINE: u64 = 1_000;
-/// The longest time that is told from longer ones: with it all products fit 128 bits.
+/// The cap on durations, which keeps all products within 128 bits.
 const MOST: u64 = u32::MAX as u64;

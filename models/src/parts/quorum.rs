@@ -1,8 +1,8 @@
 //! Quorum systems: which nodes decide together.
 //!
-//! Lamport's synod asks that any two quorums meet. Howard, Malkhi and Spiegelman, *Flexible Paxos:
-//! Quorum Intersection Revisited* (2016), found that less will do: a quorum of one phase must meet
-//! every quorum of the *other* phase, and two quorums of the same phase need not meet.
+//! Lamport's Synod protocol requires any two quorums to intersect. Howard, Malkhi and Spiegelman,
+//! *Flexible Paxos: Quorum Intersection Revisited* (2016), showed that it is enough for every
+//! quorum of one phase to intersect every quorum of the *other* phase.
 //!
 //! The nodes of a system are the first ones of the cluster: n0, n1 and so on.
 
@@ -10,7 +10,7 @@ use std::fmt;
 
 use splitbrain::{NodeId, data};
 
-/// Which sets of nodes are quorums. Whatever contains a quorum is one.
+/// Defines which sets of nodes are quorums. Every superset of a quorum is a quorum.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum QuorumSystem {
@@ -35,7 +35,7 @@ pub enum QuorumSystem {
         /// How many columns it has.
         columns: u8,
     },
-    /// A whole column of such a grid. It meets every row.
+    /// A whole column of such a grid. It intersects every row.
     Columns {
         /// How many rows the grid has.
         rows: u8,
@@ -44,7 +44,7 @@ pub enum QuorumSystem {
     },
 }
 
-/// The most nodes whose quorums are enumerated: there may be two to the power of as many.
+/// The maximum number of nodes for enumerating quorums, which takes exponential time.
 const MOST_ENUMERATED: u8 = 16;
 
 impl QuorumSystem {
@@ -53,7 +53,7 @@ impl QuorumSystem {
         QuorumSystem::Count { of, least: of / 2 + 1 }
     }
 
-    /// How many nodes it is about.
+    /// Returns the number of nodes in the system.
     pub fn size(&self) -> u8 {
         match self {
             QuorumSystem::Count { of, .. } => *of,
@@ -66,8 +66,8 @@ impl QuorumSystem {
         }
     }
 
-    /// Whether these nodes contain a quorum. They may be in any order; who is named twice counts
-    /// once, and who is not of the system does not count.
+    /// Returns whether `nodes` contain a quorum. Order, duplicates and nodes outside the system are
+    /// ignored.
     pub fn is_quorum(&self, nodes: &[NodeId]) -> bool {
         let has = |node: u8| nodes.contains(&NodeId(node));
         match self {
@@ -94,7 +94,7 @@ impl QuorumSystem {
     /// of their nodes.
     ///
     /// # Panics
-    /// Beyond 16 nodes.
+    /// Panics if there are more than 16 nodes.
     pub fn minimal_quorums(&self) -> Vec<Vec<NodeId>> {
         let size = self.size();
         assert!(size <= MOST_ENUMERATED, "the quorums of {size} nodes are too many to list");
@@ -113,11 +113,11 @@ impl QuorumSystem {
         minimal
     }
 
-    /// A quorum of this system and one of the other that share no node, if there are such: the
-    /// smallest two, and the first of those. None means that any two quorums meet.
+    /// Returns the first smallest pair of disjoint quorums of this system and `other`, or `None` if
+    /// all their quorums intersect.
     ///
     /// # Panics
-    /// Beyond 16 nodes.
+    /// Panics if there are more than 16 nodes.
     pub fn disjoint_from(&self, other: &QuorumSystem) -> Option<(Vec<NodeId>, Vec<NodeId>)> {
         let theirs = other.minimal_quorums();
         let pairs = self.minimal_quorums().into_iter().flat_map(|mine| {
@@ -162,11 +162,11 @@ impl Phases {
         Phases::unchecked(QuorumSystem::majority(of), QuorumSystem::majority(of))
     }
 
-    /// Quorums of which each of one phase meets each of the other.
+    /// Creates the phases, checking that every phase 1 quorum intersects every phase 2 quorum.
     ///
     /// # Errors
-    /// Two quorums that do not meet, by name; a system that has no quorum at all; systems of
-    /// different nodes.
+    /// Fails if two quorums are disjoint (the message names them), if a system has no quorum, or if
+    /// the systems have different nodes.
     pub fn checked(prepare: QuorumSystem, accept: QuorumSystem) -> Result<Phases, String> {
         for system in [&prepare, &accept] {
             let size = system.size();
@@ -196,7 +196,7 @@ impl Phases {
         }
     }
 
-    /// These quorums, whether they meet or not: for those who want to see what becomes of it.
+    /// Creates the phases without checking intersection, to demonstrate what goes wrong.
     pub fn unchecked(prepare: QuorumSystem, accept: QuorumSystem) -> Phases {
         Phases { prepare, accept }
     }

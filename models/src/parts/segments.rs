@@ -1,8 +1,8 @@
-//! A list in segments, which its copies and what is sent of it share.
+//! A segmented list whose copies and slices share storage.
 //!
-//! A log is sent in parts that overlap: to each follower all that it lacks, again with every entry
-//! that is added. Copied anew each time, a log of a thousand entries costs a thousand times what its
-//! one new entry does.
+//! A leader sends overlapping parts of its log: with each new entry, every follower gets all
+//! entries that it lacks. Without sharing, each new entry of a thousand-entry log would cost a
+//! thousand copies.
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -14,16 +14,16 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// How long a segment is.
 const SEGMENT: usize = 32;
 
-/// A list of values, equal to others with the same values, however they are kept: where one was cut
-/// decides what is in which segment, so what is kept cannot be compared piece by piece.
+/// A list that compares by its values, because equal lists may be split into segments differently.
 #[derive(Clone)]
 pub struct Segments<T> {
-    /// Those that will not change, each [`SEGMENT`] long. Copies share the list too, so that copying takes
-    /// constant time. `None` spares short lists an allocation.
+    /// Those that will not change, each [`SEGMENT`] long. Copies share the list too, so that
+    /// copying takes constant time. `None` spares short lists an allocation.
     full: Option<Arc<Vec<Arc<[T]>>>>,
-    /// How many at the beginning of the first full one are not of this list; fewer than all.
+    /// The number of leading values of the first segment that are not in this list; less than a
+    /// segment.
     skipped: usize,
-    /// What is behind them, fewer than a segment.
+    /// What is after them, fewer than a segment.
     open: Vec<T>,
 }
 
@@ -51,17 +51,17 @@ impl<T> Segments<T> {
         }
     }
 
-    /// How many values it has.
+    /// Returns how many values it has.
     pub fn len(&self) -> usize {
         self.full().len() * SEGMENT - self.skipped + self.open.len()
     }
 
-    /// Whether it has none.
+    /// Returns whether it has none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The value at that place, from 0.
+    /// Returns the value at that place, from 0.
     pub fn get(&self, place: usize) -> Option<&T> {
         let place = place + self.skipped;
         match self.full().get(place / SEGMENT) {
@@ -70,12 +70,12 @@ impl<T> Segments<T> {
         }
     }
 
-    /// The last value.
+    /// Returns the last value.
     pub fn last(&self) -> Option<&T> {
         self.open.last().or_else(|| self.full().last()?.last())
     }
 
-    /// The values, in order.
+    /// Returns the values, in order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + Clone {
         self.range(0, self.len())
     }
@@ -97,7 +97,7 @@ impl<T> Segments<T> {
         in_full.chain(&self.open[from..to])
     }
 
-    /// How many values from that place on are, one by one, like those that others begin with.
+    /// Returns how many consecutive values from an index match the start of another list.
     pub fn agreeing(
         &self,
         place: usize,
@@ -116,7 +116,7 @@ impl<T> Segments<T> {
         }
     }
 
-    /// The values from that place on which lie together; none beyond the end.
+    /// Returns the values from that place on which lie together; none beyond the end.
     fn piece(&self, place: usize) -> &[T] {
         let place = place + self.skipped;
         match self.full().get(place / SEGMENT) {
@@ -136,7 +136,7 @@ impl<T> Segments<T> {
 }
 
 impl<T: Clone> Segments<T> {
-    /// The list without its first `many` values; all that is full is shared.
+    /// Returns the list without its first `many` values; all that is full is shared.
     pub fn behind(&self, many: usize) -> Segments<T> {
         let place = many.min(self.len()) + self.skipped;
         match self.full().get(place / SEGMENT..) {

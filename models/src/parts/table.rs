@@ -1,7 +1,7 @@
-//! A map with few keys, or that is read far more often than keys come.
+//! A map for few keys, or for far more lookups than insertions.
 //!
-//! What protocols keep by replica or by key is read at every message, and copied, and compared. In
-//! one piece of memory, in the order of the keys, that is a matter of a few cache lines.
+//! Per-replica and per-key state is read, copied and compared at every message. In one sorted
+//! vector, that touches only a few cache lines.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -24,32 +24,32 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub struct Table<K, V>(Vec<(K, V)>);
 
 impl<K, V> Table<K, V> {
-    /// Nothing in it.
+    /// Creates an empty table.
     pub const fn new() -> Table<K, V> {
         Table(Vec::new())
     }
 
-    /// How many keys it has.
+    /// Returns how many keys it has.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether it has no key.
+    /// Returns whether it has no key.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The keys with their values, in order.
+    /// Returns the keys with their values, in order.
     pub fn iter(&self) -> Iter<'_, K, V> {
         Iter(self.0.iter())
     }
 
-    /// The keys, in order.
+    /// Returns the keys, in order.
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = &K> + ExactSizeIterator {
         self.0.iter().map(|(key, _)| key)
     }
 
-    /// The values, in the order of their keys.
+    /// Returns the values, in the order of their keys.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> + ExactSizeIterator {
         self.0.iter().map(|(_, value)| value)
     }
@@ -69,17 +69,17 @@ impl<K: Ord, V> Table<K, V> {
         }
     }
 
-    /// What is under the key.
+    /// Returns the value of `key`.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.place(key).ok().map(|at| &self.0[at].1)
     }
 
-    /// The same, to be changed.
+    /// Returns the value of `key` mutably.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         self.place(key).ok().map(|at| &mut self.0[at].1)
     }
 
-    /// What is under the key, to be changed; put there first, if there is nothing.
+    /// Returns the value of `key` mutably, inserting one first if it is absent.
     pub fn get_or_insert_with(&mut self, key: K, value: impl FnOnce() -> V) -> &mut V {
         let at = self.place(&key).unwrap_or_else(|at| {
             self.0.insert(at, (key, value()));
@@ -117,7 +117,7 @@ impl<K: Debug, V: Debug> Debug for Table<K, V> {
     }
 }
 
-/// Of two values under one key the later stands.
+/// The last value of a repeated key wins.
 impl<K: Ord, V> FromIterator<(K, V)> for Table<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(all: I) -> Self {
         let mut table = Table::new();

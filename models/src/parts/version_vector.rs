@@ -1,4 +1,4 @@
-//! Version vectors: how much of every node's doing somebody has seen.
+//! Version vectors: the number of events seen from each node.
 
 use std::fmt;
 
@@ -8,9 +8,9 @@ use splitbrain::{NodeId, data};
 /// How many events, updates or writes of each node have been seen; of a node without an entry, none
 /// (Parker et al., *Detection of Mutual Inconsistency in Distributed Systems*, 1983).
 ///
-/// Vectors are partly ordered: one is [before](Causality::Before) another if no entry of it is
-/// larger and some entry is smaller. Two of which neither is before the other are concurrent:
-/// whoever made them did not know of each other.
+/// Vectors are partially ordered: one is [before](Causality::Before) another if no entry of it is
+/// larger and some entry is smaller. Two distinct vectors are concurrent if neither is before the
+/// other.
 ///
 /// ```
 /// use splitbrain::NodeId;
@@ -53,34 +53,34 @@ pub enum Causality {
 }
 
 impl VersionVector {
-    /// Nothing was seen yet.
+    /// Creates an empty vector.
     pub const fn new() -> VersionVector {
         VersionVector { seen: Vec::new() }
     }
 
-    /// How much of that node was seen.
+    /// Returns the entry of `node`.
     pub fn get(&self, node: NodeId) -> u32 {
         self.place(node).map_or(0, |at| self.seen[at].1)
     }
 
-    /// The nodes of which something was seen, and how much, in order.
+    /// Returns the nonzero entries, sorted by node.
     pub fn iter(&self) -> impl Iterator<Item = (NodeId, u32)> + '_ {
         self.seen.iter().copied()
     }
 
-    /// Whether nothing was seen.
+    /// Returns whether nothing was seen.
     pub fn is_empty(&self) -> bool {
         self.seen.is_empty()
     }
 
-    /// One more of that node; how much that makes.
+    /// Increments the entry of `node` and returns its new value.
     pub fn increment(&mut self, node: NodeId) -> u32 {
         let more = self.get(node) + 1;
         self.raise(node, more);
         more
     }
 
-    /// So much of that node was seen, if it is more than before.
+    /// Raises the entry of `node` to at least `seen`.
     pub fn raise(&mut self, node: NodeId, seen: u32) {
         match self.place(node) {
             Ok(at) => self.seen[at].1 = self.seen[at].1.max(seen),
@@ -89,14 +89,14 @@ impl VersionVector {
         }
     }
 
-    /// Whoever saw both has seen the larger of each entry.
+    /// Merges `other` by taking the maximum of each entry.
     pub fn merge(&mut self, other: &VersionVector) {
         for &(node, seen) in &other.seen {
             self.raise(node, seen);
         }
     }
 
-    /// Whether everything that the other has seen was seen here, too.
+    /// Returns whether everything that the other has seen was seen here, too.
     pub fn includes(&self, other: &VersionVector) -> bool {
         other.seen.iter().all(|&(node, seen)| self.get(node) >= seen)
     }
@@ -111,12 +111,12 @@ impl VersionVector {
         }
     }
 
-    /// Whether this one happened before the other.
+    /// Returns whether this one happened before the other.
     pub fn happened_before(&self, other: &VersionVector) -> bool {
         self.compare(other) == Causality::Before
     }
 
-    /// Whether neither happened before the other, and they differ.
+    /// Returns whether neither happened before the other, and they differ.
     pub fn concurrent(&self, other: &VersionVector) -> bool {
         self.compare(other) == Causality::Concurrent
     }
@@ -147,7 +147,7 @@ impl fmt::Display for VersionVector {
     }
 }
 
-/// As it is written, because vectors are everywhere in states and messages.
+/// Same as `Display`, for brevity: vectors are everywhere in states and messages.
 impl fmt::Debug for VersionVector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

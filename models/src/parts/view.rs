@@ -16,23 +16,23 @@ use splitbrain::{NodeId, data};
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct View {
-    /// Its number. Of two views the one with the higher holds.
+    /// The view number. A higher view supersedes a lower one.
     pub number: u32,
     /// The server that clients ask.
     pub primary: NodeId,
-    /// Those that keep what it does, in the order in which they would take its place.
+    /// The backups, in order of succession.
     pub backups: Vec<NodeId>,
 }
 
 impl View {
-    /// Whether that server is in it.
+    /// Returns whether that server is in it.
     pub fn contains(&self, server: NodeId) -> bool {
         self.primary == server || self.backups.contains(&server)
     }
 
-    /// The next view, given who is alive: the primary stays, or the first of the `heirs` that is
-    /// alive takes its place; whoever else is alive is a backup, those that were first. None if
-    /// nothing changes, or if there is nobody to take the primary's place.
+    /// Returns the next view, given the live servers. The primary stays, or the first live server
+    /// of `heirs` replaces it; all other live servers are backups, existing ones first. Returns
+    /// `None` if nothing changes or no server can replace the primary.
     pub fn next(&self, alive: &[NodeId], heirs: &[NodeId]) -> Option<View> {
         let lives = |server: &&NodeId| alive.contains(server);
         let mut line = [&self.primary].into_iter().chain(heirs).filter(lives);

@@ -1,10 +1,10 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake. [`Paxos`](super::Paxos) branches on it at the one place where it parts
-/// from the protocol, and marks the line when that makes a difference.
+/// A known bug to inject. [`Paxos`](super::Paxos) branches on it at the one point where it departs
+/// from the protocol, and marks the step if that changes the behavior.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// An acceptor accepts proposals below its promise.
@@ -19,13 +19,13 @@ pub enum Bug {
     AnyAccepted,
     /// An acceptor promises, and does not say what it has accepted.
     PromiseHidesAccepted,
-    /// All proposers number their ballots alike.
+    /// All proposers use the same ballot numbers.
     BallotCollision,
     /// One acceptor less than a quorum is enough, in both phases.
     QuorumTooSmall,
     /// An acceptor accepts a lower proposal after a higher one, and forgets the higher.
     NoBumpOnAccept,
-    /// A promise beyond the quorum makes the proposer choose its value anew.
+    /// A promise beyond the quorum makes the proposer choose its value again.
     Rephase2,
     /// A proposer that tries again has forgotten what it was asked to propose.
     ValueForgotten,
@@ -35,19 +35,19 @@ pub enum Bug {
     SameBallotAgain,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::AcceptBelowPromise.name(),
         about: "An acceptor accepts a proposal though it has promised a higher ballot.",
-        source: "Lamport 2001, §2.2, P1a, by leaving it out",
+        source: "Lamport 2001, §2.2, P1a, by omitting it",
         invariant: "agreement",
         explored: ("race", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::PromiseNotStored.name(),
-        about: "An acceptor answers that it promises, and does not remember it.",
+        about: "An acceptor sends a promise but does not record it.",
         source: "Lamport 2001, §2.5: an acceptor records its response before it sends it",
         invariant: "agreement",
         explored: ("race", &[]),
@@ -65,7 +65,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::IgnoreAccepted.name(),
         about: "A proposer proposes its own value, whatever the promises report.",
-        source: "Lamport 2001, §2.2, P2c, by leaving it out",
+        source: "Lamport 2001, §2.2, P2c, by omitting it",
         invariant: "agreement",
         explored: ("race", &[]),
         simulated: ("storm", &[]),
@@ -89,11 +89,12 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     // With majorities, and promises that are given once a ballot and addressed, at most one of two
     // proposers with the same ballot completes phase 1. So this needs quorums of phase 1 that do
-    // not meet each other; they meet those of phase 2, and the protocol as it is holds with them.
+    // not intersect each other; they meet those of phase 2, and the protocol as it is holds with
+    // them.
     BugInfo {
         name: Bug::BallotCollision.name(),
-        about: "All proposers number their ballots alike, and two issue different proposals under \
-                one number. It takes quorums of phase 1 that do not meet.",
+        about: "All proposers use the same ballot numbers, and two issue different proposals under \
+                one number. This needs disjoint phase 1 quorums.",
         source: "Lamport 2001, §2.5: different proposers choose from disjoint sets of numbers",
         invariant: "one-value-per-ballot",
         explored: ("race", &[("acceptors", 2), ("prepare", 1), ("accept", 2)]),
@@ -109,10 +110,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoBumpOnAccept.name(),
-        about: "An acceptor accepts a lower proposal after a higher one, and forgets the higher, which \
-                may have been chosen. Two rules are broken, and either would be enough: to accept is \
-                to promise; or to remember the highest proposal accepted, not the last. It takes three \
-                ballots to matter.",
+        about: "An acceptor accepts a lower proposal after a higher one, and forgets the higher, \
+                which may have been chosen. Either of two rules would prevent it: treat accepting \
+                as promising, or remember the highest accepted proposal instead of the last. It \
+                takes three ballots to matter.",
         source: "Brooker, The Bug in Paxos Made Simple (brooker.co.za, 2021-11-16); Lamport 2001, \
                  §2.2, has an acceptor remember the highest proposal it has accepted",
         invariant: "agreement",
@@ -121,7 +122,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::Rephase2.name(),
-        about: "Each promise beyond the quorum starts phase 2 again, with a value chosen anew.",
+        about: "Each promise beyond the quorum restarts phase 2 and selects the value again.",
         source: "seen in happy-simulator 0.2.5",
         invariant: "agreement",
         explored: ("race", &[]),
@@ -138,8 +139,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::BallotForgotten.name(),
-        about: "A proposer that restarts has forgotten its last ballot and begins it a second \
-                time, where old promises count for another value.",
+        about: "A restarted proposer forgets its last ballot and reuses it, so old promises count \
+                toward a different value.",
         source: "Lamport 2001, §2.5: a proposer remembers the highest number it has used",
         invariant: "one-value-per-ballot",
         explored: ("reborn", &[]),
@@ -147,10 +148,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SameBallotAgain.name(),
-        about: "A proposer that hears too little asks again in the same ballot. Who has promised it says \
-                nothing a second time.",
-        source: "Lamport 2001, §2.2, and the notes of MIT 6.824 (2015): each try takes a higher number, \
-                 by leaving it out",
+        about: "A proposer without a quorum retries with the same ballot, and acceptors that \
+                already promised it do not respond again.",
+        source: "Lamport 2001, §2.2, and the notes of MIT 6.824 (2015): each try takes a higher \
+                 number, by omitting it",
         invariant: "learned-in-the-end",
         explored: ("race", &[]),
         simulated: ("storm", &[]),

@@ -1,5 +1,4 @@
-//! What must hold of Paxos (the three requirements of §2.1, and what they rest on), and what must
-//! be reachable.
+//! The invariants and goals of Paxos (the three requirements of §2.1, and what they rest on).
 
 use splitbrain::invariants::{Agreement, Validity};
 use splitbrain::{Broken, Calm, Goal, Invariant, NodeId, Observed, broken, data};
@@ -61,7 +60,7 @@ impl Votes {
         }
     }
 
-    /// The values chosen so far. Anything but none or one is an error, but not here.
+    /// Returns the values chosen so far. Anything but none or one is an error, but not here.
     pub fn chosen(&self) -> &[Value] {
         &self.chosen
     }
@@ -72,7 +71,7 @@ impl Votes {
 fn validity() -> Invariant<Paxos> {
     Invariant::history(
         "validity",
-        "Only what a client has asked to propose is accepted, and so may be chosen.",
+        "Only a value that a client submitted is accepted, and so only such a value can be chosen.",
         Validity::<Value>::new(),
         |asked, observed| match observed {
             Observed::Input { input: Propose(value), .. } => {
@@ -140,7 +139,7 @@ fn learned_is_chosen(votes: Votes) -> Invariant<Paxos> {
 fn learners_agree() -> Invariant<Paxos> {
     Invariant::history(
         "learners-agree",
-        "All that is ever learned is one value.",
+        "All learners learn the same value.",
         Agreement::<(), Value>::new(),
         |learned, observed| match observed {
             Observed::Event { node, event: Event::Learned(value), .. } => {
@@ -168,12 +167,12 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
     )
 }
 
-/// Nobody tries for ever.
+/// Nobody tries forever.
 pub(super) fn learned_in_the_end() -> Invariant<Paxos> {
     Invariant::recovers_despite_loss(
         "learned-in-the-end",
-        "Without further faults each proposer that was asked comes to learn what is chosen, unless it has \
-         crashed since.",
+        "Without further faults each proposer that was asked eventually learns what is chosen, \
+         unless it has crashed since.",
         Calm::default(),
         |_, nodes| {
             for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
@@ -222,11 +221,11 @@ pub(super) fn nack_heeded() -> Goal<Paxos> {
     )
 }
 
-/// An acceptor comes back with what it has accepted.
+/// An acceptor restarts with what it has accepted.
 pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "vote-survives-restart",
-        "An acceptor that has accepted a value restarts, and knows.",
+        "An acceptor restarts and remembers the value that it accepted.",
         |_, observed| {
             matches!(
                 observed,
@@ -237,11 +236,11 @@ pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     )
 }
 
-/// A proposer comes back with the number that it must not use again.
+/// A proposer restarts with the number that it must not use again.
 pub(super) fn ballot_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "ballot-survives-restart",
-        "A proposer that has begun a ballot restarts, and knows.",
+        "A proposer restarts and remembers its ballot.",
         |_, observed| {
             matches!(
                 observed,

@@ -1,15 +1,15 @@
-//! Paxos: one value is chosen, whatever is lost, late or repeated, and whoever crashes.
+//! Paxos: a single value is chosen, despite crashes and lost, delayed or duplicated messages.
 //!
 //! Lamport, *Paxos Made Simple* (2001), whose section numbers these are, and *The Part-Time
 //! Parliament* (1998), which calls numbers ballots. The first nodes are **acceptors**, the others
 //! **proposers**; each proposer is also the learner of its own ballots (a distinguished learner,
 //! §2.3).
 //!
-//! A value is **chosen** when a quorum of acceptors has accepted it in one ballot (§2.2). An acceptor
-//! must be able to accept more than one proposal: if each kept to its first, three acceptors might hold
-//! three different values, and nothing would ever be chosen. So proposals are numbered, by **ballots**
-//! that no two proposers share, and the rest of the protocol sees to it that all proposals above one
-//! that was chosen have its value.
+//! A value is **chosen** when a quorum of acceptors has accepted it in one ballot (§2.2). An
+//! acceptor must be able to accept more than one proposal: if each accepted only its first, three
+//! acceptors might hold three different values, and nothing would ever be chosen. So proposals are
+//! numbered, by **ballots** that no two proposers share, and the rest of the protocol ensures that
+//! all proposals above one that was chosen have its value.
 //!
 //! **Phase 1.** A proposer takes a ballot above all it has used, and asks the acceptors to
 //! *prepare*. An acceptor that has seen no higher one *promises*: it will take part in no ballot
@@ -23,26 +23,26 @@
 //! (§2.2). Either will do. An acceptor that does neither forgets what may have been chosen.
 //!
 //! Why this is safe: if v was chosen in ballot b, and a proposer completes phase 1 of a later one,
-//! then some acceptor belongs to both quorums. It accepted v in b before it promised, for after it
-//! would not have; so it reports v, or something from a ballot between the two, where by induction
-//! v was proposed, too. A quorum of phase 1 must meet each of phase 2, and that is all
-//! (Howard, Malkhi and Spiegelman, *Flexible Paxos*, 2016): see [`Phases`].
+//! then some acceptor belongs to both quorums. It accepted v in b before it promised, because
+//! afterwards it would have refused; so it reports v, or something from a ballot between the two,
+//! where by induction v was proposed, too. It is enough that every phase 1 quorum intersects every
+//! phase 2 quorum (Howard, Malkhi and Spiegelman, *Flexible Paxos*, 2016): see [`Phases`].
 //!
-//! **Progress** is not guaranteed: two proposers may outbid each other for ever (§2.4). An acceptor
-//! may tell whom it refuses, which changes nothing for safety (§2.2): the proposer that is refused
-//! gives its ballot up, and after a while of random length tries one above that which it lost to.
-//! A proposer that hears nothing does the same above its own. Once it is calm, and nobody tries while
-//! another does, each comes to learn what is chosen.
+//! **Progress** is not guaranteed: two proposers may preempt each other forever (§2.4). An acceptor
+//! may send a nack when it refuses, which does not affect safety (§2.2). The proposer then abandons
+//! its ballot and, after a random delay, tries one higher than the ballot that it lost to. A
+//! proposer that times out does the same above its own ballot. After faults stop, if proposers take
+//! turns, each eventually learns the chosen value.
 //!
-//! A client that asks a proposer may ask again later, here or elsewhere: a new ballot finds out
-//! what was chosen (§2.3, at its end). So there is nothing to be told to others.
+//! A client may ask again later, at any proposer: a new ballot finds out what was chosen (end of
+//! §2.3). So the result need not be broadcast.
 //!
 //! Not modelled:
 //! - More than one value (§3): see `multi_paxos`.
 //! - A distinguished proposer (§2.4): any proposer may begin at any time.
-//! - Learners that are told by others: a learner that wants to know has a ballot run.
-//! - Sending a message again within a ballot: who hears too little begins a new ballot.
-//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
+//! - Notifying other learners: a learner finds out by having a ballot run.
+//! - Retransmission within a ballot: a proposer without a quorum starts a new ballot.
+//! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
 mod bugs;
 mod invariants;
@@ -59,23 +59,23 @@ pub use invariants::Votes;
 pub use scenarios::PaxosModel;
 pub use state::{Acceptor, Event, Message, Phase, Propose, Proposer, State, Timer, Value, Vote};
 
-/// How long a proposer waits for its first ballot, at least; so many times as long for its n-th.
+/// The minimum timeout of a proposer's first ballot; its n-th gets n times as long.
 const WAIT_LEAST: Span = Span::millis(50);
-/// How long it waits for its first ballot at most. The two are apart so that proposers which
-/// outbid each other fall out of step (§2.4).
+/// The maximum timeout of the first ballot. Randomizing makes duelling proposers fall out of step
+/// (§2.4).
 const WAIT_MOST: Span = Span::millis(150);
-/// The ballot from which on it waits no longer than before: as long as a slow network needs.
+/// The round at which the timeout stops growing, having become long enough for a slow network.
 const LONGEST_WAIT: u32 = 10;
 
-/// The code of proposers and acceptors.
+/// The protocol of proposers and acceptors.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Paxos {
     /// Who must promise, and who must accept. Its nodes are the acceptors; all others propose.
     pub phases: Phases,
-    /// Whether an acceptor tells whom it refuses. Safety does not depend on it.
+    /// Whether an acceptor sends a nack when it refuses. Safety does not depend on it.
     pub nacks: bool,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -168,8 +168,8 @@ impl Protocol for Paxos {
         self.begin(proposer, proposer.ballot, out);
     }
 
-    /// Questions that an acceptor has answered or is past, if it says nothing to whom it refuses;
-    /// answers to what a proposer no longer asks, or has counted.
+    /// Ignores requests that an acceptor has answered or moved past, unless it sends nacks, and
+    /// responses that a proposer no longer needs or has counted.
     fn ignores(&self, _: NodeId, state: &State, from: NodeId, message: &Message) -> bool {
         match state {
             State::Acceptor(_) if self.nacks || self.acceptors_go_back() => false,
@@ -264,8 +264,8 @@ impl Paxos {
     }
 
     /// Phase 2b: accepts the proposal, unless it has promised a higher ballot. To accept is to take
-    /// part in this ballot, and so to take part in none below it any more. Without that it would have
-    /// to compare, and keep the higher of two proposals.
+    /// part in this ballot, and so to take part in none below it any more. Without that it would
+    /// have to compare, and keep the higher of two proposals.
     fn accept(
         &self,
         acceptor: &mut Acceptor,
@@ -306,8 +306,8 @@ impl Paxos {
         }
     }
 
-    /// Whether an acceptor that is past a question may come back to it: only by mistake. Then no
-    /// mail of an acceptor is ever dead.
+    /// Returns whether a bug lets an acceptor go back to an earlier request. If so, no message to
+    /// an acceptor is ever obsolete.
     fn acceptors_go_back(&self) -> bool {
         matches!(
             self.bug,
@@ -350,7 +350,7 @@ impl Paxos {
         self.ask_acceptors(Message::Prepare { ballot }, out);
     }
 
-    /// Notes a promise and what it reports. With a quorum of them it may propose.
+    /// Records a promise and what it reports. With a quorum of them it may propose.
     fn count_promise(
         &self,
         proposer: &mut Proposer,
@@ -410,7 +410,7 @@ impl Paxos {
         self.ask_acceptors(Message::Accept { ballot, value }, out);
     }
 
-    /// Notes that its proposal was accepted. With a quorum of those its value is chosen.
+    /// Records that its proposal was accepted. With a quorum of those its value is chosen.
     fn count_acceptance(&self, proposer: &mut Proposer, from: NodeId, out: &mut Outbox<Self>) {
         match &mut proposer.phase {
             Phase::Proposing { value, accepted } => {
@@ -431,7 +431,7 @@ impl Paxos {
         }
     }
 
-    /// Whether these acceptors are enough for a phase.
+    /// Returns whether these acceptors are enough for a phase.
     fn is_quorum(&self, system: &QuorumSystem, nodes: &[NodeId], out: &mut Outbox<Self>) -> bool {
         let is_quorum = system.is_quorum(nodes);
         if self.bug == Some(Bug::QuorumTooSmall) && !is_quorum {
@@ -445,7 +445,7 @@ impl Paxos {
         is_quorum
     }
 
-    /// Whether a proposer that is done with an answer may come back to it: only by mistake.
+    /// Returns whether a bug lets a proposer use a response that it was done with.
     fn proposers_go_back(&self) -> bool {
         matches!(self.bug, Some(Bug::BallotForgotten | Bug::Rephase2 | Bug::SameBallotAgain))
     }

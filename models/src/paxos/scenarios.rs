@@ -48,7 +48,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Paxos>, String> {
         .timer("retries", |timer| *timer == Timer::Retry, retries(ask)?)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
         .storm(storm(proposers));
-    // Acceptors are alike, and so are proposers: which one crashes makes no difference.
+    // Acceptors are symmetric, and so are proposers, so it does not matter which one crashes.
     scenario = match ask.scenario {
         "storm" | "five-crash" => scenario,
         "reborn" => scenario.may_crash([NodeId(acceptors)]),
@@ -100,20 +100,20 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "nacks",
-        about: "1: acceptors tell whom they refuse; 0: they say nothing.",
+        about: "1: acceptors send a nack when they refuse; 0: they stay silent.",
         default: 0,
         range: 0..=1,
     },
     Parameter {
         name: "retries",
-        about: "Ballots begun anew, by any proposer; `turns` replaces it.",
+        about: "Retries with a new ballot, by any proposer; `turns` overrides it.",
         default: 0,
         range: 0..=9,
     },
     Parameter {
         name: "turns",
-        about: "Whose ballots are begun anew, a digit each: 12 is the first proposer, then the \
-                second. 0 is any.",
+        about: "The proposers that retry, in order, one digit each: 12 is the first proposer, then \
+                the second. 0 is any.",
         default: 0,
         range: 0..=999_999,
     },
@@ -126,8 +126,8 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "set-links",
-        about: "1: what was sent stays on its way, so any loss and any number of copies; 0: each \
-                message arrives at most once.",
+        about: "1: sent messages stay in the network, which models any loss and any duplication; \
+                0: each message arrives at most once.",
         default: 1,
         range: 0..=1,
     },
@@ -155,7 +155,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "restart",
-        about: "An acceptor crashes and comes back with what it has promised and accepted.",
+        about: "An acceptor crashes and restarts with what it has promised and accepted.",
         engine: Engine::Explore,
         settings: &[("crashes", 1)],
     },
@@ -167,7 +167,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "reborn",
-        about: "A proposer crashes, comes back, and is asked for something else.",
+        about: "A proposer crashes, restarts, and is asked for something else.",
         engine: Engine::Explore,
         settings: &[("proposers", 1), ("asks", 2), ("crashes", 1)],
     },
@@ -191,7 +191,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "refused",
-        about: "Three ballots, and acceptors that tell whom they refuse.",
+        about: "Three ballots, and acceptors that send nacks.",
         engine: Engine::ExploreDeep,
         settings: &[("nacks", 1), ("retries", 1)],
     },
@@ -209,7 +209,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "five-crash",
-        about: "Five acceptors and two proposers. Any of them crashes and comes back.",
+        about: "Five acceptors and two proposers. Any of them crashes and restarts.",
         engine: Engine::ExploreDeep,
         settings: &[("acceptors", 5), ("crashes", 1)],
     },
@@ -221,7 +221,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// The quorums asked for.
+/// Returns the quorums asked for.
 fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
     let of = ask.get("acceptors") as u8;
     let counted = |parameter| match ask.get(parameter) {
@@ -233,7 +233,8 @@ fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
     })
 }
 
-/// How ballots are begun anew: in turns if the scenario names them, or so many times anywhere.
+/// Returns how retry timers fire: in the order of `turns` if set, otherwise a bounded number of
+/// times at any proposer.
 fn retries(ask: &Ask<'_>) -> Result<Firing, String> {
     let (acceptors, proposers) = (ask.get("acceptors") as u8, ask.get("proposers") as u8);
     let among = acceptors..acceptors + proposers;
@@ -244,7 +245,7 @@ fn retries(ask: &Ask<'_>) -> Result<Firing, String> {
     })
 }
 
-/// The steps by which the first two proposers come to propose what they were asked.
+/// Returns the steps by which the first two proposers come to propose what they were asked.
 fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
     if acceptors != 3 || proposers < 2 {
         return Err(format!(
@@ -269,7 +270,7 @@ fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
     Ok([proposes(0, p1, [a1, a2]), proposes(1, p2, [a2, a3])].concat())
 }
 
-/// The nodes' names: acceptors, then proposers.
+/// Returns the nodes' names: acceptors, then proposers.
 fn names(acceptors: u8, proposers: u8) -> Vec<&'static str> {
     let acceptors = ["a1", "a2", "a3", "a4", "a5", "a6", "a7"].into_iter().take(acceptors.into());
     acceptors.chain(["p1", "p2", "p3", "p4"].into_iter().take(proposers.into())).collect()
@@ -292,9 +293,9 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Paxos>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// Clients that ask again and again, each for another value every time, and each at a proposer of
-/// its own: every ballot after the choice must find it. What can go wrong goes wrong around the
-/// choice, so runs are short and there can be many.
+/// Simulation settings: each client keeps submitting new values at its own proposer, and every
+/// ballot after the choice must find the chosen value. Bugs show around the choice, so runs are
+/// short and many.
 fn storm(proposers: u8) -> Storm<Paxos> {
     Storm::default()
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })

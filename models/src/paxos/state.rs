@@ -1,4 +1,4 @@
-//! What proposers and acceptors remember, say to each other and tell the outside.
+//! The events emitted by proposers and acceptors remember, say to each other and.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ use crate::parts::ballot::Ballot;
 pub struct Value(pub u8);
 
 impl Value {
-    /// What a proposer has that nobody asked for anything. It is no proposal.
+    /// The placeholder of a proposer without a request. It is never proposed.
     pub const NOTHING: Value = Value(0);
 }
 
@@ -27,7 +27,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// As it is written, because values are everywhere in states and messages.
+/// Same as `Display`, for brevity: values are everywhere in states and messages.
 impl fmt::Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -45,7 +45,7 @@ pub struct Vote {
     pub value: Value,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data]
 pub enum State {
     /// It votes.
@@ -59,22 +59,23 @@ pub enum State {
 pub struct Acceptor {
     /// The highest ballot it was asked about: it takes part in none below.
     pub promised: Ballot,
-    /// The highest proposal that it has accepted: the last one, for it accepts none below its promise.
+    /// The highest proposal that it has accepted: the last one, for it accepts none below its
+    /// promise.
     pub accepted: Option<Vote>,
 }
 
-/// What a proposer remembers. Only its ballot is in stable storage (§2.5).
+/// The state of a proposer. Only its ballot is in stable storage (§2.5).
 #[data(Default)]
 pub struct Proposer {
     /// The highest ballot it has begun.
     pub ballot: Ballot,
     /// The value it was asked to propose, until it learns what was chosen.
     pub own: Value,
-    /// How far its ballot is.
+    /// The progress of its ballot.
     pub phase: Phase,
 }
 
-/// How far a ballot is.
+/// The progress of a ballot.
 #[data(Default)]
 pub enum Phase {
     /// Nobody asks for anything.
@@ -153,7 +154,7 @@ pub enum Timer {
 #[serde(transparent)]
 pub struct Propose(pub Value);
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
     /// A proposer issues a proposal (§2.2).

@@ -1,33 +1,33 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in the detector.
+/// A known bug in the detector.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// The deviation may be 0.
     ZeroDeviation,
-    /// Nothing is thought of intervals before one was seen.
+    /// There is no interval estimate before the first sample.
     FirstHeartbeatIgnored,
     /// The tail's probability has six digits.
     Underflow,
-    /// Readings of a clock that was set back are subtracted without a look.
+    /// Clock readings are subtracted without checking whether the clock was set back.
     ClockBack,
     /// An outage is an interval like any other.
     OutageInWindow,
-    /// Each look takes the silence so far for an interval.
+    /// Each query records the silence so far as an interval.
     SilenceSampled,
     /// Who is suspected once stays so.
     NeverTrustsAgain,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ZeroDeviation.name(),
-        about: "Heartbeats that came to the tick have a deviation of 0, and the next is infinitely \
-                suspicious as soon as it is late at all.",
+        about: "Perfectly regular heartbeats have a deviation of 0, so the slightest delay gives \
+                infinite suspicion.",
         source: "akka/akka-core#550, which adds min-std-deviation",
         invariant: "accurate-at-once",
         explored: ("small", &[]),
@@ -35,8 +35,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::FirstHeartbeatIgnored.name(),
-        about: "With no interval seen nothing can be said, so a node that stops after its first \
-                heartbeat is trusted for ever.",
+        about: "Without an interval sample there is no suspicion, so a node that crashes after its \
+                first heartbeat is trusted forever.",
         source: "akka/akka-core#526, which guesses from the first heartbeat",
         invariant: "complete-in-time",
         explored: ("small", &[]),
@@ -44,7 +44,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::Underflow.name(),
-        about: "1 − F is computed with six digits, and a long silence has the logarithm of 0.",
+        about: "1 − F is computed to six digits, so a long silence leads to the logarithm of 0.",
         source: "akka/akka-core#1835, on lost precision",
         invariant: "finite",
         explored: ("small", &[("ticks", 11)]),
@@ -52,8 +52,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ClockBack.name(),
-        about: "After the wall clock is set back, the time since the last heartbeat is less than \
-                nothing, and as a number without a sign it is very long.",
+        about: "After the wall clock is set back, the time since the last heartbeat is negative \
+                and wraps to a huge unsigned value.",
         source: "a derivation",
         invariant: "accurate-at-once",
         explored: ("set-back", &[]),
@@ -61,8 +61,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::OutageInWindow.name(),
-        about: "The interval across an outage is a sample like any other: while it is in the \
-                window, the next outage goes unnoticed.",
+        about: "The interval across an outage is recorded as a sample, and hides the next outage \
+                while it is in the window.",
         source: "Cassandra's ArrivalWindow ignores intervals beyond fd_max_interval_ms; Akka's \
                  heartbeat takes none while the node is suspected",
         invariant: "complete-in-time",
@@ -71,8 +71,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SilenceSampled.name(),
-        about: "Each look takes the silence so far for an interval: the longer a node is silent, \
-                the more usual that becomes.",
+        about: "Each query records the silence so far as an interval, so the longer a node is \
+                silent, the more normal that seems.",
         source: "a derivation",
         invariant: "rises-in-silence",
         explored: ("small", &[]),

@@ -1,4 +1,4 @@
-//! What must hold of the detector, and what must be reachable.
+//! The invariants and goals of the detector.
 
 use splitbrain::invariants::Monotonic;
 use splitbrain::{Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken, data};
@@ -11,7 +11,7 @@ use crate::parts::phi_accrual::{Phi, Settings};
 pub(super) fn finite() -> Invariant<Detection> {
     Invariant::history(
         "finite",
-        "A level of suspicion is a number, however long the silence.",
+        "The suspicion level is finite, however long the silence.",
         (),
         |(), observed| match observed {
             Observed::Event { event: Event::Looked { of, phi: Phi::INFINITE, .. }, .. } => {
@@ -22,11 +22,11 @@ pub(super) fn finite() -> Invariant<Detection> {
     )
 }
 
-/// Nobody is trusted for saying nothing.
+/// Suspicion never decreases during silence.
 pub(super) fn rises_in_silence() -> Invariant<Detection> {
     Invariant::history(
         "rises-in-silence",
-        "While nothing is heard of a node, its level never falls.",
+        "While no heartbeat arrives from a node, its suspicion level never decreases.",
         Monotonic::<NodeId, Phi>::new(),
         |levels, observed| match observed {
             Observed::Event { event: Event::Heard { of, .. }, .. } => {
@@ -62,7 +62,7 @@ impl Silence {
         Silence { bound, threshold: settings.threshold, heard: vec![0; nodes - 1] }
     }
 
-    /// Takes up what is heard. Where somebody is looked at: who it is, how long the silence is and
+    /// Records heartbeats. For an evaluation, returns the node, the length of its silence, and
     /// whether it is suspected.
     fn see(&mut self, observed: &Observed<'_, Detection>) -> Option<(NodeId, u64, bool)> {
         match observed {
@@ -82,8 +82,8 @@ impl Silence {
 pub(super) fn complete_in_time(settings: &Settings, nodes: usize) -> Invariant<Detection> {
     Invariant::history(
         "complete-in-time",
-        "A node that has been silent for so long that no history excuses it is suspected. Every \
-         tick by which the watcher's clock was ever set back is added to the bound.",
+        "A node is suspected once it has been silent longer than any history can excuse. The bound \
+         grows by every tick that the monitor's clock was set back.",
         Silence::new(settings.detection(), settings, nodes),
         |silence, observed| {
             let bound = silence.bound + set_back(observed);
@@ -102,7 +102,8 @@ pub(super) fn complete_in_time(settings: &Settings, nodes: usize) -> Invariant<D
 pub(super) fn accurate_at_once(settings: &Settings, nodes: usize) -> Invariant<Detection> {
     Invariant::history(
         "accurate-at-once",
-        "A node that was heard so lately that no history makes it suspicious is not suspected.",
+        "A node is not suspected if its last heartbeat is too recent for any history to make it \
+         suspicious.",
         Silence::new(settings.grace(), settings, nodes),
         |silence, observed| match silence.see(observed) {
             Some((of, silent, true)) if silent < silence.bound => broken(format!(
@@ -123,11 +124,11 @@ fn set_back(observed: &Observed<'_, Detection>) -> u64 {
     }
 }
 
-/// Strong completeness and accuracy, once faults have ceased.
+/// Strong completeness and accuracy, after faults stop.
 pub(super) fn view_comes_true() -> Invariant<Detection> {
     Invariant::settles(
         "view-comes-true",
-        "Once faults have ceased, exactly the nodes that are down come to be suspected.",
+        "After faults stop, exactly the nodes that are down are eventually suspected.",
         30.s(),
         |_, nodes| is_true(nodes),
     )

@@ -3,43 +3,43 @@
 //!
 //! N. Hayashibara, X. Défago, R. Yared, T. Katayama, *The φ Accrual Failure Detector* (SRDS 2004).
 //! Each watched node sends a *heartbeat* in every period. The watcher keeps the latest intervals
-//! between arrivals (*sampling window*), takes them for normally distributed, and computes from the
-//! time since the last arrival a level of suspicion, φ = −log₁₀ of the probability that a
-//! heartbeat would still come after such a silence. An application suspects the node from the
-//! threshold on that suits it; here there is one, and one application: the watcher looks at
-//! every tick of its clock, and says whom it suspects. The computation, without floats, is a part
-//! of its own, [`crate::parts::phi_accrual`]; this is what becomes of it in a system where messages
-//! are slow or lost, nodes crash and come back, and the watcher's wall clock is set back.
+//! between arrivals (*sampling window*), assumes that they are normally distributed, and computes
+//! from the time since the last arrival a level of suspicion, φ = −log₁₀ of the probability that a
+//! heartbeat would still come after such a silence. Each application chooses its own threshold.
+//! Here there is one: the watcher evaluates φ at every clock tick and emits whom it suspects. The
+//! fixed-point computation is in [`crate::parts::phi_accrual`]; this model runs it in a system
+//! where messages are slow or lost, nodes crash and come back, and the watcher's wall clock is set
+//! back.
 //!
 //! # Beyond the paper
 //!
-//! - Deviations are taken to be at least so much, before the first interval there is an estimate,
-//!   and some lateness is not worth mentioning: as in Akka (`min-std-deviation`,
-//!   `heartbeat-interval`, `acceptable-heartbeat-pause`).
-//! - An interval longer than the longest sample was an outage, and no sample: as in Cassandra
-//!   (`fd_max_interval_ms`).
-//! - The watcher's start counts as a heartbeat of everyone, so that who never says anything is
-//!   suspected, too.
+//! - There is a minimum deviation, an estimate for the first interval, and an acceptable pause, as
+//!   in Akka (`min-std-deviation`, `heartbeat-interval`, `acceptable-heartbeat-pause`).
+//! - An interval longer than the longest sample counts as an outage and is not sampled, as in
+//!   Cassandra (`fd_max_interval_ms`).
+//! - The watcher's start counts as a heartbeat from every node, so a node that never sends one is
+//!   suspected too.
 //!
 //! # Time
 //!
-//! The watcher's wall clock goes on tick by tick, and whoever administers it may set it back. Code
-//! that subtracts two readings of such a clock may get less than nothing. So the watcher takes for
-//! its time the latest that its clock ever showed: while the clock catches up, time stands still,
-//! and no silence grows.
+//! The watcher's wall clock advances tick by tick, and an administrator may set it back, so the
+//! difference of two readings may be negative. The watcher therefore uses the latest time that its
+//! clock has ever shown. While the clock catches up, time stands still and no silence grows.
 //!
 //! # What is claimed
 //!
-//! In an asynchronous network no detector is both complete and accurate, so an exhaustive search,
-//! in which a heartbeat may be on its way as long as it likes, cannot ask for "only nodes that are
-//! down are suspected". What it does ask, in every order of events:
+//! In an asynchronous network no detector is both complete and accurate, so an exhaustive search
+//! with unbounded heartbeat delays cannot require that only crashed nodes are suspected. Instead it
+//! checks, on every schedule:
 //!
-//! - φ is **finite**, and **never falls in silence**: nobody is trusted again for saying nothing.
-//! - **Completeness in time**: who is silent for so many ticks is suspected, whatever came before.
-//! - **Accuracy at once**: who was silent for less than so many ticks is not, whatever came before.
-//! - **The view comes true**: from whatever was reached, if faults cease, there comes a moment,
-//!   soon enough, at which exactly those that are down are suspected. One timed continuation of each
-//!   state is run for that. To try all of them, the clock would have to go on for ever.
+//! - φ is **finite** and **never decreases during silence**.
+//! - **Completeness in time**: a node that is silent for a fixed number of ticks is suspected,
+//!   whatever the history.
+//! - **Accuracy at once**: a node that is silent for less than a fixed number of ticks is not
+//!   suspected, whatever the history.
+//! - **The view converges**: from every reachable state, if faults stop, then within a bounded time
+//!   exactly the crashed nodes are suspected. This is checked on one timed continuation of each
+//!   state, because checking all would need an unbounded clock.
 //!
 //! The two numbers are functions of the detector's settings
 //! ([`Settings::detection`](crate::parts::phi_accrual::Settings::detection),
@@ -50,9 +50,9 @@
 //! Not modelled:
 //! - Several thresholds for several applications, which are several functions of the same level.
 //! - Heartbeats that carry numbers, so a late one counts as of when it arrives.
-//! - A watcher that crashes: it would begin anew.
+//! - A watcher that crashes: it would start afresh.
 //! - Who watches whom, which is membership's business (SWIM).
-//! - Fairness: that the view comes true is asked of one continuation of each state.
+//! - Fairness: convergence is checked on one continuation of each state.
 
 mod bugs;
 mod invariants;
@@ -71,18 +71,18 @@ const WATCHER: NodeId = NodeId(0);
 /// How long a tick of the watcher's clock is, for timers.
 const TICK: Span = Span::millis(100);
 
-/// The code of one node.
+/// The protocol of one node.
 #[data(Saved)]
 pub struct Detection {
     /// What the watcher's detectors are set to, in ticks.
     pub settings: Settings,
     /// Ticks from one heartbeat of a node to its next.
     pub period: u64,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What one node remembers.
+/// The state of one node.
 #[data]
 pub enum State {
     /// The watcher.
@@ -91,7 +91,7 @@ pub enum State {
     Watched,
 }
 
-/// What the watcher remembers.
+/// The state of the watcher.
 #[data]
 pub struct Watcher {
     /// The watched nodes, from n1 on.
@@ -130,11 +130,11 @@ pub enum Timer {
 /// What the outside asks.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Set the watcher's wall clock back by so many ticks.
+    /// Sets the watcher's wall clock back by this many ticks.
     SetBack(u64),
 }
 
-/// What the watcher tells. Readings are those of a clock that nobody sets.
+/// The watcher's events. Their times come from a clock that is never set back.
 #[data(Copy)]
 pub enum Event {
     /// A heartbeat came.
@@ -146,7 +146,7 @@ pub enum Event {
     },
     /// The watcher looked at a node's level.
     Looked {
-        /// Whose.
+        /// The replica that made the update.
         of: NodeId,
         /// When.
         at: u64,
@@ -277,7 +277,7 @@ impl Detection {
         watcher.latest
     }
 
-    /// A node's level. Most mistakes are made here.
+    /// Returns a node's suspicion level. Most of the bugs are injected here.
     fn phi(&self, history: &mut History, now: u64, out: &mut Outbox<Self>) -> Phi {
         let settings = self.in_force();
         let phi = history.phi(&settings, now);
@@ -292,7 +292,7 @@ impl Detection {
         mark(Bug::ZeroDeviation, history.is_uniform());
         mark(Bug::FirstHeartbeatIgnored, history.intervals.is_empty());
         if mark(Bug::ClockBack, now < last) {
-            // What is less than nothing is a very great number if it has no sign.
+            // A negative difference wraps to a huge unsigned value.
             return history.phi_after(&settings, now.wrapping_sub(last));
         }
         if mark(Bug::Underflow, phi > Phi::whole(6)) {
@@ -305,7 +305,7 @@ impl Detection {
         phi
     }
 
-    /// The settings as the watcher goes by them.
+    /// Returns the settings as the watcher goes by them.
     fn in_force(&self) -> Settings {
         let right = self.settings;
         match self.bug {

@@ -17,8 +17,8 @@ impl Listed for PhiAccrualModel {
 
     const INFO: ModelInfo<Detection> = ModelInfo {
         name: "phi_accrual",
-        about: "The φ accrual failure detector: suspicion as a number that rises with silence, \
-                computed from the heartbeats seen lately.",
+        about: "The φ accrual failure detector: a suspicion level that rises with silence, \
+                computed from recent heartbeats.",
         source: "Hayashibara, Défago, Yared & Katayama, The φ Accrual Failure Detector (SRDS 2004)",
         prose: include_str!("mod.rs"),
         picture: Some(("small", "trusted-again")),
@@ -70,32 +70,32 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "nodes, one of which watches", default: 2, range: 2..=9 },
     Parameter {
         name: "threshold",
-        about: "the level from which on a silence is suspected",
+        about: "the suspicion threshold",
         default: 1,
         range: 1..=100,
     },
     Parameter { name: "window", about: "intervals remembered", default: 2, range: 1..=1_000 },
     Parameter {
         name: "estimate",
-        about: "ticks an interval is thought to be before one is seen",
+        about: "the estimated interval before the first sample, in ticks",
         default: 2,
         range: 1..=1_000,
     },
     Parameter {
         name: "deviation",
-        about: "ticks that intervals are thought to deviate at least",
+        about: "the minimum standard deviation, in ticks",
         default: 2,
         range: 1..=1_000,
     },
     Parameter {
         name: "pause",
-        about: "ticks of lateness not worth mentioning",
+        about: "the acceptable heartbeat delay, in ticks",
         default: 0,
         range: 0..=1_000,
     },
     Parameter {
         name: "longest",
-        about: "ticks of the longest interval that is a sample and no outage",
+        about: "the longest interval that counts as a sample instead of an outage, in ticks",
         default: 4,
         range: 1..=10_000,
     },
@@ -107,11 +107,11 @@ const PARAMETERS: &[Parameter] = &[
         default: 8,
         range: 0..=100,
     },
-    Parameter { name: "crashes", about: "nodes that stop", default: 1, range: 0..=9 },
-    Parameter { name: "restarts", about: "nodes that run again", default: 0, range: 0..=9 },
+    Parameter { name: "crashes", about: "nodes that crash", default: 1, range: 0..=9 },
+    Parameter { name: "restarts", about: "nodes that restart", default: 0, range: 0..=9 },
     Parameter {
         name: "duplicates",
-        about: "heartbeats that arrive once more",
+        about: "heartbeats that are duplicated",
         default: 0,
         range: 0..=9,
     },
@@ -123,17 +123,17 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-/// On unordered links a heartbeat may be on its way for ever, which is all that losing it comes to.
+/// On unordered links a heartbeat may stay in flight forever, which is equivalent to loss.
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "A node sends two heartbeats, which take as long as they like, and may crash.",
+        about: "A node sends two heartbeats with arbitrary delays, and may crash.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "restart",
-        about: "A node crashes and comes back, and a heartbeat may arrive twice.",
+        about: "A node crashes and restarts, and a heartbeat may arrive twice.",
         engine: Engine::Explore,
         settings: &[("restarts", 1), ("duplicates", 1)],
     },
@@ -163,8 +163,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three nodes send a heartbeat a second, under loss, copies, partitions, pauses and \
-                crashes; the clock is set back now and then.",
+        about: "Three nodes send a heartbeat a second, under loss, duplication, partitions, pauses \
+                and crashes; the clock is set back now and then.",
         engine: Engine::Simulate,
         settings: &[
             ("nodes", 4),
@@ -212,7 +212,7 @@ fn goals(ask: &Ask<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. A tick is a tenth of a second.
+/// The simulation settings. A tick is a tenth of a second.
 fn storm() -> Storm<Detection> {
     Storm::default()
         .lasts(60.s(), 60.s())

@@ -1,20 +1,20 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in primary and backup.
+/// A known bug in primary and backup.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// The primary answers an update before any backup has it, in whatever mode.
     AckBeforeBackup,
-    /// A backup that has waited for long makes itself the primary.
+    /// A backup that has timed out makes itself the primary.
     SplitBrain,
     /// The primary answers queries without asking whether it still is the primary.
     OldPrimaryReads,
     /// The view service goes on to another view before the primary has acknowledged this one.
     ViewBeforeAck,
-    /// A server does not look under which view it is told something.
+    /// A server does not check the view number of a message.
     NoViewCheck,
     /// A backup takes updates in the order in which they arrive.
     UnorderedApply,
@@ -24,7 +24,7 @@ pub enum Bug {
     TransferOnce,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "ack-before-backup",
@@ -37,8 +37,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "split-brain",
-        about: "A backup that has waited for long takes the primary's place by itself, under a \
-                number that the view service gives to another view.",
+        about: "A backup promotes itself after a timeout, using a view number that the view \
+                service assigns to a different view.",
         source: "Berkeley DB's documentation, Network partitions, on two masters; 6.824 lab 2, \
                  which has a view service against it",
         invariant: "one-primary",
@@ -47,8 +47,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "old-primary-reads",
-        about: "A primary that was replaced and does not know it yet answers queries with what is \
-                old.",
+        about: "A primary that does not yet know that it was replaced answers queries with stale \
+                data.",
         source: "6.824 lab 2, part B, on queries at a server that thinks it is the primary",
         invariant: "linearizability",
         explored: ("failover", &[]),
@@ -56,8 +56,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "view-before-ack",
-        about: "The view service goes on to the next view while a backup of this one has yet to be \
-                given the history, and makes it the primary.",
+        about: "The view service advances to the next view before a backup has received the state \
+                transfer, and makes that backup the primary.",
         source: "6.824 lab 2, part A, on views that the primary has to acknowledge",
         invariant: "durability",
         explored: ("join", &[]),
@@ -84,8 +84,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "transfer-race",
-        about: "What clients update while the history is on its way to a new backup never gets \
-                there, and the primary takes it for held.",
+        about: "Updates made during a state transfer never reach the new backup, but the primary \
+                assumes that they did.",
         source: "6.824 lab 2, part B, on the transfer to a new backup",
         invariant: "durability",
         explored: ("join", &[]),
@@ -93,8 +93,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "transfer-once",
-        about: "A primary sends its history when it hears of the view and never again: if it is \
-                lost, or forgotten in a crash that it was sent, no update is answered any more.",
+        about: "A primary sends the state transfer only once. If it is lost, or a crash erases the \
+                record of sending it, no update is ever acknowledged again.",
         source: "University of Washington, CSEP 552 (2024), design questions for lab 2: what if a \
                  state transfer message is dropped?",
         invariant: "recovers",

@@ -1,4 +1,4 @@
-//! What must hold of primary and backup, and what must be reachable.
+//! The invariants and goals of primary and backup.
 
 use splitbrain::invariants::{Agreement, Durability, prefix_order};
 use splitbrain::{Calm, Goal, Invariant, Node, NodeId, Nodes, Observed, broken};
@@ -7,7 +7,7 @@ use super::{Event, Input, PrimaryBackup, Request, Server, Service, State};
 use crate::parts::counted::{Counted, Seen};
 use crate::parts::view::View;
 
-/// The view service.
+/// Returns the view service.
 fn service(nodes: &Nodes<PrimaryBackup>) -> &Service {
     match &nodes[0].state {
         State::Service(service) => service,
@@ -15,7 +15,7 @@ fn service(nodes: &Nodes<PrimaryBackup>) -> &Service {
     }
 }
 
-/// The server at a node.
+/// Returns the server at a node.
 fn server(node: &Node<PrimaryBackup>) -> &Server {
     match &node.state {
         State::Server(server) => server,
@@ -23,12 +23,12 @@ fn server(node: &Node<PrimaryBackup>) -> &Server {
     }
 }
 
-/// The servers.
+/// Returns the servers.
 fn servers(nodes: &Nodes<PrimaryBackup>) -> impl Iterator<Item = (NodeId, &Server)> {
     nodes.iter().enumerate().skip(1).map(|(at, node)| (NodeId::at(at), server(node)))
 }
 
-/// One acts at a time. Of the first view nobody tells: its primary acts from the start.
+/// A view has one primary. The first view's primary acts from the start, without an event.
 pub(super) fn one_primary(protocol: &PrimaryBackup) -> Invariant<PrimaryBackup> {
     let View { number, primary, .. } = protocol.first_view();
     let mut primaries = Agreement::<u32, NodeId>::new();
@@ -69,11 +69,11 @@ pub(super) fn replica_agreement() -> Invariant<PrimaryBackup> {
     )
 }
 
-/// What the modes that wait promise.
+/// Acknowledged updates survive in the synchronous and semi-synchronous modes.
 pub(super) fn durability() -> Invariant<PrimaryBackup> {
     Invariant::history(
         "durability",
-        "Whoever acts as the primary from now on has every update that was answered.",
+        "Every server that acts as the primary from now on has every acknowledged update.",
         Durability::<Request>::new(),
         |answered, observed| match observed {
             Observed::Event { event: Event::Updated { request, .. }, .. } => {
@@ -88,7 +88,7 @@ pub(super) fn durability() -> Invariant<PrimaryBackup> {
     )
 }
 
-/// What is seen of clients.
+/// A client's request or response, as observed.
 impl Counted for PrimaryBackup {
     fn seen(observed: &Observed<'_, Self>) -> Option<Seen> {
         match observed {
@@ -105,12 +105,12 @@ impl Counted for PrimaryBackup {
     }
 }
 
-/// Left to themselves, all are in the view again.
+/// Without further faults, all are in the view again.
 pub(super) fn recovers() -> Invariant<PrimaryBackup> {
     Invariant::recovers_despite_loss(
         "recovers",
-        "Without further faults the view comes to be acknowledged, every server is in it, and all have \
-         the same updates.",
+        "Without further faults the view is eventually acknowledged, every server is in it, and \
+         all have the same updates.",
         Calm::default(),
         |_, nodes| {
             let Service { view, acknowledged, .. } = service(nodes);
@@ -132,7 +132,8 @@ pub(super) fn recovers() -> Invariant<PrimaryBackup> {
 pub(super) fn failed_over() -> Goal<PrimaryBackup> {
     Goal::seen(
         "failed-over",
-        "Another server than the first acts as the primary, with updates it was forwarded.",
+        "A server other than the first acts as the primary, with updates that were forwarded to \
+         it.",
         |protocol, observed| match observed {
             Observed::Event { node, event: Event::Acts(_), state: State::Server(server) } => {
                 *node != protocol.first_view().primary && server.history.last().0 > 0
@@ -146,7 +147,7 @@ pub(super) fn failed_over() -> Goal<PrimaryBackup> {
 pub(super) fn two_believe() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "two-believe",
-        "A server that was replaced takes itself for the primary while another one acts.",
+        "A replaced server still believes that it is the primary while another acts as one.",
         |_, nodes| {
             let running = servers(nodes).filter(|(me, _)| nodes[me.index()].up);
             running.filter(|(me, server)| server.leads(*me)).count() > 1
@@ -169,7 +170,7 @@ pub(super) fn transferred() -> Goal<PrimaryBackup> {
 pub(super) fn answered_and_lost() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "answered-and-lost",
-        "An update was answered, and the server that acts as the primary now has not got it.",
+        "The current primary lacks an acknowledged update.",
         |_, nodes| {
             let acts = |(me, server): &(NodeId, &Server)| server.leads(*me);
             let newest = servers(nodes).filter(acts).max_by_key(|(_, server)| server.view.number);

@@ -1,29 +1,30 @@
-//! Primary and backup: one server acts, others keep what it does, and a view service says who.
+//! Primary-backup replication: one server handles requests, the others replicate its updates, and a
+//! view service assigns the roles.
 //!
 //! Clients ask the **primary**. It gives each update a number, forwards it to its **backups**, and
 //! answers. When it fails, a backup takes its place. How much may be lost then depends on when it
 //! answers:
 //!
 //! - **synchronous**: when every backup has the update;
-//! - **semi-synchronous**: when the first backup has it, which is the one that would follow;
-//! - **asynchronous**: at once. An answered update may be lost, and nothing else is promised but
-//!   that backups have what the primary had, in its order.
+//! - **semi-synchronous**: when the first backup has it, which is next in line to take over;
+//! - **asynchronous**: at once. An answered update may be lost, and the only guarantee is that
+//!   backups have what the primary had, in its order.
 //!
-//! Nobody can tell a dead primary from a slow one, so the **view service** may be wrong about
-//! either, and all must be well all the same. A *view* names a primary and its backups under a
-//! number (6.824 lab 2). A server acts by the newest view it has heard of, and turns away what was
-//! sent under an older one. Two rules make that safe.
+//! A crashed primary cannot be distinguished from a slow one, so the protocol must stay safe when
+//! the **view service** is wrong. A *view* is a numbered assignment of a primary and its backups
+//! (6.824 lab 2). A server acts in the newest view that it knows, and rejects messages of older
+//! ones. Two rules make that safe.
 //!
 //! - **A view must be acknowledged before the next one.** The primary of a view transfers its whole
 //!   history to each backup, and acknowledges the view when all have it. The next primary is a
 //!   backup of an acknowledged view, so it has everything. If the primary fails before, the service
 //!   waits for it, however long: nobody else has everything.
-//! - **An old primary must find out.** It cannot answer an update, for its backup is in a newer
-//!   view and turns it away: it is *fenced*. A query changes nothing, but it may not be answered
-//!   alone either: the primary asks its backups to confirm that it still is the primary.
+//! - **An old primary must find out.** It cannot complete an update, because its backup is in a
+//!   newer view and rejects it: it is *fenced*. It may not answer queries alone either: it first
+//!   asks its backups to confirm that it is still the primary.
 //!
-//! A server that crashed comes back with its history and its view, as one that stood still for a
-//! while; the view service may have gone on without it, and it joins as a backup.
+//! A crashed server restarts with its history and its view, as if it had been paused. If the view
+//! service has moved on, it rejoins as a backup.
 //!
 //! Not modelled:
 //! - A view service that fails: in the lab it never does, elsewhere it is replicated by consensus.
@@ -33,9 +34,9 @@
 //! - What updates do: each adds one and is answered with the total, so that one which is lost,
 //!   taken twice or moved shows in the answers.
 //! - Lost disks: a server without its history is a new one under another name.
-//! - Semi-synchronous replication that waits for any one backup, and after a while for none: who
-//!   follows would have to be chosen by what they have.
-//! - Answers that are lost: a client hears an answer when it is given.
+//! - Semi-synchronous replication that waits for any one backup, and for none after a timeout: the
+//!   successor would have to be chosen by its data.
+//! - Lost replies: a client receives a reply as soon as it is given.
 //!
 //! Sources: N. Budhiraja, K. Marzullo, F. B. Schneider, S. Toueg, *The Primary-Backup Approach*, in
 //! Distributed Systems (2nd ed.), 1993. MIT 6.824, *Lab 2: Primary/Backup Key/Value Service*, 2013
@@ -65,7 +66,7 @@ pub struct PrimaryBackup {
     pub mode: Mode,
     /// How many backups the first view has: the primary is n1, its backups n2, n3 and so on.
     pub backups: u8,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -220,7 +221,8 @@ impl Protocol for PrimaryBackup {
 
 /// The view service.
 impl PrimaryBackup {
-    /// A server is alive. The primary's word that it has done its part is its acknowledgement.
+    /// Records that a server is alive. The primary's ping for the current view acknowledges that
+    /// view.
     fn heard(&self, service: &mut Service, from: NodeId, number: u32, out: &mut Outbox<Self>) {
         expect(from, out);
         if let Err(at) = service.alive.binary_search(&from) {
@@ -231,13 +233,14 @@ impl PrimaryBackup {
         }
         let before = service.view.number;
         self.move_on(service, out);
-        // Whoever knows less is told, if it was not just now.
+        // Send the current view to a server that lags, unless it was just sent.
         if number < service.view.number && before == service.view.number {
             out.send(from, Message::View(service.view.clone()));
         }
     }
 
-    /// Goes on to another view, if who is alive asks for one and this one is acknowledged.
+    /// Advances to the next view, if the live servers require one and the current view is
+    /// acknowledged.
     fn move_on(&self, service: &mut Service, out: &mut Outbox<Self>) {
         let heirs = match self.mode {
             Mode::Synchronous | Mode::Asynchronous => &service.view.backups[..],
@@ -262,14 +265,14 @@ impl PrimaryBackup {
         self.bug == Some(bug)
     }
 
-    /// The view at first.
+    /// Returns the view at first.
     fn first_view(&self) -> View {
         let backups = (2..2 + self.backups).map(NodeId).collect();
         View { number: 1, primary: NodeId(1), backups }
     }
 }
 
-/// Takes a server for dead if it says nothing for a second.
+/// Sets a timer that declares a server dead after a second of silence.
 fn expect(server: NodeId, out: &mut Outbox<PrimaryBackup>) {
     out.set_timer(Timer::Dead(server), 1.s());
 }

@@ -50,19 +50,19 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "suspicions",
-        about: "How often the view service takes a server for dead, rightly or not.",
+        about: "How often the view service suspects a server, rightly or not.",
         default: 0,
         range: 0..=8,
     },
     Parameter {
         name: "repeats",
-        about: "How often servers say again what may be lost.",
+        about: "Retransmissions of messages that may be lost.",
         default: 0,
         range: 0..=8,
     },
-    Parameter { name: "crashes", about: "Servers that stop.", default: 0, range: 0..=8 },
-    Parameter { name: "restarts", about: "Servers that come back.", default: 0, range: 0..=8 },
-    Parameter { name: "duplicates", about: "Doubled messages.", default: 0, range: 0..=5 },
+    Parameter { name: "crashes", about: "Servers that crash.", default: 0, range: 0..=8 },
+    Parameter { name: "restarts", about: "Servers that restart.", default: 0, range: 0..=8 },
+    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=5 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -74,7 +74,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "failover",
-        about: "The view service takes a server for dead, rightly or not, and the backup follows.",
+        about: "The view service suspects a server, rightly or not, and the backup takes over.",
         engine: Engine::Explore,
         settings: &[("suspicions", 1), ("queries", 2)],
     },
@@ -116,7 +116,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "return",
-        about: "A server crashes and comes back, and may say again what was lost.",
+        about: "A server crashes and restarts, and lost messages may be resent.",
         engine: Engine::Explore,
         settings: &[
             ("updates", 1),
@@ -128,13 +128,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "reboot",
-        about: "A server crashes and comes back before it is missed, and all is well again.",
+        about: "A server crashes and restarts before it is suspected, and the system recovers.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
     ScenarioInfo {
         name: "deep",
-        about: "Two backups, two suspicions, and a server that comes back as a backup.",
+        about: "Two backups, two suspicions, and a server that restarts as a backup.",
         engine: Engine::ExploreDeep,
         settings: &[("backups", 2), ("suspicions", 2), ("repeats", 1)],
     },
@@ -146,13 +146,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep-return",
-        about: "Old primaries come back as backups, and may follow again.",
+        about: "Old primaries return as backups, and may take over again.",
         engine: Engine::ExploreDeep,
         settings: &[("updates", 1), ("suspicions", 3), ("repeats", 3)],
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three servers lose messages, are cut off, stand still, crash and come back.",
+        about: "Three servers lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("backups", 1), ("spares", 1), ("crashes", 1), ("restarts", 1)],
     },
@@ -170,8 +170,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-mixed",
-        about: "Three servers, and clients of every kind: more updates or more queries, and some ask on \
-                without an answer.",
+        about: "Three servers with varied clients: update-heavy, query-heavy, and some that do not \
+                wait for answers.",
         engine: Engine::Simulate,
         settings: &[("backups", 1), ("spares", 1), ("crashes", 1), ("restarts", 1)],
     },

@@ -54,7 +54,7 @@ fn faults(ask: &Ask<'_>) -> Faults {
     }
 }
 
-/// The clients.
+/// Returns the clients.
 fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
     let request = |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
     let updates = ask.get("updates") as u8;
@@ -65,7 +65,7 @@ fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
     lanes
 }
 
-/// Each mode is held to what it promises.
+/// Returns the invariants that the mode guarantees.
 fn invariants_of(ask: &Ask<'_>, protocol: &PrimaryBackup) -> Vec<Invariant<PrimaryBackup>> {
     let mut all = vec![invariants::one_primary(protocol), invariants::replica_agreement()];
     match mode(ask) {
@@ -80,7 +80,7 @@ fn invariants_of(ask: &Ask<'_>, protocol: &PrimaryBackup) -> Vec<Invariant<Prima
     all
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<PrimaryBackup>> {
     let storm = ask.scenario.starts_with("storm");
     let some = |parameter| ask.get(parameter) > 0 || storm;
@@ -98,8 +98,8 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<PrimaryBackup>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// The same with clients of every kind: each run draws how many of their requests are updates, whether
-/// they wait for answers before they ask for more, and how they ask again.
+/// Simulation settings with varied clients: each run samples the share of updates, whether clients
+/// wait for answers, and how they retry.
 fn mixed() -> Storm<PrimaryBackup> {
     storm().operations(3, &["query", "update"], 1, |_, asked| {
         let request = Request { client: asked.client, serial: Serial(asked.number) };
@@ -111,7 +111,7 @@ fn mixed() -> Storm<PrimaryBackup> {
     })
 }
 
-/// How the simulator runs it.
+/// The simulation settings.
 fn storm() -> Storm<PrimaryBackup> {
     Storm::default()
         .lasts(30.s(), 60.s())

@@ -7,17 +7,17 @@ use crate::parts::in_order::Sequence;
 use crate::parts::view::View;
 
 impl Server {
-    /// Whether it takes itself for the primary.
+    /// Returns whether it takes itself for the primary.
     pub fn leads(&self, me: NodeId) -> bool {
         self.view.primary == me && self.view.number > 0
     }
 
-    /// How far that backup is, as far as the primary knows; nothing before it has the history.
+    /// Returns a backup's last acknowledged update, or `None` before it has the history.
     fn held_by(&self, backup: NodeId) -> Option<Sequence> {
         self.held.iter().find(|(one, _)| *one == backup).map(|(_, last)| *last)
     }
 
-    /// Whether every backup has the history of this view, as far as the primary knows.
+    /// Returns whether every backup has the history of this view, as far as the primary knows.
     fn has_transferred(&self) -> bool {
         self.view.backups.iter().all(|backup| self.held_by(*backup).is_some())
     }
@@ -42,7 +42,7 @@ impl PrimaryBackup {
         self.answer(server, out);
     }
 
-    /// Answers every update that is where it must be.
+    /// Answers every update that is sufficiently replicated.
     fn answer(&self, server: &mut Server, out: &mut Outbox<Self>) {
         // An acknowledgement under another view may speak of more than this primary has.
         let mut safe = self.safe(server).min(server.history.last());
@@ -57,14 +57,14 @@ impl PrimaryBackup {
         }
     }
 
-    /// Up to where updates are where they must be before they are answered.
+    /// Returns the last update that is sufficiently replicated to be answered.
     fn safe(&self, server: &Server) -> Sequence {
         let held = |backup: &NodeId| server.held_by(*backup).unwrap_or_default();
         let least = self.awaited(server).iter().map(held).min();
         least.unwrap_or(server.history.last())
     }
 
-    /// The backups that the primary waits for.
+    /// Returns the backups that the primary waits for.
     fn awaited<'a>(&self, server: &'a Server) -> &'a [NodeId] {
         let backups = &server.view.backups;
         match self.mode {
@@ -159,8 +159,8 @@ impl PrimaryBackup {
             return;
         }
         if !led {
-            // Whoever follows has all that was answered. What was not is answered when it is asked
-            // again: nobody but this server can be the next primary now, so it is there to stay.
+            // The new primary has all acknowledged updates. The others are answered on retry: only
+            // this server can be the next primary now, so they are permanent.
             server.answered = server.history.last();
         }
         out.emit(Event::Acts(view.number));
@@ -180,8 +180,8 @@ impl PrimaryBackup {
         }
     }
 
-    /// Whether what was sent under the view of that number concerns the server: it is in no newer
-    /// one.
+    /// Returns whether what was sent under the view of that number concerns the server: it is in no
+    /// newer one.
     pub(super) fn minds(&self, server: &Server, number: u32, out: &mut Outbox<Self>) -> bool {
         if number < server.view.number && self.has(Bug::NoViewCheck) {
             out.mark(Bug::NoViewCheck.name());
@@ -190,9 +190,9 @@ impl PrimaryBackup {
         number == server.view.number
     }
 
-    /// A backup is given the primary's history. In a new view it takes that in place of its own,
-    /// which may have what nobody was answered. The second time it takes what it lacks: it may have
-    /// been given more since this was sent.
+    /// Handles a state transfer at a backup. In a new view it replaces the backup's history, which
+    /// may contain unacknowledged updates. A repeated transfer only adds what is missing, because
+    /// the backup may have received more since.
     pub(super) fn be_given(
         &self,
         server: &mut Server,
@@ -230,8 +230,8 @@ impl PrimaryBackup {
         server.history.offer(sequence, update);
     }
 
-    /// Says again what may be lost: that it is alive, and how far it is in its view; as the
-    /// primary, what backups are not known to have.
+    /// Retransmits the server's ping and its progress in the view, and as the primary whatever
+    /// backups have not acknowledged.
     pub(super) fn repeat(&self, server: &mut Server, out: &mut Outbox<Self>) {
         if !server.leads(out.me()) {
             if self.has(Bug::SplitBrain) && server.ready {

@@ -1,4 +1,4 @@
-//! What the view service and the servers remember, and what they say to each other.
+//! The state and messages of the view service and the servers.
 
 use splitbrain::{NodeId, data};
 
@@ -44,7 +44,7 @@ pub struct Server {
     pub asking: Vec<(Request, Vec<NodeId>)>,
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Saved)]
 pub enum Message {
     /// Server to view service: I am alive, and have done my part in the view of that number.
@@ -104,11 +104,11 @@ pub enum Timer {
 pub enum Input {
     /// Change the object.
     Update(Request),
-    /// How does the object stand?
+    /// A client's query.
     Query(Request),
 }
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
     /// A server acts as the primary of that view from now on.

@@ -3,35 +3,35 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake. [`Raft`](super::Raft) branches on it at the one place where it parts from
-/// the protocol, and marks the line when that makes a difference.
+/// A known bug to inject. [`Raft`](super::Raft) branches on it at the one point where it departs
+/// from the protocol, and marks the step if that changes the behavior.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A restarted server has forgotten whom it voted for.
     ForgotVote,
     /// An AppendEntries of the server's own term makes it forget its vote.
     StepDownSameTerm,
-    /// A server votes for whoever asks, however often.
+    /// A server votes for every candidate that asks.
     DoubleVote,
     /// Votes are counted whatever term they were given in.
     StaleVoteCount,
     /// Half of the servers, rounded down, elect a leader.
     MinorityQuorum,
-    /// A candidate waits for votes for ever.
+    /// A candidate waits for votes forever.
     CandidateNeverRetries,
     /// A vote is granted to candidates whose log lacks entries of the voter's.
     NoElectionRestriction,
-    /// The voter compares the lengths of the logs, not the terms of their ends.
+    /// A voter compares log lengths instead of last terms.
     LengthOnly,
-    /// A leader commits entries of earlier terms by counting who holds them.
+    /// A leader commits entries of earlier terms by counting replicas.
     CommitOldTerm,
-    /// A follower does not look at the term of the entry before the new ones.
+    /// A follower does not check `prevLogTerm`.
     NoPrevCheck,
-    /// A follower removes whatever it has behind the entries received, conflicting or not.
+    /// A follower truncates its log after the received entries, even without a conflict.
     TruncateOnAnyAppend,
-    /// A follower commits as far as the leader did, up to the end of its own log.
+    /// A follower caps `leaderCommit` at its last log index instead of the last new entry.
     CommitBeyondMatch,
-    /// A follower reports the end of its log as agreeing with the leader's.
+    /// A follower reports its last log index as its match index.
     MatchIsLastIndex,
     /// A follower acknowledges entries before they are on its disk.
     AckBeforeDurable,
@@ -39,11 +39,11 @@ pub enum Bug {
     DuplicateApply,
     /// A new leader changes the members before an entry of its own term is committed.
     SingleServerNoBarrier,
-    /// In joint consensus a majority of all voters together decides, instead of one of each set.
+    /// Joint consensus uses one majority of all voters instead of a majority of each set.
     JointUnionMajority,
-    /// Members that a removed entry named stay in force.
+    /// A configuration stays in effect after its entry is truncated.
     ConfigNotRolledBack,
-    /// Members come into force when they are applied, instead of when they are stored.
+    /// A configuration takes effect when it is applied instead of when it is appended.
     ConfigOnCommitOnly,
     /// Many members are changed at once, without joint consensus.
     MultiServerChange,
@@ -51,35 +51,35 @@ pub enum Bug {
     NonvotingLeaderSelfCount,
     /// A leader does not end the joint consensus that an earlier one began.
     JointNeverLeft,
-    /// A leader answers reads before a majority says that it leads still.
+    /// A leader answers reads before a majority confirms its leadership.
     ReadNoQuorum,
     /// A leader answers reads before an entry of its own term is committed.
     ReadindexNoNoop,
-    /// A leader trusts its lease as if all clocks were one.
+    /// A leader's lease ignores clock drift.
     LeaseDrift,
     /// A restarted server has forgotten its promise, and does not wait.
     LeaseForgotten,
-    /// A leader that told another to stand for election trusts its lease still.
+    /// A leader keeps its lease after it sends TimeoutNow.
     TransferKeepsLease,
-    /// A server votes for its leader's successor whatever that one's log.
+    /// A server votes for the target of a leadership transfer without checking its log.
     TransferUnchecked,
     /// A server that asks for pre-votes forgets its vote.
     PreVoteClearsVote,
     /// A server that asks for pre-votes in an old term gets no answer.
     PreVoteMutualBlock,
-    /// A server that misses its leader refuses pre-votes as if it heard of one still.
+    /// A server keeps rejecting pre-votes after its leader has timed out.
     LeaderHeardForever,
-    /// A leader that no majority answers leads on.
+    /// A leader does not step down when it loses contact with a majority.
     NoStepDown,
-    /// A follower removes whatever it has behind a snapshot received.
+    /// A follower discards the entries that follow a received snapshot.
     SnapshotTruncatesSuffix,
-    /// A snapshot says that it ends an entry earlier than it does.
+    /// A snapshot's last included index is one too low.
     SnapshotMislabel,
-    /// A follower takes entries that its snapshot stands for as conflicting with its log.
+    /// A follower treats entries covered by its snapshot as conflicting.
     PurgedPrevDeletesAll,
 }
 
-/// The bugs as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ForgotVote.name(),
@@ -99,7 +99,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DoubleVote.name(),
-        about: "A server votes for whoever asks, however often.",
+        about: "A server votes for every candidate that asks.",
         source: "Figure 2, RequestVote, 2",
         invariant: "election-safety",
         explored: ("election", &[("crashes", 0)]),
@@ -123,8 +123,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CandidateNeverRetries.name(),
-        about: "A candidate does not stand again when it has waited for votes in vain: after a split \
-                vote nobody does.",
+        about: "A candidate does not start a new election when its election times out, so a split \
+                vote is never resolved.",
         source: "§5.2, split votes",
         invariant: "leader-in-the-end",
         explored: ("election", &[("crashes", 0)]),
@@ -132,7 +132,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoElectionRestriction.name(),
-        about: "A server votes for candidates whose logs lack entries of its own.",
+        about: "A server votes for a candidate whose log is less up-to-date than its own.",
         source: "§5.4.1",
         invariant: "leader-completeness",
         explored: ("takeover", &[]),
@@ -140,7 +140,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LengthOnly.name(),
-        about: "A voter compares the lengths of the logs, not the terms of their ends.",
+        about: "A voter compares log lengths instead of last terms.",
         source: "§5.4.1",
         invariant: "leader-completeness",
         explored: ("rivals", &[("turns", 121)]),
@@ -148,7 +148,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CommitOldTerm.name(),
-        about: "A leader commits entries of earlier terms by counting who holds them.",
+        about: "A leader commits entries of earlier terms by counting replicas.",
         source: "Figure 8; canonical/raft#336",
         invariant: "leader-completeness",
         explored: ("figure-8", &[]),
@@ -156,7 +156,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoPrevCheck.name(),
-        about: "A follower does not compare the term of the entry before the new ones.",
+        about: "A follower does not check the term of the entry that precedes the new ones.",
         source: "Figure 2, AppendEntries, 2",
         invariant: "log-matching",
         explored: ("rivals", &[("turns", 123), ("commands", 3), ("at", 123)]),
@@ -164,7 +164,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TruncateOnAnyAppend.name(),
-        about: "A follower removes whatever it has behind the entries received, conflicting or not.",
+        about: "A follower truncates its log after the received entries, even without a conflict.",
         source: "Figure 2, AppendEntries, 3; willemt/raft#37",
         invariant: "durability",
         explored: ("replication", &[("commands", 1)]),
@@ -172,7 +172,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CommitBeyondMatch.name(),
-        about: "A follower commits as far as the leader did, up to the end of its own log instead of the last entry received.",
+        about: "A follower caps the leader's commit index at the end of its own log instead of at \
+                the last new entry.",
         source: "Figure 2, AppendEntries, 5; atomix/copycat#265, eBay/NuRaft#57",
         invariant: "state-machine-safety",
         explored: ("rivals", &[("heartbeats", 1)]),
@@ -180,7 +181,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::MatchIsLastIndex.name(),
-        about: "A follower reports the end of its log as agreeing with the leader's.",
+        about: "A follower reports its last log index as its match index.",
         source: "§5.3: logs agree up to the new entries; ravendb/ravendb#9325; seen in \
                  happy-simulator 0.2.5",
         invariant: "leader-completeness",
@@ -189,7 +190,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AckBeforeDurable.name(),
-        about: "A follower acknowledges entries before they are on its disk, and a crash loses what it does not know to be committed.",
+        about: "A follower acknowledges entries before they are on disk, and a crash loses those \
+                that it does not know to be committed.",
         source: "Figure 2, persistent state; cloud-software-foundation/c5#263",
         invariant: "durability",
         explored: ("replication", &[("commands", 1), ("crashes", 1)]),

@@ -1,4 +1,4 @@
-//! Elections (§5.2), and who may win one (§5.4.1).
+//! Leader election (§5.2) and the election restriction (§5.4.1).
 
 use splitbrain::NodeId;
 
@@ -8,10 +8,10 @@ use super::state::{Event, Leader, Message, Role, State, Term, Timer};
 use super::{Bug, Out, Raft};
 use crate::parts::machine::StateMachine;
 
-/// How a candidate asks for votes, given its term and the place and term of its last entry.
+/// Builds a vote request from the candidate's term, last log index and last log term.
 pub(super) type Call<S> = fn(Term, Index, Term) -> Message<S>;
 
-/// The RequestVote call (§5.2).
+/// Builds a RequestVote RPC (§5.2).
 pub(super) fn request_vote<S: StateMachine>(
     term: Term,
     last_index: Index,
@@ -21,7 +21,7 @@ pub(super) fn request_vote<S: StateMachine>(
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// Waits for a sign of a leader, anew; who does not stand for election waits for none.
+    /// Resets the election timer, or cancels it if this server may not be a candidate.
     pub(super) fn wait_for_leader(&self, state: &State<S>, out: &mut Out<S>) {
         if self.stands(state, out) {
             out.set_timer(Timer::Election, self.options.timing.election());
@@ -30,8 +30,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Takes over a greater term and follows (§5.1). A leader begins to wait for another one; everybody
-    /// else who stands for election does so already, and waits on.
+    /// Adopts a greater term and becomes a follower (§5.1). A leader starts its election timer; any
+    /// other server's timer keeps running.
     pub(super) fn follow(&self, state: &mut State<S>, term: Term, out: &mut Out<S>) {
         self.stop_leading(state, out);
         state.term = term;
@@ -40,7 +40,7 @@ impl<S: StateMachine> Raft<S> {
         self.hear_no_leader(state, out);
     }
 
-    /// If it leads it does so no longer, and waits for another leader.
+    /// Steps down and starts the election timer, if this server is the leader.
     pub(super) fn stop_leading(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &state.role else { return };
         out.cancel_timer(Timer::Heartbeat);
@@ -51,7 +51,7 @@ impl<S: StateMachine> Raft<S> {
         self.wait_for_leader(state, out);
     }
 
-    /// Hears from the leader of its term: it follows that one, and waits for its next sign.
+    /// Becomes a follower of the current term's leader and resets the election timer.
     pub(super) fn hear_leader(&self, state: &mut State<S>, out: &mut Out<S>) {
         state.role = Role::Follower;
         state.hears_leader = self.options.loyal || self.options.pre_vote;
@@ -61,7 +61,7 @@ impl<S: StateMachine> Raft<S> {
         self.wait_for_leader(state, out);
     }
 
-    /// Knows of no leader.
+    /// Records that this server knows of no current leader.
     pub(super) fn hear_no_leader(&self, state: &mut State<S>, out: &mut Out<S>) {
         state.hears_leader = false;
         if self.options.loyal {
@@ -69,14 +69,14 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Asks all whose votes may elect a leader.
+    /// Sends `call` to all other voters.
     pub(super) fn ask_electors(&self, state: &State<S>, call: &Message<S>, out: &mut Out<S>) {
         for voter in out.peers().filter(|peer| state.members.votes(*peer)) {
             out.send(voter, call.clone());
         }
     }
 
-    /// Begins a new term as a candidate, with its own vote (§5.2).
+    /// Starts a new term as a candidate and votes for itself (§5.2).
     pub(super) fn stand_for_election(&self, state: &mut State<S>, call: Call<S>, out: &mut Out<S>) {
         state.term = state.term.next();
         state.voted_for = Some(out.me());
@@ -92,8 +92,9 @@ impl<S: StateMachine> Raft<S> {
         self.count_vote(state, out.me(), out);
     }
 
-    /// Votes for the candidate if the vote of this term is free and the candidate's log is not
-    /// behind the voter's (§5.2, §5.4.1). `end` is the term and place of the candidate's last entry.
+    /// Grants the vote if this server has not voted for another candidate in this term and the
+    /// candidate's log is up-to-date (§5.2, §5.4.1). `end` is the term and index of the candidate's
+    /// last entry.
     pub(super) fn consider(
         &self,
         state: &mut State<S>,
@@ -113,8 +114,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Whether a log with this end lacks nothing that may be committed, as far as this server can
-    /// tell: it ends in a later term, or in the same term and no earlier (§5.4.1).
+    /// Returns whether a log that ends at `end` is at least as up-to-date as this server's: its
+    /// last term is later, or equal with at least the same index (§5.4.1).
     pub(super) fn is_up_to_date(
         &self,
         state: &State<S>,
@@ -134,7 +135,7 @@ impl<S: StateMachine> Raft<S> {
         mistaken
     }
 
-    /// Counts a vote; with a majority the candidate leads (§5.2), and says so at once.
+    /// Counts a vote. With a majority, the candidate becomes leader and announces it (§5.2).
     pub(super) fn count_vote(&self, state: &mut State<S>, voter: NodeId, out: &mut Out<S>) {
         let Role::Candidate { votes } = &mut state.role else {
             unreachable!("only candidates count votes");

@@ -1,4 +1,4 @@
-//! What must hold of Raft (Figure 3), of what it acknowledged, and of the answers clients get.
+//! Raft's safety properties (Figure 3), durability, linearizability, and goals.
 
 use splitbrain::invariants::{Agreement, LeaderCompleteness, Specification};
 use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Span, broken};
@@ -8,7 +8,7 @@ use super::state::{Event, Input, Term};
 use super::{Raft, State};
 use crate::parts::machine::{Replies, StateMachine};
 
-/// All of them, for a state machine that starts like this.
+/// Returns all safety invariants, given the initial state machine.
 pub(super) fn all<S: StateMachine>(machine: S) -> Vec<Invariant<Raft<S>>> {
     vec![
         election_safety(),
@@ -46,33 +46,34 @@ pub fn leader_append_only<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// Left to themselves the servers elect a leader that can commit, whatever was lost and whoever is down
-/// (half of liveness: see [`Invariant::settles`]).
+/// Without further faults, the servers elect a leader that can commit, whichever messages were lost
+/// and whichever servers are down (a partial liveness check: see [`Invariant::settles`]).
 pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::settles(
         "leader-in-the-end",
-        "Left to themselves, the servers that run come to have a leader that can commit.",
+        "Without further faults, the running servers eventually have a leader that can commit.",
         Span::seconds(20),
         |_, nodes| can_commit(nodes),
     )
 }
 
-/// The same of every schedule, once it is calm ([`Invariant::recovers`]): for servers without clocks.
+/// Every schedule reaches a leader that can commit after faults stop ([`Invariant::recovers`]). For
+/// servers without clocks.
 pub fn leader_once_calm<S: StateMachine>() -> Invariant<Raft<S>> {
     let Invariant { name, sentence, .. } = leader_in_the_end::<S>();
     Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| can_commit(nodes))
 }
 
-/// Whether somebody leads a majority.
+/// Checks that some server leads a majority.
 ///
 /// # Errors
-/// Nobody does.
+/// Fails if no server does.
 pub fn can_commit<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Held {
     leader_of_majority(nodes).map(|_| ())
 }
 
-/// Who leads a majority: one that runs, and knows of no later term. Whoever does answers no leader of an
-/// earlier one.
+/// Returns the leader of a majority that is running and knows of no later term. A server in a later
+/// term does not follow an earlier leader.
 pub(super) fn leader_of_majority<S: StateMachine>(
     nodes: &Nodes<Raft<S>>,
 ) -> Result<&State<S>, Broken> {
@@ -91,10 +92,10 @@ pub(super) fn leader_of_majority<S: StateMachine>(
         .ok_or_else(|| Broken::new(wrong))
 }
 
-/// What one removal says about leader append-only.
+/// Checks one observation against leader append-only.
 ///
 /// # Errors
-/// Who removes entries leads.
+/// Fails if a leader removes entries.
 pub fn only_followers_remove<S: StateMachine>(observed: &Observed<'_, Raft<S>>) -> Held {
     match observed {
         Observed::Event { node, event: Event::Truncated { from }, state } if state.leads() => {
@@ -104,27 +105,27 @@ pub fn only_followers_remove<S: StateMachine>(observed: &Observed<'_, Raft<S>>) 
     }
 }
 
-/// *Log matching*: if two logs have an entry of the same place and term, they are equal up to it.
+/// *Log matching*: if two logs have an entry of the same index and term, they are equal up to it.
 ///
-/// It is followed entry by entry: place and term determine what the entry says and the term of the one
-/// before, wherever and whenever they are stored. The rest is induction (§5.3).
+/// It is checked entry by entry: index and term determine the payload and the previous entry's
+/// term, wherever and whenever the entry is stored. The property follows by induction (§5.3).
 pub fn log_matching<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::history(
         "log-matching",
-        "Two logs with an entry of the same place and term are equal up to there.",
+        "Two logs that have an entry with the same index and term are identical up to that entry.",
         Stored::<S>::new(),
         is_stored_alike,
     )
 }
 
-/// By place and term: the term of the entry before, and what the entry says.
+/// Maps an index and term to the previous entry's term and the payload.
 pub type Stored<S> =
     Agreement<(Index, Term), (Option<Term>, Payload<<S as Specification>::Operation>)>;
 
-/// What one stored entry says about log matching.
+/// Checks one stored entry against log matching.
 ///
 /// # Errors
-/// An entry of the same place and term was another.
+/// Fails if a different entry was stored with the same index and term.
 pub fn is_stored_alike<S: StateMachine>(
     stored: &mut Stored<S>,
     observed: &Observed<'_, Raft<S>>,
@@ -132,7 +133,7 @@ pub fn is_stored_alike<S: StateMachine>(
     let Observed::Event { node, event: Event::Stored { index }, state } = observed else {
         return Ok(());
     };
-    // A snapshot may stand for it already; that one is held to what was applied.
+    // The entry may already be in a snapshot, which is checked separately.
     let Some(entry) = state.log.at(*index) else { return Ok(()) };
     let found = (state.log.term_at(index.before()), entry.payload.clone());
     stored.agree_or((*index, entry.term), found, |(index, term), first, second| {
@@ -145,8 +146,8 @@ pub fn is_stored_alike<S: StateMachine>(
 
 /// *Leader completeness*: what is committed in a term is in the log of every leader of a later one.
 ///
-/// A leader may learn of its election late, when a later one has committed already; what that one
-/// committed it need not have.
+/// A leader may learn of its election after a later leader has already committed entries. It need
+/// not have those.
 pub fn leader_completeness<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::history(
         "leader-completeness",
@@ -169,11 +170,11 @@ pub fn leader_completeness<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// *State machine safety*: no two servers apply different entries at the same place.
+/// *State machine safety*: no two servers apply different entries at the same index.
 pub fn state_machine_safety<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::history(
         "state-machine-safety",
-        "No two servers ever apply different entries at the same place of the log.",
+        "No two servers ever apply different entries at the same log index.",
         Agreement::<Index, Entry<S::Operation>>::new(),
         |applied, observed| match observed {
             Observed::Event { node, event: Event::Applied { index, entry }, .. } => applied
@@ -187,8 +188,8 @@ pub fn state_machine_safety<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// Durability: whatever one server knows to be committed is on the disks of a majority, so that it
-/// outlives the loss of any minority. Crashed servers count with what they will have again.
+/// Durability: every entry that a server knows to be committed is on the disks of a majority, so it
+/// survives the loss of any minority. Crashed servers count with their persistent state.
 pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::<Raft<S>>::nodes(
         "durability",
@@ -215,23 +216,23 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
         let mine = &nodes[changed.index()].state;
         let others = nodes.iter().enumerate().filter(|(at, _)| *at != changed.index());
         let mut others = others.map(|(_, other)| &other.state);
-        // Of what others know to be committed, it may only have lost something.
+        // Of the entries that others have committed, this server can only have lost some.
         others.clone().all(|knows| holds(mine, knows) || is_durable(nodes, knows))
             && (others.any(|knows| knows_the_same(knows, mine)) || is_durable(nodes, mine))
     })
 }
 
-/// Whether what a server knows to be committed is in the logs of a majority.
+/// Checks that a server's committed entries are in the logs of a majority.
 fn is_durable<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> bool {
     let holds =
         |other: NodeId| nodes.get(other.index()).is_some_and(|other| holds(&other.state, knows));
     knows.commit == Index(0) || knows.members.decided_if(holds)
 }
 
-/// Whether two servers know the same to be committed, and count on the same members for it: who has
-/// been asked about one need not be asked about the other.
+/// Returns whether two servers have the same committed entries and configuration, so that checking
+/// one of them is enough.
 fn knows_the_same<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
-    // The members last: they are a list, and mostly the same.
+    // Compare configurations last: they are lists, and usually equal.
     let commit = one.commit;
     commit == other.commit
         && one.log.at(commit).is_some()
@@ -239,13 +240,14 @@ fn knows_the_same<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
         && one.members == other.members
 }
 
-/// The servers whose logs begin with what this one knows to be committed.
+/// Returns the servers whose logs start with this server's committed entries.
 pub(super) fn holders<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> Vec<NodeId> {
     (0..nodes.len()).filter(|&at| holds(&nodes[at].state, knows)).map(NodeId::at).collect()
 }
 
-/// Whether a server's log begins with what another knows to be committed. By log matching, which is
-/// checked by itself, the last entry of it tells, or its term where a snapshot stands for it.
+/// Returns whether a server's log starts with another's committed entries. By log matching, which
+/// is checked separately, it is enough to compare the last entry, or its term if it is in a
+/// snapshot.
 fn holds<S: StateMachine>(holder: &State<S>, knows: &State<S>) -> bool {
     let (commit, log) = (knows.commit, &holder.log);
     match (log.at(commit), knows.log.at(commit)) {
@@ -262,7 +264,7 @@ fn holds<S: StateMachine>(holder: &State<S>, knows: &State<S>) -> bool {
 pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
     Invariant::history(
         "linearizability",
-        "Every command seems to be done once, between its first try and its answer.",
+        "Every command appears to take effect once, between its first attempt and its response.",
         Replies::new(machine),
         |replies, observed| match observed {
             Observed::Input { input: Input::Command(request) | Input::Read(request), .. } => {
@@ -303,9 +305,9 @@ pub(super) fn second_leader<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A follower gives way to its leader's log.
+/// A follower replaces conflicting entries with its leader's.
 pub(super) fn suffix_replaced<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("suffix-replaced", "Entries that conflict with the leader's give way.", |event| {
+    Goal::event("suffix-replaced", "Entries that conflict with the leader's are overwritten.", |event| {
         matches!(event, Event::Truncated { .. })
     })
 }

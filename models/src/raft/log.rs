@@ -1,4 +1,4 @@
-//! The log: entries at the places 1, 2, …, each with the term of the leader that made it.
+//! The log: entries at indexes 1, 2, …, each with the term of the leader that created it.
 
 use super::members::Configuration;
 use super::state::Term;
@@ -6,18 +6,18 @@ use crate::parts::machine::Request;
 use crate::parts::segments::Segments;
 use splitbrain::data;
 
-/// A place in the log, from 1; 0 is the place before the first entry.
+/// A log index, from 1. Index 0 precedes the first entry.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Index(pub u32);
 
 impl Index {
-    /// The place behind this one.
+    /// Returns the next index.
     pub fn next(self) -> Index {
         Index(self.0 + 1)
     }
 
-    /// The place before this one; 0 has none and stays.
+    /// Returns the previous index, saturating at 0.
     pub fn before(self) -> Index {
         Index(self.0.saturating_sub(1))
     }
@@ -33,26 +33,26 @@ impl std::fmt::Display for Index {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Entry<C> {
-    /// The term of the leader that made it.
+    /// The term of the leader that created the entry.
     pub term: Term,
-    /// What it says.
+    /// Returns the value that a reader sees.
     pub payload: Payload<C>,
 }
 
-/// What an entry says.
+/// The content of an entry.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Payload<C> {
-    /// A client asks this of the state machine.
+    /// A client's command for the state machine.
     Command(Request<C>),
-    /// Nothing: a new leader commits it to learn what is committed (§8).
+    /// A no-op, which a new leader commits to learn what is committed (§8).
     Noop,
-    /// These are the members from here on (§6). Boxed, for most entries are commands.
+    /// A new configuration (§6). Boxed, because most entries are commands.
     Members(Box<Configuration>),
 }
 
 impl<C> Payload<C> {
-    /// The client's request, if it is one.
+    /// Returns the client's request, if this is a command.
     pub fn request(&self) -> Option<&Request<C>> {
         match self {
             Payload::Command(request) => Some(request),
@@ -60,7 +60,7 @@ impl<C> Payload<C> {
         }
     }
 
-    /// The members, if it names them.
+    /// Returns the configuration, if this is a configuration entry.
     pub fn members(&self) -> Option<&Configuration> {
         match self {
             Payload::Members(members) => Some(members),
@@ -69,20 +69,20 @@ impl<C> Payload<C> {
     }
 }
 
-/// What a snapshot stands for: all entries up to a place (§7). Without one, the empty prefix, which
-/// ends at place 0 in term 0.
+/// The prefix of the log that a snapshot replaces (§7). Without a snapshot it is empty, and ends at
+/// index 0 in term 0.
 #[data(Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Base {
-    /// The place of the last of them (`lastIncludedIndex`).
+    /// The index of the prefix's last entry (`lastIncludedIndex`).
     pub index: Index,
-    /// The term of that one (`lastIncludedTerm`).
+    /// The term of that entry (`lastIncludedTerm`).
     pub term: Term,
-    /// The members named last in them, if any are.
+    /// The latest configuration in the prefix, if any.
     pub members: Option<Configuration>,
 }
 
-/// The log: entries at the places 1, 2, …, without gaps. Those up to its base were discarded.
+/// The log: entries at indexes 1, 2, …, without gaps. Entries up to its base have been discarded.
 #[data(Saved)]
 pub struct Log<C> {
     base: Base,
@@ -90,31 +90,30 @@ pub struct Log<C> {
 }
 
 impl<C: Clone> Log<C> {
-    /// A log without entries.
+    /// Creates an empty log.
     pub fn new() -> Log<C> {
         Log { base: Base::default(), entries: Segments::new() }
     }
 
-    /// What was discarded of it.
+    /// Returns the description of the discarded prefix.
     pub fn base(&self) -> &Base {
         &self.base
     }
 
-    /// The place of the last entry; 0 in an empty log.
+    /// Returns the index of the last entry; 0 in an empty log.
     #[inline]
     pub fn last(&self) -> Index {
         let kept = u32::try_from(self.entries.len()).expect("a log shorter than 2^32 entries");
         Index(self.base.index.0 + kept)
     }
 
-    /// The term of the last entry; 0 in an empty log.
+    /// Returns the term of the last entry; 0 in an empty log.
     pub fn last_term(&self) -> Term {
         self.entries.last().map_or(self.base.term, |entry| entry.term)
     }
 
-    /// The term of the entry there. The place before the first entry has term 0, so that every
-    /// log agrees with every other one there; places beyond the end, and those before the base,
-    /// have none.
+    /// Returns the term of the entry at `index`, or `None` past the end or before the base. Index 0
+    /// has term 0, so all logs agree there.
     #[inline]
     pub fn term_at(&self, index: Index) -> Option<Term> {
         match index == self.base.index {
@@ -123,54 +122,53 @@ impl<C: Clone> Log<C> {
         }
     }
 
-    /// The entry there, if there is one.
+    /// Returns the entry at `index`, if there is one.
     #[inline]
     pub fn at(&self, index: Index) -> Option<&Entry<C>> {
         let behind_base = index.0.checked_sub(self.base.index.0)? as usize;
         self.entries.get(behind_base.checked_sub(1)?)
     }
 
-    /// How many of the entries kept are up to and including that place.
+    /// Returns the number of retained entries up to and including `index`.
     #[inline]
     fn kept_up_to(&self, index: Index) -> usize {
         (index.0.saturating_sub(self.base.index.0) as usize).min(self.entries.len())
     }
 
-    /// All entries kept up to and including that place.
+    /// Returns the retained entries up to and including `index`.
     pub fn up_to(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
         self.entries.range(0, self.kept_up_to(index))
     }
 
-    /// All entries kept behind that place.
+    /// Returns the retained entries after `index`.
     pub fn behind(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
         self.entries.range(self.kept_up_to(index), self.entries.len())
     }
 
-    /// All entries kept behind that place, to be sent.
+    /// Returns the retained entries after `index`, for sending.
     pub fn suffix(&self, index: Index) -> Segments<Entry<C>> {
         self.entries.behind(self.kept_up_to(index))
     }
 
-    /// How many of the entries kept behind that place have the terms of these, one by one.
+    /// Returns how many consecutive entries after `index` have the same terms as those of `sent`.
     pub fn agreeing_behind(&self, index: Index, sent: &Segments<Entry<C>>) -> usize {
         let same_term = |kept: &Entry<C>, sent: &Entry<C>| kept.term == sent.term;
         self.entries.agreeing(self.kept_up_to(index), sent, same_term)
     }
 
-    /// All entries kept.
+    /// Returns all retained entries.
     pub fn entries(&self) -> &Segments<Entry<C>> {
         &self.entries
     }
 
-    /// The members named last up to and including that place, if any are; where they were discarded,
-    /// those that the base names.
+    /// Returns the latest configuration up to and including `index`, falling back to the base's.
     pub fn members_at(&self, index: Index) -> Option<&Configuration> {
         let named = self.up_to(index).rev().find_map(|entry| entry.payload.members());
         named.or(self.base.members.as_ref())
     }
 
-    /// The change of members made last, and where, if there is one; the end of the base stands for
-    /// the place of one that was discarded.
+    /// Returns the latest configuration and its index, if any. For a discarded entry, the index is
+    /// the base's.
     pub fn last_change(&self) -> Option<(Index, &Configuration)> {
         let changes = |entry: &Entry<C>| entry.payload.members().is_some();
         match (0..).zip(self.entries.iter().rev()).find(|(_, entry)| changes(entry)) {
@@ -182,7 +180,7 @@ impl<C: Clone> Log<C> {
         }
     }
 
-    /// Whether members are named behind that place.
+    /// Returns whether there is a configuration entry after `index`.
     pub fn members_behind(&self, index: Index) -> bool {
         self.behind(index).any(|entry| entry.payload.members().is_some())
     }
@@ -192,21 +190,22 @@ impl<C: Clone> Log<C> {
         self.entries.push(entry);
     }
 
-    /// Removes all entries behind that place.
+    /// Removes all entries after `last`.
     pub fn truncate(&mut self, last: Index) {
         let kept = self.kept_up_to(last);
         self.entries.truncate(kept);
     }
 
-    /// What would stand for all entries up to a place that it has.
+    /// Returns the base for a snapshot up to `index`, which must be in the log.
     pub fn base_at(&self, index: Index) -> Base {
         let term = self.term_at(index).expect("a place that the log has");
         let named = self.up_to(index).rev().find_map(|entry| entry.payload.members());
         Base { index, term, members: named.or(self.base.members.as_ref()).cloned() }
     }
 
-    /// Discards all entries up to a new base. What is behind it stays if the log has the base's last
-    /// entry, for then it is equal to the base up to there; else it goes (Figure 13, 6 and 7).
+    /// Discards all entries up to `base`. Later entries are kept if the log has the base's last
+    /// entry, because it then matches the base; otherwise they are discarded too (Figure 13, steps
+    /// 6 and 7).
     pub fn rebase(&mut self, base: Base) {
         let discarded = match self.term_at(base.index) == Some(base.term) {
             true => self.kept_up_to(base.index),

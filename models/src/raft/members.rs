@@ -1,4 +1,4 @@
-//! Who decides: the members of the cluster, and what enough of them hold. Pure quorum maths.
+//! Cluster configurations and their quorums.
 
 use std::collections::BTreeSet;
 
@@ -6,48 +6,47 @@ use splitbrain::{NodeId, data};
 
 use super::log::Index;
 
-/// The members of a cluster, as one entry of the log names them (§6). A majority of the voters
-/// decides; any two majorities share a member, which is what every argument of the protocol comes
-/// down to (§5.2).
+/// A cluster configuration, as stored in a log entry (§6). A majority of the voters is a quorum.
+/// Any two majorities intersect, on which all of Raft's safety arguments depend (§5.2).
 ///
-/// In joint consensus, C_old,new, there are the voters that were and those that will be, and it
-/// takes a majority of each.
+/// In joint consensus, C_old,new, there are old and new voters, and a quorum needs a majority of
+/// each.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Configuration {
-    /// Who votes, in order: C, or C_old while there are two.
+    /// The voters, sorted: C, or C_old in joint consensus.
     pub voters: Vec<NodeId>,
-    /// Who will vote, in order, and decides already: C_new in joint consensus.
+    /// The new voters, sorted: C_new in joint consensus.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<Vec<NodeId>>,
-    /// Who is sent the log, but neither votes nor counts, in order (dissertation §4.2.1).
+    /// The non-voting members, sorted, which only receive the log (dissertation §4.2.1).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub learners: Vec<NodeId>,
 }
 
 impl Configuration {
-    /// These servers, all of them voters.
+    /// Creates a configuration in which all of `voters` vote.
     pub fn of(voters: impl IntoIterator<Item = NodeId>) -> Configuration {
         Configuration { voters: voters.into_iter().collect(), next: None, learners: Vec::new() }
     }
 
-    /// How many voters make a majority: 2 of 3, 3 of 4, 3 of 5.
+    /// Returns the size of a majority of the voters: 2 of 3, 3 of 4, 3 of 5.
     pub fn majority(&self) -> usize {
         majority(&self.voters)
     }
 
-    /// How many of the voters are among these nodes.
+    /// Returns how many of `nodes` are voters.
     pub fn count(&self, nodes: &[NodeId]) -> usize {
         count(&self.voters, nodes)
     }
 
-    /// Whether these nodes decide: they contain a majority of the voters, and in joint consensus
-    /// one of the next voters, too.
+    /// Returns whether `nodes` contain a quorum: a majority of the voters, and in joint consensus
+    /// also of the new voters.
     pub fn decided_by(&self, nodes: &[NodeId]) -> bool {
         self.decided_if(|voter| nodes.contains(&voter))
     }
 
-    /// Whether those for whom that holds decide. Nobody is asked any more when enough agree.
+    /// Returns whether the nodes that satisfy `agrees` contain a quorum. Stops once enough agree.
     pub fn decided_if(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
         self.electorates().all(|voters| {
             let mut wanted = majority(voters);
@@ -58,7 +57,7 @@ impl Configuration {
         })
     }
 
-    /// The last index up to which enough voters to decide hold the log, given how far each does.
+    /// Returns the highest index replicated on a quorum, given each voter's match index.
     pub fn held_by_majority(&self, held: impl Fn(NodeId) -> Index) -> Index {
         let held_by_most = |voters: &Vec<NodeId>| {
             let mut held: Vec<Index> = voters.iter().map(|&voter| held(voter)).collect();
@@ -69,33 +68,33 @@ impl Configuration {
         self.electorates().map(held_by_most).min().expect("a configuration has voters")
     }
 
-    /// Whether two sets of voters decide together.
+    /// Returns whether this is a joint configuration.
     pub fn is_joint(&self) -> bool {
         self.next.is_some()
     }
 
-    /// Whether the node votes.
+    /// Returns whether the node votes.
     pub fn votes(&self, node: NodeId) -> bool {
         self.voters.contains(&node) || self.next.as_ref().is_some_and(|next| next.contains(&node))
     }
 
-    /// Everybody who votes, in order, each once.
+    /// Returns all old and new voters, sorted and without duplicates.
     pub fn electors(&self) -> Vec<NodeId> {
         sorted(self.electorates().flatten().copied())
     }
 
-    /// Everybody whom a leader sends the log, in order, each once.
+    /// Returns all voters and learners, sorted and without duplicates.
     pub fn all(&self) -> Vec<NodeId> {
         sorted(self.electorates().flatten().chain(&self.learners).copied())
     }
 
-    /// Whether the node votes or learns.
+    /// Returns whether the node is a voter or a learner.
     pub fn include(&self, node: NodeId) -> bool {
         self.votes(node) || self.learners.contains(&node)
     }
 
-    /// Whether whatever decides here shares a member with whatever decides there, so that the two
-    /// cannot decide apart. It tries every set of the electors.
+    /// Returns whether every quorum of this configuration intersects every quorum of `other`. Tries
+    /// every subset of the voters.
     pub fn meets(&self, other: &Configuration) -> bool {
         let electors = self.electors();
         (0..1_u32 << electors.len()).all(|set| {
@@ -107,23 +106,23 @@ impl Configuration {
         })
     }
 
-    /// The sets of voters, each of which must agree.
+    /// Returns the sets of voters, each of which must agree.
     fn electorates(&self) -> impl Iterator<Item = &Vec<NodeId>> {
         [&self.voters].into_iter().chain(&self.next)
     }
 }
 
-/// How many make a majority of these.
+/// Returns the size of a majority of `voters`.
 fn majority(voters: &[NodeId]) -> usize {
     voters.len() / 2 + 1
 }
 
-/// How many of the voters are among these nodes.
+/// Returns how many of `nodes` are voters.
 fn count(voters: &[NodeId], nodes: &[NodeId]) -> usize {
     voters.iter().filter(|voter| nodes.contains(voter)).count()
 }
 
-/// These nodes in order, each once.
+/// Sorts `nodes` and removes duplicates.
 pub(super) fn sorted(nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
     nodes.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
 }

@@ -4,45 +4,48 @@
 //! (2014); section and figure numbers are that paper's. Sessions are from Ongaro's dissertation,
 //! *Consensus: Bridging Theory and Practice* (2014), §6.3.
 //!
-//! **Election (§5.2).** Time is divided into terms. A follower that hears of no leader for too long
-//! begins a new term, votes for itself and asks the others for their votes. A server votes once a
-//! term, and remembers for whom even if it crashes, so at most one candidate of a term gets a
-//! majority. Whoever sees a greater term than its own takes it over and follows.
+//! **Leader election (§5.2).** Time is divided into terms. A follower whose election timeout
+//! expires starts a new term, votes for itself and requests votes from the others. A server votes
+//! at most once per term and persists its vote, so at most one candidate per term wins a majority.
+//! A server that sees a greater term adopts it and becomes a follower.
 //!
-//! **Replication (§5.3).** The leader appends the clients' commands to its log and sends them on.
-//! Each message names the entry just before the new ones; a follower that lacks that entry says no,
-//! and the leader goes back. Entries that conflict with the leader's give way. So two logs that
-//! have an entry of the same place and term are equal up to there.
+//! **Log replication (§5.3).** The leader appends clients' commands to its log and sends them to
+//! the followers. Each AppendEntries identifies the entry that precedes the new ones; a follower
+//! that lacks it rejects the request, and the leader retries from an earlier index. Entries that
+//! conflict with the leader's are overwritten. So two logs that have an entry with the same index
+//! and term are identical up to that entry.
 //!
-//! **Commitment (§5.4).** An entry is committed once the leader of its own term knows a majority to
-//! hold it; everything before it is committed with it. Entries of earlier terms are never committed
-//! by counting alone: Figure 8 shows why. A voter refuses candidates whose log is behind its own,
-//! so every later leader holds what was committed.
+//! **Commitment (§5.4).** An entry is committed once the leader that created it has replicated it
+//! on a majority, which also commits all earlier entries. Entries of earlier terms are never
+//! committed by counting replicas; Figure 8 shows why. A voter rejects candidates whose log is less
+//! up-to-date than its own, so every later leader has all committed entries.
 //!
 //! **Clients (§8).** A leader answers a client when it applies the client's command. A client that
-//! hears nothing asks again, perhaps elsewhere, under the same serial number; each replica keeps
-//! the last answer for each client, so that a command that is in the log twice is applied once.
+//! gets no answer retries, possibly at another server, with the same serial number; each replica
+//! keeps the last answer for each client, so that a command that is in the log twice is applied
+//! once.
 //!
-//! **Members (§6)** may change while the cluster runs: that is told in [`membership`].
+//! **Membership changes (§6)** are described in [`membership`].
 //!
 //! **Extensions.** Reads that bypass the log (§8), log compaction (§7), PreVote, leadership
 //! transfer and leaders that step down when no majority answers them are in [`extensions`], each
 //! behind an option.
 //!
-//! **Your own Raft** sends other appends than this one. Hold it to [`raft_textbook`](crate::raft_textbook).
+//! **Your own Raft** will send different AppendEntries requests than this one. Check it against
+//! [`raft_textbook`](crate::raft_textbook).
 //!
 //! Not modelled:
 //! - Changes of members, log compaction, and reads that bypass the log: `raft_membership` and
 //!   `raft_extensions` have them.
 //! - Leaders that step down because no majority answers them (dissertation §6.2), unless
-//!   `check-quorum` is 1: `raft_extensions` shows them. One that its followers hear, and that does
-//!   not hear them, leads on and commits nothing.
+//!   `check-quorum` is 1: `raft_extensions` shows them. Otherwise a leader that can send but not
+//!   receive stays leader and commits nothing.
 //! - Connections: whichever leader applies a command answers its client. It is the answer that the
 //!   client would get from that leader if it asked again.
-//! - Refusals within a term: a server that does not vote for a candidate of its own term is silent, as
-//!   if its no were lost.
-//! - The end of sessions (dissertation §6.3): there are few clients, and they are remembered.
-//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
+//! - Vote rejections within a term: a server that denies a candidate of its own term sends nothing,
+//!   as if the response were lost.
+//! - Session expiry (dissertation §6.3): there are few clients, and they are never forgotten.
+//! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
 mod bugs;
 mod election;
@@ -80,28 +83,28 @@ pub use membership::{Change, RaftMembershipModel};
 pub use model::RaftModel;
 pub use state::{Event, Input, Leader, Message, Progress, Role, State, Term, Timer, Wait};
 
-/// The code of one Raft server, replicating a state machine.
+/// The Raft protocol, replicating the state machine `S`.
 #[data(Saved)]
 pub struct Raft<S> {
-    /// The state machine as every server starts with it.
+    /// The initial state machine of every server.
     pub machine: S,
-    /// What it does beyond the paper's core.
+    /// The enabled extensions.
     pub options: Options,
-    /// The mistake it makes, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What a server does beyond elections and replication. By default nothing.
+/// Extensions to leader election and log replication. All are off by default.
 #[data(Default, Saved)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
-    /// How many servers, from n0 on, are members at first; all of them if `None`.
+    /// The number of servers, from n0, in the initial configuration; all of them if `None`.
     pub members: Option<u8>,
     /// Whether a new leader commits an empty entry, to learn what is committed (§8).
     pub noop: bool,
     /// Whether servers that hear of a leader disregard candidates (§6, dissertation §4.2.3).
     pub loyal: bool,
-    /// Whether a server asks who would vote for it before it raises its term (dissertation §9.6).
+    /// Whether a server runs PreVote before it increments its term (dissertation §9.6).
     pub pre_vote: bool,
     /// Whether a leader steps down when an election timeout passes and no majority has answered its
     /// heartbeats (dissertation §6.2).
@@ -109,23 +112,22 @@ pub struct Options {
     pub check_quorum: bool,
     /// How reads are answered (§8; dissertation §6.4).
     pub reads: Reads,
-    /// How many applied entries make a server put a snapshot in their place (§7); never if `None`.
+    /// The number of applied entries that triggers a snapshot (§7); no snapshots if `None`.
     pub compact: Option<u32>,
-    /// How long servers wait. It changes nothing that exploration sees.
+    /// The timeouts. They do not affect exploration.
     #[serde(skip_serializing_if = "Timing::is_usual")]
     pub timing: Timing,
 }
 
-/// How long servers wait.
+/// Raft's timeouts.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Timing {
-    /// How long a follower waits for its leader, at least: several times as long as a message takes
-    /// to all servers and back, as §5.6 demands.
+    /// The minimum election timeout. It should be several times the broadcast time (§5.6).
     pub election_least: Span,
-    /// How long it waits at most. The two are apart so that elections rarely begin together (§5.2).
+    /// The maximum election timeout. Randomizing within the range makes split votes rare (§5.2).
     pub election_most: Span,
-    /// How long a leader is silent: well below the shortest election timeout.
+    /// The heartbeat interval, well below the minimum election timeout.
     pub heartbeat: Span,
 }
 
@@ -134,7 +136,7 @@ impl Timing {
         *self == Timing::default()
     }
 
-    /// How long a follower waits for its leader.
+    /// Returns the range of election timeouts.
     fn election(&self) -> Range<Span> {
         self.election_least..self.election_most
     }
@@ -152,13 +154,13 @@ impl Default for Timing {
 }
 
 impl<S> Raft<S> {
-    /// Raft as in the paper's core, replicating this state machine.
+    /// Creates the paper's core Raft, replicating `machine`.
     pub fn new(machine: S) -> Raft<S> {
         Raft { machine, options: Options::default(), bug: None }
     }
 }
 
-/// What a server sends and tells goes through here.
+/// The outbox for a server's messages, timers and events.
 type Out<S> = Outbox<Raft<S>>;
 
 impl<S: StateMachine> Protocol for Raft<S> {
@@ -185,7 +187,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
         state
     }
 
-    /// The transition table: what a server of each role does about each message.
+    /// The transition table: how each role handles each message.
     fn on_message(
         &self,
         state: &mut State<S>,
@@ -201,14 +203,14 @@ impl<S: StateMachine> Protocol for Raft<S> {
         }
         let stale = message.term() < state.term;
         match (&state.role, message) {
-            // A call of an older term: the caller learns that its time is over.
+            // Reject a request from an older term, so that the sender learns the current one.
             (_, Message::RequestVote { .. }) if stale => {
                 out.send(from, Message::Vote { term: state.term, granted: false });
             }
             (_, Message::Append { .. }) if stale => {
                 out.send(from, Message::Rejected { term: state.term, hint: Index(0) });
             }
-            // A result of an older term answers a question this server no longer asks.
+            // A response from an older term is obsolete.
             (Role::Candidate { votes }, Message::Vote { granted: true, .. })
                 if stale && self.bug == Some(Bug::StaleVoteCount) =>
             {
@@ -232,14 +234,14 @@ impl<S: StateMachine> Protocol for Raft<S> {
             (Role::Candidate { .. }, Message::Vote { granted: true, .. }) => {
                 self.count_vote(state, from, out);
             }
-            // A refusal has done its work with its term; more votes than a majority do nothing.
+            // A rejection only passes on its term, and votes beyond a majority have no effect.
             (_, Message::Vote { .. }) => {}
 
             (
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Message::Append { prev_index, prev_term, entries, commit, .. },
             ) => {
-                // The election of this term is won, by another: a candidate follows too (§5.2).
+                // Another server has won this term's election, so a candidate follows it (§5.2).
                 state.role = Role::Follower;
                 self.take_entries(state, from, (prev_term, prev_index), entries, commit, out);
                 self.hear_leader(state, out);
@@ -296,7 +298,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             ) => {
                 unreachable!("only followers hear of a leader");
             }
-            // The server that was to lead has not come forward: this one leads on.
+            // The transfer has timed out, so this server stays leader.
             (Role::Leader(leader), Timer::Transfer) => leader.transfer = None,
             (Role::Leader(_), Timer::Election) => self.miss_majority(state, out),
             (
@@ -308,12 +310,12 @@ impl<S: StateMachine> Protocol for Raft<S> {
         }
     }
 
-    /// Only a leader takes commands; a client tries one server after the other (§8). A change of
-    /// members may have to wait.
+    /// Only a leader accepts commands; a client tries each server in turn (§8). A membership change
+    /// may have to wait.
     fn accepts(&self, me: NodeId, state: &State<S>, input: &Self::Input) -> bool {
         let Role::Leader(leader) = &state.role else { return false };
         match input {
-            // It would lengthen the log that its successor must catch up with.
+            // A command would lengthen the log that the transfer target must catch up with.
             Input::Command(_) => leader.transfer.is_none(),
             Input::Change(request) => {
                 leader.transfer.is_none() && self.may_begin(state, &request.command)
@@ -325,7 +327,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
         }
     }
 
-    /// What every Raft knows of itself, however it keeps its log.
+    /// Reports the state that every Raft implementation has, however it stores its log.
     fn summarize(&self, state: &State<S>, summary: &mut Summary) {
         let role = match state.role {
             Role::Follower => "follower",
@@ -341,8 +343,8 @@ impl<S: StateMachine> Protocol for Raft<S> {
         summary.field("commit", state.commit);
     }
 
-    /// Results of calls made in an earlier term, or in this one by a server that has since lost,
-    /// won or forgotten its election: a server stands for election once a term.
+    /// Ignores responses from an earlier term, and responses in this term to an election that the
+    /// server has since lost, won or forgotten: a server is a candidate at most once per term.
     fn ignores(&self, _: NodeId, state: &State<S>, from: NodeId, message: &Self::Message) -> bool {
         let (Message::Vote { term, .. }
         | Message::Appended { term, .. }
@@ -374,7 +376,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
         }
     }
 
-    /// Term, vote, log and snapshot are on disk (Figure 2, *Persistent state*); all the rest is gone.
+    /// Keeps the term, vote, log and snapshot (Figure 2, *Persistent state*), and resets the rest.
     fn restart(&self, crashed: &State<S>, out: &mut Out<S>) -> State<S> {
         let mut voted_for = crashed.voted_for;
         if self.bug == Some(Bug::ForgotVote) && voted_for.take().is_some() {
@@ -386,7 +388,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             log.truncate(crashed.commit);
         }
         let members = self.members_in_force(&log, log.base().index, out.cluster());
-        // What the snapshot stands for was committed and applied when it was made (§7).
+        // The snapshot's entries were committed and applied when it was taken (§7).
         let applied = crashed.snapshot.clone();
         let state = State {
             term: crashed.term,
@@ -406,15 +408,15 @@ impl<S: StateMachine> Protocol for Raft<S> {
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// A client asks something of the state machine, perhaps once more (§8).
+    /// Handles a client's command, which may be a retry (§8).
     fn take_command(&self, state: &mut State<S>, request: Request<S::Operation>, out: &mut Out<S>) {
         let (client, serial) = (request.client, request.serial);
         match state.applied.seen(client, serial) {
-            // The first answer was lost on its way, so it is given again.
+            // The first answer was lost, so repeat it.
             Seen::Again(output) => out.emit(Event::Replied { client, serial, output }),
-            // The client has asked for something later: it waits for no answer to this.
+            // The client has sent a later command, so it no longer waits for this one.
             Seen::Old => {}
-            // The log may hold the command already, uncommitted: the sessions see to that.
+            // The command may already be in the log, uncommitted; sessions deduplicate it.
             Seen::New => self.append(state, Payload::Command(request), out),
         }
     }

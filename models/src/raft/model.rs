@@ -15,8 +15,8 @@ impl Listed for RaftModel {
 
     const INFO: ModelInfo<Raft<Total>> = ModelInfo {
         name: "raft",
-        about: "A replicated log under one elected leader at a time: elections, replication, \
-                commitment, crashes with a disk that survives, and clients that ask again.",
+        about: "A replicated log with one elected leader at a time: leader election, log \
+                replication, commitment, crash recovery from disk, and client retries.",
         source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
                  (Extended Version), 2014; sessions: Ongaro, Consensus: Bridging Theory and \
                  Practice, 2014, §6.3",
@@ -39,12 +39,12 @@ const PARAMETERS: &[Parameter] = &[
     RETRIES,
     CRASHES,
     DROPS,
-    Parameter { name: "duplicates", about: "Doubled messages.", default: 0, range: 0..=5 },
+    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=5 },
     SET_LINKS,
     CHECK_QUORUM,
 ];
 
-// What the extensions and the changes of members are asked in the same words.
+// Parameters shared with the extensions and membership models.
 
 pub(super) const NODES: Parameter =
     Parameter { name: "nodes", about: "Servers.", default: 3, range: 1..=9 };
@@ -56,7 +56,7 @@ pub(super) const ELECTIONS: Parameter = Parameter {
 };
 pub(super) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "Whose election timers fire, a digit each: 121 is n0, n1, n0. 0 is any server.",
+    about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any server.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -70,13 +70,13 @@ pub(super) const COMMANDS: Parameter = Parameter {
 };
 pub(super) const AT: Parameter = Parameter {
     name: "at",
-    about: "Where the commands are asked, a digit each: 12 is n0, n1. 0 is any leader.",
+    about: "Where the commands are asked, one digit each: 12 is n0, n1. 0 is any leader.",
     default: 0,
     range: 0..=999_999_999,
 };
 pub(super) const RETRIES: Parameter = Parameter {
     name: "retries",
-    about: "How often the first client asks once more.",
+    about: "Retries by the first client.",
     default: 0,
     range: 0..=5,
 };
@@ -90,8 +90,8 @@ pub(super) const DROPS: Parameter =
     Parameter { name: "drops", about: "Lost messages.", default: 0, range: 0..=5 };
 pub(super) const SET_LINKS: Parameter = Parameter {
     name: "set-links",
-    about: "1: what was sent stays on its way, so any loss and any number of copies; 0: each \
-            message arrives at most once.",
+    about: "1: sent messages stay in the network, which models any loss and any duplication; 0: \
+            each message arrives at most once.",
     default: 1,
     range: 0..=1,
 };
@@ -106,14 +106,15 @@ pub(super) const CHECK_QUORUM: Parameter = Parameter {
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "election",
-        about: "Two elections and a crash: split votes, rivals in one term, a leader overtaken.",
+        about: "Two elections and a crash: split votes, competing candidates in one term, and a \
+                superseded leader.",
         engine: Engine::Explore,
         settings: &[("elections", 2), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "crash",
-        about: "Two elections and a crash at any time: what is on disk keeps a vote from being \
-                given twice. Each message arrives at most once.",
+        about: "Two elections and a crash at any time: persistent state prevents a double vote. \
+                Each message arrives at most once.",
         engine: Engine::Explore,
         settings: &[("elections", 2), ("crashes", 1), ("set-links", 0)],
     },
@@ -131,21 +132,21 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "rivals",
-        about: "n0 leads term 1 and n1 term 2, each with an entry of its own: one gives way.",
+        about: "n0 leads term 1 and n1 term 2, each with its own entry; one is overwritten.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 2), ("at", 12)],
     },
     ScenarioInfo {
         name: "retry",
-        about: "A client asks n0 twice, another one meanwhile: no command is done twice. Two \
-                servers are enough.",
+        about: "One client retries at n0 while another sends a command; no command is applied \
+                twice. Two servers are enough.",
         engine: Engine::Explore,
         settings: &[("nodes", 2), ("turns", 1), ("commands", 2), ("retries", 1)],
     },
     ScenarioInfo {
         name: "figure-8",
-        about: "Figure 8 on three servers, from its moment (c) on: n0 leads again, and what it \
-                spreads then is never committed, for it is of an older term.",
+        about: "Figure 8 on three servers, starting at (c): n0 leads again and replicates an entry \
+                of an older term, which is never committed.",
         engine: Engine::ExploreDeep,
         settings: &[("turns", 1212), ("commands", 2), ("at", 12)],
     },
@@ -163,14 +164,14 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "any-rivals",
-        about: "Two elections at any servers, and two commands at any leaders: an entry gives \
-                way.",
+        about: "Two elections at any servers and two commands at any leaders; an entry is \
+                overwritten.",
         engine: Engine::ExploreDeep,
         settings: &[("elections", 2), ("commands", 2)],
     },
     ScenarioInfo {
         name: "any-retry",
-        about: "Any of three servers leads. A client asks twice, another one meanwhile.",
+        about: "Any of three servers leads. One client retries while another sends a command.",
         engine: Engine::ExploreDeep,
         settings: &[("elections", 1), ("commands", 2), ("retries", 1)],
     },
@@ -195,8 +196,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-busy",
-        about: "Three servers, of which two are alive at any time, and clients of every kind: some ask \
-                on without an answer, some ask again as if anew.",
+        about: "Three servers, at least two of them up, with varied clients: some do not wait for \
+                answers, and some retry as a new client.",
         engine: Engine::Simulate,
         settings: &[],
     },

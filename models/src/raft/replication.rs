@@ -10,7 +10,7 @@ use super::{Bug, Out, Raft};
 use crate::parts::machine::{Request, Seen, StateMachine};
 use crate::parts::segments::Segments;
 
-/// Whom a leader sends its log: the members in force, those to come and the learners among them.
+/// Returns the servers that a leader replicates to: old voters, new voters and learners.
 fn followers<'a, S: StateMachine>(
     members: &'a Configuration,
     out: &Out<S>,
@@ -18,7 +18,7 @@ fn followers<'a, S: StateMachine>(
     out.peers().filter(|peer| members.include(*peer))
 }
 
-/// Tells all followers who leads and what is committed; without entries (§5.2).
+/// Sends every follower an AppendEntries without entries (§5.2).
 pub(super) fn send_heartbeats<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
     for peer in followers(&state.members, out) {
         if lacks_discarded(state, peer) {
@@ -43,7 +43,7 @@ pub(super) fn send_entries<S: StateMachine>(state: &State<S>, to: NodeId, out: &
     out.send(to, Message::Append { term, prev_index, prev_term, entries, commit });
 }
 
-/// Place and term of the entry before the next one for this follower.
+/// Returns `prevLogIndex` and `prevLogTerm` for a follower.
 #[inline]
 fn next_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term) {
     let Role::Leader(leader) = &state.role else {
@@ -55,8 +55,8 @@ fn next_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term
     (prev_index, prev_term)
 }
 
-/// A follower lacks the entry before those it was sent: the leader tries an earlier one (§5.3),
-/// at once, unless it knows better by now.
+/// Handles a failed consistency check: retries at once from an earlier index (§5.3), unless the
+/// rejection is outdated.
 pub(super) fn go_back<S: StateMachine>(
     state: &mut State<S>,
     from: NodeId,
@@ -75,7 +75,7 @@ pub(super) fn go_back<S: StateMachine>(
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// A leader adds an entry to its log, and sends it on.
+    /// Appends an entry to the leader's log and replicates it.
     pub(super) fn append(
         &self,
         state: &mut State<S>,
@@ -91,7 +91,7 @@ impl<S: StateMachine> Raft<S> {
         self.complete_change(state, out);
     }
 
-    /// Adds an entry to the log. Members are in force as soon as they are there (§6).
+    /// Appends an entry to the log. A configuration takes effect at once (§6).
     fn store(&self, state: &mut State<S>, entry: Entry<S::Operation>, out: &mut Out<S>) {
         let names_members = entry.payload.members().is_some();
         state.log.append(entry);
@@ -101,8 +101,8 @@ impl<S: StateMachine> Raft<S> {
         out.emit(Event::Stored { index: state.log.last() });
     }
 
-    /// Takes a leader's entries (Figure 2, *AppendEntries*, 2 to 5). `prev` is the term and place
-    /// of the entry just before them.
+    /// Handles a leader's entries (Figure 2, *AppendEntries*, steps 2 to 5). `prev` is the term and
+    /// index of the preceding entry.
     pub(super) fn take_entries(
         &self,
         state: &mut State<S>,
@@ -125,7 +125,7 @@ impl<S: StateMachine> Raft<S> {
         let mut matched = Index(prev_index.0 + entries.len() as u32);
         self.store_entries(state, prev_index, entries, out);
 
-        // Nothing is known of what the follower has behind the entries received.
+        // Entries after the received ones are not known to match the leader's.
         let mut known = commit.min(matched);
         let last = state.log.last();
         if self.bug == Some(Bug::CommitBeyondMatch) && known < commit.min(last) {
@@ -140,7 +140,7 @@ impl<S: StateMachine> Raft<S> {
         out.send(leader, Message::Appended { term: state.term, matched });
     }
 
-    /// Whether the log has an entry of that term there (§5.3, the consistency check).
+    /// Returns whether the log has an entry of that term there (§5.3, the consistency check).
     fn has_entry(&self, state: &State<S>, term: Term, index: Index, out: &mut Out<S>) -> bool {
         let has_it = state.log.term_at(index) == Some(term);
         if self.bug == Some(Bug::NoPrevCheck) && !has_it && index <= state.log.last() {
@@ -150,8 +150,8 @@ impl<S: StateMachine> Raft<S> {
         has_it
     }
 
-    /// Stores the entries that the log lacks. What conflicts with them is removed with all that
-    /// follows it; what merely lies behind them stays, for the message may be an old one.
+    /// Appends the entries that the log lacks. A conflicting entry is removed with all that follow
+    /// it. Other later entries are kept, because the message may be old.
     fn store_entries(
         &self,
         state: &mut State<S>,
@@ -179,7 +179,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// A follower's log agrees with the leader's that far; perhaps a majority's do now.
+    /// Updates a follower's match index, which may advance the commit index.
     pub(super) fn note_matched(
         &self,
         state: &mut State<S>,
@@ -192,7 +192,7 @@ impl<S: StateMachine> Raft<S> {
         };
         let progress = &mut leader.followers[from.index()];
         let news = matched > progress.matched;
-        // Results overtake each other: what was known stays known.
+        // Responses may be reordered, so the match index never decreases.
         progress.matched = progress.matched.max(matched);
         progress.next = progress.matched.next();
         let lacks_entries = progress.next <= state.log.last();
@@ -200,14 +200,15 @@ impl<S: StateMachine> Raft<S> {
             self.advance_commit(state, out);
             self.complete_change(state, out);
         } else if lacks_entries && progress.asked && state.members.include(from) {
-            // The answer to a heartbeat: the entries are lost, or still on their way.
+            // This answers a heartbeat: the entries are lost or still in flight.
             progress.asked = false;
             send_entries(state, from, out);
         }
         self.hand_over_if_caught_up(state, out);
     }
 
-    /// Commits what a majority holds, if the last entry of it is of the leader's own term (§5.4.2).
+    /// Commits up to the highest index replicated on a majority, if that entry is of the leader's
+    /// own term (§5.4.2).
     fn advance_commit(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &state.role else {
             unreachable!("only leaders decide what is committed");

@@ -1,4 +1,4 @@
-//! The systems that Raft is checked in.
+//! The scenarios for Raft.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Keeps, Storm};
@@ -14,7 +14,7 @@ use crate::parts::named;
 
 type Counter = Raft<Total>;
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let options = Options { check_quorum: ask.get("check-quorum") == 1, ..Options::default() };
     let bug = ask.bug.and_then(Bug::named);
@@ -57,7 +57,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// The steps a scenario begins behind, and what they stand for.
+/// Returns the steps that precede a scenario, with their description.
 fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     let empty = (Index(0), Term(0));
     let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
@@ -76,7 +76,7 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     }
 }
 
-/// The steps by which a server whose log has this end is elected by one other vote.
+/// Returns the steps that elect a server with one other vote, given its last log entry.
 pub(super) fn elected(
     leader: NodeId,
     voter: NodeId,
@@ -91,7 +91,7 @@ pub(super) fn elected(
     ]
 }
 
-/// The call of a candidate whose log has this end.
+/// Returns a candidate's RequestVote, given its last log entry.
 pub(super) fn call(term: Term, (last_index, last_term): (Index, Term)) -> Message<Total> {
     Message::RequestVote { term, last_index, last_term }
 }
@@ -102,14 +102,15 @@ pub(super) fn ask_command(client: u8, node: NodeId) -> Step<Counter> {
     Step::new(node, Act::Input { client: ClientId(client), input })
 }
 
-/// A client's command in exploration. Its addend is its own power of two, so that a total tells
-/// which commands are in it.
+/// Returns a client's command for exploration. Each client adds a different power of two, so a
+/// total identifies the commands in it.
 pub(super) fn first_request(client: u8) -> Input<Add> {
     let command = Add { add: 1 << client };
     Input::Command(Request { client: ClientId(client), serial: Serial(0), command })
 }
 
-/// How election timers fire: in turns if the scenario names them, or so many times anywhere.
+/// Returns how election timers fire: in the order of `turns` if set, otherwise a bounded number of
+/// times at any server.
 pub(super) fn elections(ask: &Ask<'_>) -> Result<Firing, String> {
     let turns = nodes_named(ask, "turns")?;
     Ok(match turns.is_empty() {
@@ -118,12 +119,12 @@ pub(super) fn elections(ask: &Ask<'_>) -> Result<Firing, String> {
     })
 }
 
-/// The servers that a parameter names, a digit each: 121 is n0, n1, n0.
+/// Returns the servers that a parameter names, one digit each: 121 is n0, n1, n0.
 pub(super) fn nodes_named(ask: &Ask<'_>, parameter: &str) -> Result<Vec<NodeId>, String> {
     named::nodes_named(ask, parameter, 0..ask.get("nodes") as u8, "set `nodes` higher")
 }
 
-/// What one client asks, and where.
+/// One client's script: its requests and their destinations.
 type Lane = Vec<(To, Input<Add>)>;
 
 /// One client for each command.
@@ -133,7 +134,7 @@ pub(super) fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
     let lane = |client: u8| {
         let to = at.get(usize::from(client)).map_or(To::Any, |&node| To::Node(node));
         let request = first_request(client);
-        // Only the first client asks again, wherever it likes.
+        // Only the first client retries, at any server.
         let again = if client == 0 { tries } else { 1 };
         let tries = (0..again).map(|attempt| if attempt == 0 { to } else { To::Any });
         tries.map(|to| (to, request.clone())).collect()
@@ -141,7 +142,7 @@ pub(super) fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
     Ok((0..ask.get("commands") as u8).map(lane).collect())
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::leader_elected()];
     match ask.scenario {
@@ -155,7 +156,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
             invariants::command_committed(),
             invariants::suffix_replaced(),
         ]),
-        // Without a command of a leader's own term nothing is ever committed: that is its point.
+        // The point of this scenario: nothing is committed without an entry of the leader's term.
         "figure-8" => {
             goals.extend([invariants::second_leader(), invariants::suffix_replaced()]);
         }
@@ -167,12 +168,12 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     goals
 }
 
-/// Three clients that add up, each asking again until it is answered, under every kind of fault but clocks,
-/// which no server reads, and wiped disks, which Raft does not survive.
+/// Simulation settings: three clients that add, retrying until answered, under every fault except
+/// clock faults (no server reads a clock) and disk loss (which Raft does not tolerate).
 ///
-/// It may take minutes until one is answered again. Clients that ask all the time leave a leader that is
-/// cut off with a thousand entries that nobody else has, and the next leader goes back over them one by
-/// one, a round trip each (Figure 2).
+/// Recovery may take minutes. Busy clients can leave a partitioned leader with a thousand
+/// unreplicated entries, and the next leader backs up over them one round trip at a time (Figure
+/// 2).
 fn storm() -> Storm<Counter> {
     Storm::default()
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
@@ -185,17 +186,17 @@ fn storm() -> Storm<Counter> {
         }))
 }
 
-/// The same with clients of every kind: some wait for no answer before they ask for more, and some ask
-/// as a new client would, so that a command may be done twice and nobody knows whether it was. A
-/// majority is alive at any time.
+/// Simulation settings with varied clients: some do not wait for an answer before their next
+/// request, and some retry as a new client, so that a command may or may not be applied twice. A
+/// majority is always up.
 fn busy() -> Storm<Counter> {
     storm()
         .keeps(Keeps::Majority)
         .operations(3, &["add"], 1, |_, asked| Some((To::Any, request(asked.client, asked.number))))
 }
 
-/// What a client asks as its k-th request. All commands are alike, so that few orders of them can
-/// be told apart by the monitor of answers.
+/// Returns a client's k-th request. All commands are equal, so the linearizability checker has few
+/// orders to distinguish.
 fn request(client: ClientId, asked: u32) -> Input<Add> {
     Input::Command(Request { client, serial: Serial(asked), command: Add { add: 1 } })
 }

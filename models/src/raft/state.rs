@@ -1,4 +1,4 @@
-//! What a server remembers, what servers say to each other, and what the outside hears.
+//! A server's state, messages, inputs, timers and events.
 
 use splitbrain::{ClientId, NodeId, data};
 
@@ -9,13 +9,13 @@ use super::membership::Change;
 use crate::parts::machine::{Applied, Request, Serial, StateMachine};
 use crate::parts::segments::Segments;
 
-/// A term: the time of at most one leader (§5.1). Terms count from 1; 0 is before the first.
+/// A term, which has at most one leader (§5.1). Terms count from 1; 0 precedes the first.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Term(pub u32);
 
 impl Term {
-    /// The term after this one.
+    /// Returns the term after this one.
     pub fn next(self) -> Term {
         Term(self.0 + 1)
     }
@@ -30,57 +30,57 @@ impl std::fmt::Display for Term {
 /// What a leader knows of one follower's log.
 #[data(Copy, Default, Saved)]
 pub struct Progress {
-    /// The place of the next entry to send it (`nextIndex`): a guess, from the leader's end down.
+    /// The index of the next entry to send (`nextIndex`). It starts after the leader's last entry
+    /// and decreases on rejection.
     pub next: Index,
-    /// The last place where the two logs are known to agree (`matchIndex`).
+    /// The highest index at which the two logs are known to match (`matchIndex`).
     pub matched: Index,
-    /// Whether a heartbeat went out while it lacked entries: the next answer that brings no news
-    /// then means that they are lost. One heartbeat sends them again once, so that copies of
-    /// answers cannot breed.
+    /// Whether a heartbeat was sent while the follower lacked entries. If so, the next response
+    /// without progress means that they were lost. They are resent once per heartbeat, so that
+    /// duplicated responses cannot multiply messages.
     pub asked: bool,
 }
 
-/// What a server is, with what it needs for that alone. All of it is volatile.
+/// A server's role, with the volatile state specific to it.
 #[data(Saved)]
 pub enum Role<C> {
-    /// It answers leaders and candidates.
+    /// Responds to leaders and candidates.
     Follower,
-    /// It stands for election, and these servers have voted for it, itself included, in order.
+    /// Requests votes to become leader.
     Candidate {
-        /// Who voted for it.
+        /// The servers that voted for this candidate, including itself, sorted.
         votes: Vec<NodeId>,
     },
-    /// It replicates its log.
+    /// Replicates its log to the followers.
     Leader(Leader<C>),
-    /// It asks whether it might win an election before it stands for one (dissertation §9.6), and
-    /// these servers think so, itself included, in order.
+    /// Requests pre-votes before it starts an election (dissertation §9.6).
     PreCandidate {
-        /// Who would vote for it.
+        /// The servers that granted a pre-vote, including this one, sorted.
         votes: Vec<NodeId>,
     },
 }
 
-/// What a leader knows.
+/// A leader's volatile state.
 #[data(Saved)]
 pub struct Leader<C> {
-    /// What it knows of the others. One progress for each server; its own stays as it began.
+    /// The replication progress of each server. The leader's own entry never changes.
     pub followers: Vec<Progress>,
-    /// By which it learns that it leads still; none without reads that bypass the log.
+    /// The heartbeat rounds that confirm leadership; empty unless reads bypass the log.
     pub rounds: Rounds,
-    /// The reads it has not answered yet, as they came.
+    /// The unanswered reads, in order of arrival.
     pub reads: Vec<Pending<C>>,
-    /// Whom it hands its leadership to, if it does.
+    /// The target of the leadership transfer in progress, if any.
     pub transfer: Option<NodeId>,
-    /// Whether it told some server in this term to stand at once: from then on another may lead at
-    /// any time, whatever the others promised.
+    /// Whether this leader has sent TimeoutNow in this term. If so, another server may become
+    /// leader at any time, regardless of lease promises.
     pub resigned: bool,
-    /// Who has answered its heartbeats since a majority had last, in order; nobody unless it
+    /// The servers that have responded since a majority last did, sorted. Empty unless the leader
     /// [checks its quorum](super::Options::check_quorum).
     pub answered: Vec<NodeId>,
 }
 
 impl<C> Leader<C> {
-    /// What a new leader knows, when its log ends there.
+    /// Creates the state of a new leader whose log ends at `last`.
     pub fn new(servers: usize, last: Index) -> Leader<C> {
         let unknown = Progress { next: last.next(), matched: Index(0), asked: false };
         Leader {
@@ -94,50 +94,50 @@ impl<C> Leader<C> {
     }
 }
 
-/// What one server remembers (Figure 2, *State*).
+/// The state of one server (Figure 2, *State*).
 #[data(Saved)]
 #[serde(bound = "")]
 pub struct State<S: StateMachine> {
-    /// The latest term it has seen. Durable.
+    /// The latest term that the server has seen (`currentTerm`). Durable.
     pub term: Term,
-    /// The candidate it has voted for in that term. Durable.
+    /// The candidate that it voted for in that term (`votedFor`). Durable.
     pub voted_for: Option<NodeId>,
     /// Its log. Durable.
     pub log: Log<S::Operation>,
-    /// The members in force: the last that are named in its log, committed or not (§6), so they are
-    /// as durable as the log.
+    /// The configuration in effect: the latest in the log, committed or not (§6), and so as durable
+    /// as the log.
     pub members: Configuration,
-    /// What it is. Volatile.
+    /// The server's role. Volatile.
     pub role: Role<S::Operation>,
-    /// Whether it follows a leader that it has heard of lately: candidates are disregarded for that
-    /// ([`loyal`](super::Options::loyal)), or refused their pre-votes
+    /// Whether the server has recently heard from its leader. If so, it disregards candidates
+    /// ([`loyal`](super::Options::loyal)) or rejects pre-votes
     /// ([`pre_vote`](super::Options::pre_vote)). Volatile.
     pub hears_leader: bool,
-    /// The last place it knows to be committed. Volatile.
+    /// The highest index known to be committed (`commitIndex`). Volatile.
     pub commit: Index,
     /// The state machine, with everything committed applied to it: `lastApplied` is always the
     /// commit index here, for applying takes no time of its own. Volatile.
     pub applied: Applied<S>,
     /// The state machine as it was at the base of the log; none if the log has no base. Durable.
     pub snapshot: Option<Applied<S>>,
-    /// With leases: the tick of its own clock before which it stands for no election and votes for
-    /// nobody. Volatile, and so a restarted server waits for as long as any promise may last.
+    /// With leases, the local tick before which the server neither starts an election nor votes.
+    /// Volatile, so a restarted server waits as long as any promise can last.
     pub promise: u64,
 }
 
 impl<S: StateMachine> State<S> {
-    /// Whether it leads its term.
+    /// Returns whether the server is the leader of its term.
     pub fn leads(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// What it knows to be committed.
+    /// Returns the entries known to be committed.
     pub fn committed(&self) -> impl DoubleEndedIterator<Item = &Entry<S::Operation>> + Clone {
         self.log.up_to(self.commit)
     }
 }
 
-/// What servers say to each other (Figure 2). A result names the term it was given in.
+/// The RPCs and their responses (Figure 2). A response carries its sender's term.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields, bound = "")]
 pub enum Message<S: StateMachine> {
@@ -145,7 +145,7 @@ pub enum Message<S: StateMachine> {
     RequestVote {
         /// The candidate's term.
         term: Term,
-        /// The place of its last entry.
+        /// The index of its last entry.
         last_index: Index,
         /// The term of its last entry.
         last_term: Term,
@@ -154,41 +154,41 @@ pub enum Message<S: StateMachine> {
     Vote {
         /// The voter's term.
         term: Term,
-        /// Whether the candidate has the vote.
+        /// Whether the vote is granted.
         granted: bool,
     },
     /// A leader sends entries, or none as a heartbeat (the AppendEntries call).
     Append {
         /// The leader's term.
         term: Term,
-        /// The place just before the entries.
+        /// The index of the entry that precedes the new ones (`prevLogIndex`).
         prev_index: Index,
-        /// The term of the entry there.
+        /// The term of that entry (`prevLogTerm`).
         prev_term: Term,
         /// The entries.
         entries: Segments<Entry<S::Operation>>,
-        /// What the leader knows to be committed.
+        /// The leader's commit index (`leaderCommit`).
         commit: Index,
     },
     /// The result of AppendEntries, a success.
     Appended {
         /// The follower's term.
         term: Term,
-        /// The last place where its log agrees with the leader's.
+        /// The last index where its log agrees with the leader's.
         matched: Index,
     },
     /// The result of AppendEntries, a failure.
     Rejected {
         /// The follower's term.
         term: Term,
-        /// The last place where its log might agree with the leader's.
+        /// The last index where its log might agree with the leader's.
         hint: Index,
     },
     /// A server asks who would vote for it (dissertation §9.6).
     RequestPreVote {
         /// Its term, which it has not raised.
         term: Term,
-        /// The place of its last entry.
+        /// The index of its last entry.
         last_index: Index,
         /// The term of its last entry.
         last_term: Term,
@@ -200,21 +200,21 @@ pub enum Message<S: StateMachine> {
         /// Whether the voter would vote for it.
         granted: bool,
     },
-    /// A leader tells a server to stand for election at once (dissertation §3.10).
+    /// A leader asks a server to start an election at once (dissertation §3.10).
     TimeoutNow {
         /// The leader's term.
         term: Term,
     },
-    /// The RequestVote of a server that its leader told to stand.
+    /// The RequestVote of a server that received TimeoutNow.
     RequestTransferVote {
         /// The candidate's term.
         term: Term,
-        /// The place of its last entry.
+        /// The index of its last entry.
         last_index: Index,
         /// The term of its last entry.
         last_term: Term,
     },
-    /// A leader asks whether it leads still: a heartbeat that is known by its answers (dissertation
+    /// A heartbeat whose responses identify its round, sent to confirm leadership (dissertation
     /// §6.4).
     Confirm {
         /// The leader's term.
@@ -222,26 +222,26 @@ pub enum Message<S: StateMachine> {
         /// The round of heartbeats; with leases, the leader's tick when it began.
         round: Round,
     },
-    /// The result of Confirm: as far as that server knew then, it leads.
+    /// The result of Confirm: the follower knew of no later leader.
     Confirmed {
         /// The follower's term.
         term: Term,
         /// The round.
         round: Round,
     },
-    /// A leader sends what stands for the entries it has discarded (the InstallSnapshot call).
+    /// A leader sends its snapshot in place of discarded entries (the InstallSnapshot RPC).
     InstallSnapshot {
         /// The leader's term.
         term: Term,
-        /// What the snapshot stands for.
+        /// The log prefix that the snapshot replaces.
         base: Base,
-        /// The state machine there.
+        /// The state machine at the end of that prefix.
         applied: Applied<S>,
     },
 }
 
 impl<S: StateMachine> Message<S> {
-    /// The term it was sent in.
+    /// Returns the term that the message carries.
     pub fn term(&self) -> Term {
         match self {
             Message::RequestVote { term, .. }
@@ -260,17 +260,17 @@ impl<S: StateMachine> Message<S> {
     }
 }
 
-/// What the outside asks of a server.
+/// A request from a client or an operator.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Input<C> {
-    /// A client asks something of the state machine.
+    /// A client's command.
     Command(Request<C>),
-    /// An operator asks for other members (§6).
+    /// An operator's membership change (§6).
     Change(Request<Change>),
-    /// A client asks something of the state machine that changes nothing there (§8).
+    /// A client's read-only command (§8).
     Read(Request<C>),
-    /// The operator wants that server to lead (dissertation §3.10).
+    /// An operator's request to transfer leadership to this server (dissertation §3.10).
     Transfer(NodeId),
 }
 
@@ -278,44 +278,43 @@ pub enum Input<C> {
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Timer {
-    /// Followers and candidates: no leader was heard of for too long. Leaders that
-    /// [check their quorum](super::Options::check_quorum): no majority has answered for as long.
+    /// The election timeout. For a leader that [checks its quorum](super::Options::check_quorum),
+    /// it means that no majority has responded in that time.
     Election,
-    /// Leaders: it is time to let the others know, and to send again what may be lost.
+    /// A leader's interval for sending heartbeats and resending what may be lost.
     Heartbeat,
-    /// Followers that are loyal: the last sign of a leader is as old as the shortest election
-    /// timeout.
+    /// With `loyal`, the minimum election timeout since a follower last heard from its leader.
     Hearing,
-    /// Leaders: the server that was to take over has not.
+    /// The timeout of a leadership transfer.
     Transfer,
 }
 
-/// What a server tells the outside.
+/// The events that a server emits.
 #[data]
 pub enum Event<S: StateMachine> {
-    /// It leads that term from now on.
+    /// The server became leader.
     Elected {
         /// The term.
         term: Term,
     },
-    /// It stored an entry, as a leader a client's, as a follower its leader's.
+    /// The server appended an entry, from a client or from its leader.
     Stored {
-        /// The entry's place.
+        /// The entry's index.
         index: Index,
     },
-    /// It removed entries that conflict with the leader's.
+    /// The server removed entries that conflict with the leader's.
     Truncated {
-        /// The place of the first one removed.
+        /// The index of the first one removed.
         from: Index,
     },
-    /// It applied a committed entry to its state machine.
+    /// The server applied a committed entry to its state machine.
     Applied {
-        /// The entry's place.
+        /// The entry's index.
         index: Index,
         /// The entry.
         entry: Entry<S::Operation>,
     },
-    /// It leads, and answers a client.
+    /// The leader answered a client.
     Replied {
         /// Who asked.
         client: ClientId,
@@ -324,26 +323,26 @@ pub enum Event<S: StateMachine> {
         /// The answer.
         output: S::Output,
     },
-    /// It removed a change of members from its log: those of before are in force again.
+    /// The server truncated a configuration entry and restored the previous configuration.
     RolledBack,
-    /// It leads, and has seen to a change that an operator asked for.
+    /// The leader accepted an operator's membership change.
     ChangeTaken {
         /// Who asked.
         client: ClientId,
-        /// Which of its changes.
+        /// The serial number of the change.
         serial: Serial,
     },
-    /// It led that term, and no longer does: the members that it committed are without it.
+    /// The leader retired after it committed a configuration that excludes it.
     Retired {
         /// The term.
         term: Term,
     },
-    /// It led that term, and steps down: no majority has answered it for too long.
+    /// The leader stepped down because no majority responded in time.
     SteppedDown {
         /// The term.
         term: Term,
     },
-    /// It leads, and answers a read from its state, without the log.
+    /// The leader answered a read from its state, bypassing the log.
     Read {
         /// Who asked.
         client: ClientId,
@@ -351,20 +350,20 @@ pub enum Event<S: StateMachine> {
         serial: Serial,
         /// The answer.
         output: S::Output,
-        /// What it waited for last.
+        /// What the read last waited for.
         after: Wait,
     },
-    /// It put a snapshot in the place of entries it has applied.
+    /// The server replaced applied entries with a snapshot.
     Compacted,
-    /// It took over its leader's snapshot.
+    /// The server installed its leader's snapshot.
     Installed {
-        /// Whether it kept entries of its own behind it.
+        /// Whether it kept entries that follow the snapshot.
         suffix: bool,
     },
 }
 
 impl<S: StateMachine> Event<S> {
-    /// Whose request it answers, and which one, if it does.
+    /// Returns the client and serial number of the request that this event answers, if any.
     pub fn answers(&self) -> Option<(ClientId, u32)> {
         match self {
             Event::Replied { client, serial, .. }
@@ -388,8 +387,8 @@ impl<S: StateMachine> Event<S> {
 pub enum Wait {
     /// Nothing: it was answered at once.
     Nothing,
-    /// The word of a majority that its server leads still.
+    /// A majority's confirmation of leadership.
     Confirmation,
-    /// The first entry of its server's own term to be committed.
+    /// The commitment of the first entry of the leader's term.
     Commitment,
 }

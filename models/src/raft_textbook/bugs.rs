@@ -1,4 +1,4 @@
-//! The deliberate mistakes: one for each invariant. The model `raft` has these and more.
+//! The known bugs: one for each invariant. The model `raft` has these and more.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
@@ -10,13 +10,13 @@ pub enum Bug {
     ForgotVote,
     /// A server votes whatever the candidate's log is.
     NoElectionRestriction,
-    /// A follower does not compare the term of the entry before the new ones.
+    /// A follower does not check the term of the entry that precedes the new ones.
     NoPrevCheck,
     /// A follower commits up to the end of its own log.
     CommitBeyondMatch,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ForgotVote.name(),
@@ -28,7 +28,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoElectionRestriction.name(),
-        about: "A server votes for candidates whose logs lack entries of its own.",
+        about: "A server votes for a candidate whose log is less up-to-date than its own.",
         source: "Figure 2, RequestVote, 2",
         invariant: "leader-completeness",
         explored: ("takeover", &[]),
@@ -36,7 +36,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoPrevCheck.name(),
-        about: "A follower takes entries behind one of another term than the leader's.",
+        about: "A follower accepts entries although the preceding entry's term differs from the \
+                leader's.",
         source: "Figure 2, AppendEntries, 2",
         invariant: "log-matching",
         explored: ("rivals", &[]),
@@ -44,7 +45,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CommitBeyondMatch.name(),
-        about: "A follower commits entries of its own that lie behind those of the leader's call.",
+        about: "A follower commits its own entries beyond the last one in the leader's \
+                AppendEntries.",
         source: "Figure 2, AppendEntries, 5",
         invariant: "state-machine-safety",
         explored: ("rivals", &[]),

@@ -1,30 +1,31 @@
-//! Raft by the rules of Figure 2 alone: the model to hold your own Raft to.
+//! Raft by the rules of Figure 2 alone: the model to check your own Raft against.
 //!
-//! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)* (2014),
-//! Figure 2. [`raft`](crate::raft) tells why these rules are right.
+//! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)*
+//! (2014), Figure 2. [`raft`](crate::raft) explains why these rules are right.
 //!
-//! The figure says exactly how a server answers each call. But leaders differ in when they send which entries:
-//! some send all that a follower lacks, some one at a time, and some send more before they have an answer.
-//! Safety does not depend on that. So **a leader here may send any part of its log to anybody, at any time**, with
-//! any commit index that it has reached. The input `replicate` makes it do so. What the input leaves open, the
-//! leader chooses, and a search tries every way.
+//! The figure says exactly how a server answers each call. But leaders differ in when they send
+//! which entries: some send all that a follower lacks, some one at a time, and some send more
+//! before they have an answer. Safety does not depend on that. So **a leader here may send any part
+//! of its log to anybody, at any time**, with any commit index that it has reached. The input
+//! `replicate` makes it do so. What the input leaves open, the leader chooses, and a search tries
+//! every choice.
 //!
-//! A real Raft says by that input what it has decided to send. All else follows from the rules, so
-//! `splitbrain follow` can check each line of its log. The tests of `splitbrain cover` fit it, too, whatever its
-//! own leader would send.
+//! A real Raft uses that input to declare what it has decided to send. Everything else follows from
+//! the rules, so `splitbrain check-log` can check each line of its log. The tests from `splitbrain
+//! gen-tests` apply to it too, whatever its own leader would send.
 //!
 //! A command is any text. With `noop`, a new leader appends the empty one (§8).
 //!
-//! The model is stricter than the figure in two things. A late append never lowers a follower's commit index.
-//! A server commits and applies an entry as soon as it can.
+//! The model is stricter than the figure in two things. A late append never lowers a follower's
+//! commit index. A server commits and applies an entry as soon as it can.
 //!
 //! Not modelled:
-//! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says that a
-//!   command is ever committed.
-//! - Sessions, changes of members, snapshots and pre-votes: `raft`, `raft_membership` and `raft_extensions` have
-//!   them.
-//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave, and a crash
-//!   keeps all of it or none.
+//! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says
+//!   that a command is ever committed.
+//! - Sessions, changes of members, snapshots and pre-votes: `raft`, `raft_membership` and
+//!   `raft_extensions` have them.
+//! - Writing to disk as a separate step: a handler's change is durable when its messages are sent,
+//!   and a crash keeps all of it or none.
 
 mod bugs;
 mod invariants;
@@ -40,14 +41,14 @@ use crate::raft::{Index, Term};
 pub use bugs::Bug;
 pub use scenarios::RaftTextbookModel;
 
-/// The code of one server.
+/// The protocol of one server.
 #[data(Saved)]
 pub struct RaftTextbook {
     /// Whether a new leader appends an entry with an empty command (§8).
     pub noop: bool,
     /// Whether the commit index is on disk, too.
     pub durable_commit: bool,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -79,14 +80,14 @@ pub struct Entry {
 /// What a server is.
 #[data]
 pub enum Role {
-    /// It answers leaders and candidates.
+    /// Responds to leaders and candidates.
     Follower,
     /// It stands for election.
     Candidate {
         /// Who has voted for it, itself included.
         votes: BTreeSet<NodeId>,
     },
-    /// It replicates its log.
+    /// Replicates its log to the followers.
     Leader {
         /// By server, how far that one is known to have this log (`matchIndex`). Its own stays 0.
         matched: Vec<Index>,
@@ -110,7 +111,7 @@ pub enum Message {
     Vote {
         /// The voter's term.
         term: Term,
-        /// Whether the candidate has the vote.
+        /// Whether the vote is granted.
         granted: bool,
     },
     /// The AppendEntries call.
@@ -119,7 +120,7 @@ pub enum Message {
         term: Term,
         /// The index just before the entries.
         prev_index: Index,
-        /// The term of the entry there.
+        /// The term of that entry (`prevLogTerm`).
         prev_term: Term,
         /// The entries; none in a heartbeat.
         entries: Segments<Entry>,
@@ -152,7 +153,7 @@ pub enum Input {
 
 /// What an append is to have. The leader chooses what is not said.
 ///
-/// Its handler panics if this is more than the leader has, so that such a log does not fit.
+/// The handler panics if this exceeds what the leader has, so that such a log does not conform.
 #[data(Copy, Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Part {
@@ -172,7 +173,7 @@ pub enum Timer {
     Election,
 }
 
-/// What a server tells the outside.
+/// The events that a server emits.
 #[data]
 pub enum Event {
     /// It leads from now on.
@@ -341,7 +342,8 @@ impl RaftTextbook {
         Message::Appended { term: server.term, matched }
     }
 
-    /// Whether it has that bug. Ask where the bug makes a difference: this marks the line.
+    /// Returns whether `bug` is enabled, and if so marks the step. Call it only where the bug
+    /// changes the behavior.
     fn errs(&self, bug: Bug, out: &mut Out) -> bool {
         let errs = self.bug == Some(bug);
         if errs {
@@ -352,7 +354,7 @@ impl RaftTextbook {
 }
 
 impl Server {
-    /// Whether it leads its term.
+    /// Returns whether the server is the leader of its term.
     pub fn leads(&self) -> bool {
         matches!(self.role, Role::Leader { .. })
     }
@@ -362,12 +364,12 @@ impl Server {
         self.log.get((index.0 as usize).checked_sub(1)?)
     }
 
-    /// The term of that entry. Every log has the index 0, with the term 0.
+    /// Returns the term of that entry. Every log has the index 0, with the term 0.
     fn term_at(&self, index: Index) -> Option<Term> {
         if index == Index(0) { Some(Term(0)) } else { self.entry(index).map(|entry| entry.term) }
     }
 
-    /// The term and the index of its last entry.
+    /// Returns the term and the index of its last entry.
     fn end(&self) -> (Term, Index) {
         (self.log.last().map_or(Term(0), |entry| entry.term), Index(self.log.len() as u32))
     }
@@ -389,8 +391,8 @@ impl Server {
         out.send(to, Message::Append { term: self.term, prev_index, prev_term, entries, commit });
     }
 
-    /// A follower has the log that far. An entry of the leader's own term is committed once a majority has it
-    /// (*Rules for Servers*, *Leaders*).
+    /// A follower has the log that far. An entry of the leader's own term is committed once a
+    /// majority has it (*Rules for Servers*, *Leaders*).
     fn note_match(&mut self, follower: NodeId, index: Index, out: &mut Out) {
         let (_, last) = self.end();
         let Role::Leader { matched } = &mut self.role else { return };

@@ -1,4 +1,4 @@
-//! The systems that it is checked in.
+//! The scenarios in which it is checked.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -60,7 +60,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
     Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
 }
 
-/// The steps that a scenario begins behind, and what they stand for.
+/// Returns the steps that precede a scenario, with their description.
 fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     // The term of a call, and the term in which its sender has led and taken a command, or 0.
@@ -97,8 +97,9 @@ fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftText
     }
 }
 
-/// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still on its way to it. That
-/// acknowledges index 2, where n0 now has another entry, so a leader that accepts it commits too early.
+/// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still on its
+/// way to it. That acknowledges index 2, where n0 now has another entry, so a leader that accepts
+/// it commits too early.
 fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
@@ -172,7 +173,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "turns",
-        about: "Whose election timers fire, a digit each: 121 is n0, n1, n0. 0 is any server.",
+        about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any server.",
         default: 0,
         range: 0..=999_999_999,
     },
@@ -243,7 +244,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three servers lose messages, are cut off, stand still, crash and come back.",
+        about: "Three servers lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("elections", 2), ("crashes", 1)],
     },

@@ -1,18 +1,18 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in the replicated lock. Raft inside makes none.
+/// A known bug in the replicated lock. Raft inside makes none.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A leader counts the tokens that it issues itself, from 1.
     TokenResetOnFailover,
     /// A leader answers before anything is committed.
     AsyncFailover,
-    /// A client takes up a lease that has run out on its way, counting it from its arrival.
+    /// A client accepts a lease that expired in transit, counting it from its arrival.
     ReturnAfterExpiry,
-    /// A server comes back without what it had stored.
+    /// A server restarts without what it had stored.
     RedlockRestart,
     /// A new leader takes leases granted by another for run out.
     LeaseNotRenewedOnFailover,
@@ -28,7 +28,7 @@ pub enum Bug {
     AsksOneServer,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::TokenResetOnFailover.name(),
@@ -41,8 +41,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AsyncFailover.name(),
-        about: "A leader grants the lock before any other server knows, and the next leader grants \
-                it again.",
+        about: "A leader grants the lock before it replicates the grant, and the next leader \
+                grants it again.",
         source: "Redis documentation, Distributed Locks, on why fail-over is not enough",
         invariant: "mutual-exclusion",
         explored: ("elections", &[]),
@@ -50,8 +50,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ReturnAfterExpiry.name(),
-        about: "A client is handed the lock and does not look whether the lease it was granted has \
-                run out on its way.",
+        about: "A client accepts a grant without checking whether the lease expired in transit.",
         source: "etcd-io/etcd#11456",
         invariant: "mutual-exclusion",
         explored: ("expiry", &[("from", 1), ("writes", 0)]),
@@ -68,7 +67,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LeaseNotRenewedOnFailover.name(),
-        about: "A new leader, which knows of no clock that counted a lease, takes it for run out.",
+        about: "A new leader treats a lease that it has not timed itself as expired.",
         source: "etcd-io/etcd#2660",
         invariant: "mutual-exclusion",
         explored: ("retry", &[("from", 3), ("heartbeats", 1)]),
@@ -76,8 +75,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ExpiryNamesLease.name(),
-        about: "A leader that finds a stretch run out ends the lease, whichever stretch it is in by \
-                the time that the others agree: a renewal that is in the log before it is undone.",
+        about: "An expiry entry names only the lease and not its renewal period, so it undoes a \
+                renewal that precedes it in the log.",
         source: "etcd-io/etcd#12528, etcd-io/etcd#15247: an old leader revokes leases that were renewed",
         invariant: "mutual-exclusion",
         explored: ("renewal", &[("lease", 5), ("ticks", 5)]),
@@ -85,8 +84,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::RenewWithoutLog.name(),
-        about: "A leader renews a lease by itself, so an expiry that is in the log, or the next \
-                leader, knows nothing of it.",
+        about: "A leader renews a lease without logging it, so neither a logged expiry nor the \
+                next leader knows of the renewal.",
         source: "etcd-io/etcd#7029: renewing does not go through consensus",
         invariant: "linearizability",
         explored: ("renewal", &[]),
@@ -94,7 +93,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoFencing.name(),
-        about: "The store takes every write, so one sent under a lease that is over since undoes \
+        about: "The store accepts every write, so a write sent under an expired lease overwrites \
                 the next holder's, however well the lock is replicated.",
         source: "Kleppmann 2016, \"Making the lock safe with fencing\"; etcd-io/etcd#11457",
         invariant: "tokens-never-decrease",
@@ -113,8 +112,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AsksOneServer.name(),
-        about: "A client that hears nothing asks the same server again, though that may be down or lead \
-                no more.",
+        about: "A client always retries at the same server, even if that server is down or no \
+                longer the leader.",
         source: "kurrent-io/EventStore-Client-Go#14, etcd-io/etcd#8559",
         invariant: "answered-in-the-end",
         explored: ("retry", &[]),

@@ -46,8 +46,8 @@ impl Client {
 
 /// The clients and the service.
 impl ReplicatedLock {
-    /// Asks the service for something new. The clock is read before, so that whatever the service
-    /// counts it counts from later.
+    /// Sends a new request to the service. The clock is read first, so that the service always
+    /// starts timing later than the client.
     pub(super) fn ask(&self, client: &mut Client, command: Command, out: &mut Outbox<Self>) {
         client.serial = Serial(client.serial.0 + 1);
         client.asked = Some(Asked { command, since: out.now() });
@@ -82,7 +82,7 @@ impl ReplicatedLock {
         Request { client: self.client_at(out.me()), serial: client.serial, command }
     }
 
-    /// The client at that node.
+    /// Returns the client at that node.
     pub(super) fn client_at(&self, node: NodeId) -> ClientId {
         ClientId(node.0 - self.servers)
     }
@@ -112,7 +112,7 @@ impl ReplicatedLock {
                 }
             }
             (Command::Renew(_), Answer::Gone) => client.give_up(out),
-            // Somebody has the lock: the application may ask anew. Or the lock is given back, or
+            // Somebody has the lock: the application may ask again. Or the lock is given back, or
             // was not the client's any more, which is as good.
             (Command::Acquire(_), Answer::Busy)
             | (Command::Release(_), Answer::Done | Answer::Gone) => {}
@@ -120,8 +120,8 @@ impl ReplicatedLock {
         }
     }
 
-    /// Takes up the lock, unless the grant was on its way for too long: then the lease, or what the
-    /// margin leaves of it, is over, and the client's application asks anew.
+    /// Takes up the lock, unless the grant was in flight for too long: then the lease, or what the
+    /// margin leaves of it, is over, and the client's application asks again.
     fn take_up(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
         let mut ends = self.belief_ends(since);
         let now = out.now();
@@ -136,9 +136,9 @@ impl ReplicatedLock {
         }
     }
 
-    /// The tick of its own clock at which a client stops believing in a stretch that it asked for
-    /// at that tick. A leader's clock may have been behind by `skew` when it began to count, and
-    /// ahead by as much when it stops.
+    /// Returns the local tick at which a client stops relying on a lease period requested at
+    /// `since`. The leader's clock may be `skew` behind when it starts timing, and `skew` ahead
+    /// when it stops.
     fn belief_ends(&self, since: u64) -> u64 {
         since + self.lease - 2 * self.skew
     }

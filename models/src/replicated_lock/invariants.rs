@@ -1,4 +1,4 @@
-//! What must hold of the replicated lock and of Raft inside it, and what must be reachable.
+//! The invariants and goals of the replicated lock and of Raft inside it.
 
 use splitbrain::invariants::{Agreement, Monotonic};
 use splitbrain::{Broken, ClientId, Goal, Invariant, NodeId, Nodes, Observed, Units, broken};
@@ -45,8 +45,8 @@ pub(super) fn one_holder_per_token() -> Held {
 pub(super) fn tokens_never_decrease() -> Held {
     Invariant::history(
         "tokens-never-decrease",
-        "The store takes no write that is older than one it has taken: tokens never decrease, \
-         nor do the numbers of one holder's writes.",
+        "The store accepts no write older than one that it has accepted: tokens never decrease, \
+         nor do one holder's sequence numbers.",
         Monotonic::<(), Fence>::new(),
         |writes, observed| match observed {
             Observed::Event { event: Event::Stored(fence), .. } => {
@@ -60,11 +60,11 @@ pub(super) fn tokens_never_decrease() -> Held {
     )
 }
 
-/// At most one client at a time believes to hold the lock, each by its own clock.
+/// At most one client at a time believes that it holds the lock, each by its own clock.
 pub(super) fn mutual_exclusion() -> Held {
     Invariant::nodes(
         "mutual-exclusion",
-        "At any moment at most one client believes, by its own clock, to hold the lock.",
+        "At any moment at most one client believes, by its own clock, that it holds the lock.",
         |_, nodes| {
             let mut believers = believers(nodes);
             match (believers.next(), believers.next()) {
@@ -78,11 +78,11 @@ pub(super) fn mutual_exclusion() -> Held {
     )
 }
 
-/// Nobody waits for ever.
+/// Nobody waits forever.
 pub(super) fn answered_in_the_end() -> Held {
     Invariant::settles(
         "answered-in-the-end",
-        "Without further faults no client waits for an answer of the service for ever.",
+        "Without further faults no client waits for an answer of the service forever.",
         60.s(),
         |_, nodes| {
             let waits =
@@ -95,7 +95,7 @@ pub(super) fn answered_in_the_end() -> Held {
     )
 }
 
-/// The clients that believe to hold the lock, at their own clocks.
+/// Returns the clients that believe that they hold the lock, at their own clocks.
 fn believers(nodes: &Nodes<ReplicatedLock>) -> impl Iterator<Item = (NodeId, &Client)> {
     nodes.iter().enumerate().filter_map(|(at, node)| match (&node.state, node.clock) {
         (State::Client(client), Some(now)) if node.up && client.believes(now) => {
@@ -110,7 +110,8 @@ fn believers(nodes: &Nodes<ReplicatedLock>) -> impl Iterator<Item = (NodeId, &Cl
 pub(super) fn linearizability() -> Held {
     Invariant::history(
         "linearizability",
-        "Every request to the service seems to be done once, between its first try and its answer.",
+        "Every request to the service appears to take effect once, between its first attempt and \
+         its response.",
         Replies::new(LockMachine::default()),
         |replies, observed| match observed {
             Observed::Event { event: Event::Asks(request), .. } => {
@@ -153,18 +154,18 @@ impl UsesStore for ReplicatedLock {
     }
 }
 
-/// A client takes up the lock.
+/// A client acquires the lock.
 pub(super) fn acquired() -> Goal<ReplicatedLock> {
-    Goal::event("acquired", "A client takes up the lock.", |event| {
+    Goal::event("acquired", "A client acquires the lock.", |event| {
         matches!(event, Event::Acquired(_))
     })
 }
 
-/// The service ends a lease that has run out.
+/// The service ends a lease that has expired.
 pub(super) fn lease_expired() -> Goal<ReplicatedLock> {
     Goal::seen(
         "lease-expired",
-        "A lease has run out by the leader's clock, and the servers agree that it is over.",
+        "A lease has expired by the leader's clock, and the servers agree that it is over.",
         |_, observed| {
             let Observed::Event { event: Event::Raft(event), .. } = observed else { return false };
             matches!(event, raft::Event::Replied { client: SERVICE, output: Answer::Done, .. })
@@ -176,7 +177,7 @@ pub(super) fn lease_expired() -> Goal<ReplicatedLock> {
 pub(super) fn passed_on() -> Goal<ReplicatedLock> {
     Goal::event(
         "lock-passed-on",
-        "A client takes up the lock that another one had.",
+        "A client acquires the lock that another one had.",
         |event| matches!(event, Event::Acquired(token) if *token > Token(1)),
     )
 }
@@ -202,14 +203,14 @@ pub(super) fn passed_on_after_failover() -> Goal<ReplicatedLock> {
 
 /// A late write is turned away.
 pub(super) fn write_fenced() -> Goal<ReplicatedLock> {
-    Goal::event("write-fenced", "The store turns a late write away.", |event| {
+    Goal::event("write-fenced", "The store rejects a late write.", |event| {
         matches!(event, Event::Fenced(_))
     })
 }
 
 /// A renewal moves the end of a lease.
 pub(super) fn renewed() -> Goal<ReplicatedLock> {
-    Goal::event("lease-renewed", "A client learns that its lease lasts longer.", |event| {
+    Goal::event("lease-renewed", "A client learns that its lease was renewed.", |event| {
         matches!(event, Event::Prolonged(_))
     })
 }
@@ -218,7 +219,7 @@ pub(super) fn renewed() -> Goal<ReplicatedLock> {
 pub(super) fn renewed_in_time() -> Goal<ReplicatedLock> {
     Goal::seen(
         "renewed-in-time",
-        "A leader proposes the end of a stretch, and a renewal is committed before it.",
+        "A leader proposes a lease's expiry, and a renewal is committed before it.",
         |_, observed| {
             let Observed::Event { event: Event::Raft(event), .. } = observed else { return false };
             matches!(event, raft::Event::Replied { client: SERVICE, output: Answer::Gone, .. })
@@ -226,7 +227,7 @@ pub(super) fn renewed_in_time() -> Goal<ReplicatedLock> {
     )
 }
 
-/// A client that heard nothing asks elsewhere, and is told what was done the first time.
+/// A client retries at another server and receives the original result.
 pub(super) fn answered_again() -> Goal<ReplicatedLock> {
     Goal::node(
         "answered-again",
@@ -243,7 +244,7 @@ pub(super) fn answered_again() -> Goal<ReplicatedLock> {
     )
 }
 
-/// A server comes back with what it had stored.
+/// A server restarts with what it had stored.
 pub(super) fn grant_survives_restart() -> Goal<ReplicatedLock> {
     Goal::seen(
         "grant-survives-restart",

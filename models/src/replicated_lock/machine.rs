@@ -30,9 +30,8 @@ pub struct Lease {
     pub stretch: Stretch,
 }
 
-/// The time from a grant or a renewal to the end of the lease or the next renewal, by its number
-/// among all there ever were. It is a stretch that runs out, not a lease: what is said of one
-/// stretch is not said of the next.
+/// The number of a lease period: the time from a grant or renewal to the next renewal or the
+/// lease's end. An expiry names a period instead of a lease, so it cannot affect the next period.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Stretch(pub u32);
@@ -57,8 +56,8 @@ pub enum Command {
 pub enum Answer {
     /// The lock is the client's, under this token.
     Granted(Token),
-    /// The lock is somebody's. It may be the client's own: a client that crashed and forgot cannot
-    /// be told from a late copy, so it gets neither what it has again nor loses it.
+    /// The lock is held, possibly by the requesting client. A restarted client cannot be
+    /// distinguished from a delayed duplicate, so the grant is neither repeated nor revoked.
     Busy,
     /// It is done.
     Done,

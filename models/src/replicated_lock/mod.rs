@@ -1,46 +1,44 @@
-//! The lock service of [`lock`](crate::lock), replicated by [Raft](crate::raft), so that it outlives
-//! the loss of its leader.
+//! The lock service of [`lock`](crate::lock), replicated by [Raft](crate::raft), so that it
+//! outlives the loss of its leader.
 //!
 //! The first nodes are servers, the last one is the store that the lock protects, those between are
 //! clients. The lock itself, with its holder and its token counter, is a state machine in Raft's
-//! log, [`LockMachine`]; Raft runs inside the servers as it is. So a token, once issued, is issued
-//! whoever leads. This layer adds what a log cannot have: time, and clients that do not know whom
-//! to ask.
+//! log, [`LockMachine`]; Raft runs inside the servers as it is. So an issued token survives any
+//! change of leader. This layer adds what a log cannot have: time, and clients that do not know
+//! whom to ask.
 //!
-//! **Sessions.** A client numbers its requests. When no answer comes, it asks the next server under
-//! the same number; Raft's servers do a command once and answer it as often as it is asked
-//! (Ongaro's dissertation, §6.3). Since a late answer has an old number, nothing else is needed to
-//! know it for one.
+//! **Sessions.** A client numbers its requests. After a timeout it retries at the next server with
+//! the same number; Raft applies a command once and answers every retry (Ongaro's dissertation,
+//! §6.3). A late response is recognized by its old number.
 //!
-//! **Leases.** Replicas cannot read a clock while they apply a command: each would read something
-//! else. So only the leader looks at the time. It counts a stretch of a lease from when it applied
-//! the grant or the renewal; when a client wants the lock and the stretch is over by the leader's
-//! clock, the leader proposes [`Command::Expire`], and the lock is free once that is committed.
-//! What the leader counts is in no log. A new leader gives every lease a whole term anew from when
-//! it takes over, as Gray & Cheriton's server does when it recovers and etcd's lessor when it is
-//! promoted; Chubby's clients likewise keep their locks over a fail-over (Burrows 2006).
+//! **Leases.** Replicas cannot read a clock while they apply a command, because each would read a
+//! different time. So only the leader times leases. It times each period (*stretch*) of a lease
+//! from when it applied the grant or renewal. When a client wants the lock and the period has ended
+//! by the leader's clock, the leader proposes [`Command::Expire`], and the lock is free once that
+//! is committed. This timing is not logged. A new leader restarts every lease's full duration, as
+//! Gray & Cheriton's server does on recovery and etcd's lessor on promotion; Chubby's clients
+//! likewise keep their locks across a failover (Burrows 2006).
 //!
-//! It is safe for this reason. A holder counts from before it *asked*, and a leader from when it
-//! *learned* of the grant, which is later, whichever leader it is and however often they change: to
-//! count anew is only ever to count longer. Clocks are within `skew` of each other, so a leader that
-//! begins to count may read `skew` less than the holder did before it asked, and `skew` more than
-//! the holder when it stops; so a holder gives up `2 * skew` early. Then no leader proposes an
-//! expiry before the holder has stopped believing.
+//! This is safe because a holder counts from before its *request*, and every leader from when it
+//! *learned* of the grant, which is later; restarting the count only lengthens it. Clocks are
+//! within `skew` of each other, so the leader's may be `skew` behind the holder's at the start and
+//! `skew` ahead at the end. The holder therefore gives up `2 * skew` early, and no leader proposes
+//! an expiry while the holder still relies on the lease.
 //!
-//! That would not be enough. A leader proposes the expiry from the lock as it has *applied* it, while
-//! a renewal may be in the log already, not committed yet. So the command names the stretch that is
-//! over, not the lease, and does nothing to a later stretch. (Old leaders of etcd ended leases that
-//! had been renewed meanwhile: etcd#12528.) And renewals go through the log like everything else,
-//! so that no leader can renew what another one has ended.
+//! That alone is not enough. A leader proposes an expiry from its *applied* state, while an
+//! uncommitted renewal may already be in the log. So the command names the period that ended, not
+//! the lease, and has no effect on a later period. (Old etcd leaders revoked leases that had been
+//! renewed: etcd#12528.) Renewals also go through the log, so that no leader can renew a lease that
+//! another has ended.
 //!
 //! None of this protects the store from a write that was sent in time and arrives late. Its fencing
-//! tokens do, as in [`lock`](crate::lock), and the tokens rise over fail-overs, for they are counted
-//! in the log.
+//! tokens do, as in [`lock`](crate::lock), and the tokens rise over fail-overs, for they are
+//! counted in the log.
 //!
-//! Reads carry tokens as writes do. If they did not, the store would learn of a new holder only when
-//! that one writes, and take a late write after the new holder has read. The new holder's own write
-//! would then undo it. Here each client adds 1 to what it has read, and alice's lease ends while her
-//! write is on its way:
+//! Reads carry tokens as writes do. If they did not, the store would learn of a new holder only
+//! when that one writes, and take a late write after the new holder has read. The new holder's own
+//! write would then undo it. Here each client adds 1 to what it has read, and alice's lease ends
+//! while her write is in flight:
 //!
 //! ```text
 //! alice, token 1    reads 0    writes 1 ─────────────┐
@@ -48,14 +46,14 @@
 //! the store holds   0                                1    1, after two increments
 //! ```
 //!
-//! **In the end every client is answered**, whichever server leads by then. That is asked where all servers
-//! have clocks (`retry` and the storm), and of one run without further faults. To try all of them, clocks
-//! would have to go on for ever.
+//! **Every client is eventually answered**, whichever server leads. This is checked where all
+//! servers have clocks (`retry` and the simulation), on one fault-free run, because checking all
+//! runs would need unbounded clocks.
 //!
 //! Not modelled:
 //! - What `raft` and `lock` leave out.
-//! - A queue of clients that wait: one that is told that the lock is somebody's may ask anew, as
-//!   with Chubby's `TryAcquire`.
+//! - A queue of waiting clients: a client that finds the lock held may ask again, as with Chubby's
+//!   `TryAcquire`.
 //! - Servers that tell a client who leads: it finds out by asking one after the other.
 //!
 //! Sources: C. Gray, D. Cheriton, *Leases*, SOSP 1989. M. Burrows, *The Chubby Lock Service for
@@ -98,12 +96,13 @@ pub struct ReplicatedLock {
     pub lease: u64,
     /// How many ticks clocks may be apart.
     pub skew: u64,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
 impl ReplicatedLock {
-    /// So many servers, and leases of so many ticks by clocks that may be `skew` apart.
+    /// Creates a service of `servers` servers, with leases of `lease` ticks and clocks within
+    /// `skew` of each other.
     pub fn new(servers: u8, lease: u64, skew: u64) -> ReplicatedLock {
         let raft = Raft::new(LockMachine::default());
         ReplicatedLock { raft, servers, lease, skew, bug: None }
@@ -118,7 +117,7 @@ impl ReplicatedLock {
     }
 }
 
-/// The node that is the store.
+/// Returns the node that is the store.
 fn store(out: &Outbox<ReplicatedLock>) -> NodeId {
     NodeId::at(out.cluster() - 1)
 }
@@ -161,8 +160,8 @@ impl Protocol for ReplicatedLock {
             (State::Client(client), Message::Written(fence)) => {
                 client.learn(fence, Event::Wrote, out);
             }
-            // Being refused says that somebody else was granted the lock. It does not say that
-            // a write was never taken: an earlier copy may have been, so nothing is concluded.
+            // A rejection means that another client was granted the lock. An earlier copy of the
+            // write may still have been accepted, so its outcome stays unknown.
             (State::Client(client), Message::Refused(fence)) => {
                 client.learn(fence, Event::Abandons, out);
             }
@@ -211,7 +210,7 @@ impl Protocol for ReplicatedLock {
                 let command = Command::Acquire(self.client_at(out.me()));
                 self.ask(client, command, out);
             }
-            // It has lost the lock; what it meant to do with it does not come about.
+            // The client has lost the lock, so the request is dropped.
             (None, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
             // Releasing a lease that is over does no harm: it is the token that is released.
             (Some(_), Input::Release) => {
@@ -246,9 +245,9 @@ impl Protocol for ReplicatedLock {
         }
     }
 
-    /// A server keeps what Raft keeps. A client keeps its last number, or its next request would
-    /// pass for a copy of an old one, and its last token; it forgets that it held the lock: requests
-    /// under that token would pass for copies of those from before the crash. The store keeps
+    /// A server keeps Raft's persistent state. A client keeps its last token and its last serial
+    /// number, or its next request would look like a duplicate. It forgets that it held the lock,
+    /// because new requests under that token would look like duplicates too. The store keeps
     /// everything.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         match crashed {

@@ -1,4 +1,5 @@
-//! The scenarios: clusters, workloads, faults and bounds under which the replicated lock is checked.
+//! The scenarios: clusters, workloads, faults and bounds under which the replicated lock is
+//! checked.
 
 use std::collections::BTreeSet;
 
@@ -88,8 +89,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
         scenario = scenario.after(name, steps);
     }
     scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
-    // Left to themselves all servers may come to lead, and whoever leads reads its clock. Without a
-    // majority nobody does.
+    // Without further faults, all servers may become leader, and whoever leads reads its clock.
+    // Without a majority nobody does.
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
     if have_clocks && (ask.get("crashes") == 0 || ask.get("restarts") > 0) {
         scenario = scenario.invariant(invariants::answered_in_the_end());
@@ -122,7 +123,8 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "turns",
-        about: "whose election timers fire, a digit each: 12 is n0, n1; these servers have clocks",
+        about: "whose election timers fire, one digit each: 12 is n0, n1; these servers have \
+                clocks",
         default: 12,
         range: 1..=999_999_999,
     },
@@ -149,15 +151,15 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "retries",
-        about: "times clients ask again for what does not come",
+        about: "client retries",
         default: 0,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "servers that stop", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "servers that run again", default: 0, range: 0..=5 },
+    Parameter { name: "crashes", about: "servers that crash", default: 0, range: 0..=5 },
+    Parameter { name: "restarts", about: "servers that restart", default: 0, range: 0..=5 },
 ];
 
-/// No scenario has a budget for loss or copies: links are set links, which cover both.
+/// No scenario has a budget for loss or duplication: links are set links, which cover both.
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "release",
@@ -167,7 +169,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "expiry",
-        about: "A lease runs out, by clocks that disagree, and the servers agree that it is over.",
+        about: "A lease expires, by clocks that disagree, and the servers agree that it is over.",
         engine: Engine::Explore,
         settings: &[("servers", 2), ("turns", 1), ("from", 2), ("writes", 1), ("ticks", 3)],
     },
@@ -186,7 +188,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "renewal",
-        about: "A holder renews its lease, while the leader may find that it has run out.",
+        about: "A holder renews its lease, while the leader may find that it has expired.",
         engine: Engine::Explore,
         settings: &[
             ("servers", 2),
@@ -199,7 +201,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "retry",
-        about: "n0 leads, then n1; a client that asks both has what it asks done once.",
+        about: "n0 leads, then n1; a request sent to both is applied once.",
         engine: Engine::Explore,
         settings: &[("servers", 2), ("retries", 1)],
     },
@@ -217,14 +219,14 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "restart",
-        about: "n1 crashes and comes back, and knows what it had stored.",
+        about: "n1 crashes and restarts, and knows what it had stored.",
         engine: Engine::Explore,
         settings: &[("clients", 1), ("from", 2), ("crashes", 1), ("restarts", 1)],
     },
     ScenarioInfo {
         name: "takeover",
-        about: "n0 grants the lock and is lost; n1 gives the lease a whole term anew, ends it when \
-                it has run out, and grants the lock to another.",
+        about: "n0 grants the lock and crashes; n1 restarts the lease's full duration, lets it \
+                expire, and grants the lock to another client.",
         engine: Engine::ExploreDeep,
         settings: &[
             ("from", 5),
@@ -237,8 +239,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "rivals",
-        about: "n0 grants the lock, and does not know that n1 leads: the lock is held once, \
-                whichever a client asks.",
+        about: "n0 grants the lock, unaware that n1 leads; the lock has one holder, whichever \
+                server a client asks.",
         engine: Engine::ExploreDeep,
         settings: &[("from", 4), ("heartbeats", 1), ("retries", 2), ("releases", 1)],
     },
@@ -250,8 +252,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three servers and three clients under loss, copies, pauses, crashes and clocks \
-                that disagree.",
+        about: "Three servers and three clients under loss, duplication, pauses, crashes and \
+                clocks that disagree.",
         engine: Engine::Simulate,
         settings: &[
             ("clients", 3),
@@ -267,10 +269,10 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// What the world is like somewhere, and whether nodes are there.
+/// A description of a global state, and a predicate that recognizes it.
 type Waypoint = (&'static str, fn(&ReplicatedLock, &Nodes<ReplicatedLock>) -> bool);
 
-/// Where exploration may begin, each a way on from the one before.
+/// The states where exploration may begin, each reached from the previous one.
 const WAYPOINTS: [Waypoint; 5] = [
     ("n0 leads", |_, nodes| server(nodes, 0).leads()),
     ("n0 leads, and alice has the lock", |protocol, nodes| {
@@ -285,8 +287,8 @@ const WAYPOINTS: [Waypoint; 5] = [
     ("alice has the lock, n0 is down, and n1 leads", |_, nodes| !nodes[0].up),
 ];
 
-/// The steps to one of them: a shortest way by those before, while no clock ticks, nobody asks
-/// again and nothing is wrong. Searching for it is short, and follows Raft where it changes.
+/// Returns a shortest path to a waypoint through the earlier ones, without ticks, retries or
+/// faults. The search is quick, and adapts when Raft changes.
 fn way_there(
     scenario: &Scenario<ReplicatedLock>,
     waypoints: usize,
@@ -318,7 +320,7 @@ fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
     }
 }
 
-/// The nodes' names: the servers have none of their own.
+/// Returns the nodes' names: the servers have none of their own.
 fn names(servers: usize, clients: usize) -> Vec<&'static str> {
     let servers = ["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"].into_iter().take(servers);
     let clients = ["alice", "bob", "carol", "dave"].into_iter().take(clients);
@@ -388,7 +390,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. A tick is a quarter of a second, so a lease lasts four seconds.
+/// The simulation settings. A tick is a quarter of a second, so a lease lasts four seconds.
 fn storm(clients: u8) -> Storm<ReplicatedLock> {
     Storm::default()
         .lasts(60.s(), 60.s())

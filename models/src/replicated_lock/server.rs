@@ -10,7 +10,7 @@ use crate::lock::Token;
 use crate::parts::machine::{Request, Seen, Serial};
 use crate::raft;
 
-/// What Raft sends and tells goes through here, into the server's own outbox.
+/// The outbox for Raft's messages and events, which are passed on to the server's own.
 type Inner = Outbox<InnerRaft>;
 
 impl ReplicatedLock {
@@ -39,8 +39,8 @@ impl ReplicatedLock {
         self.keep_count(server, took_over, out);
     }
 
-    /// A leader counts the stretch that the lock is out for, by its own clock, from when it learns
-    /// of it: when it applies the grant or the renewal, or when it takes over. Nobody else counts.
+    /// Times the current lease period on the leader's clock, from when it applies the grant or
+    /// renewal, or takes over. Other servers time nothing.
     fn keep_count(&self, server: &mut Server, took_over: bool, out: &mut Outbox<Self>) {
         let out_for = server.lock().lease.filter(|_| server.leads()).map(|lease| lease.stretch);
         let counted = server.count.map(|count| count.stretch);
@@ -59,7 +59,7 @@ impl ReplicatedLock {
 
     /// A client asks. Whoever does not lead says nothing; the client will ask the next one.
     ///
-    /// A stretch that ran out is ended when somebody wants the lock, not before: until then the
+    /// A stretch that expired is ended when somebody wants the lock, not before: until then the
     /// holder may renew it.
     pub(super) fn serve(
         &self,
@@ -132,8 +132,7 @@ impl ReplicatedLock {
         }
     }
 
-    /// What a server remembers after a crash is what Raft does; a clock's reading is of no use to
-    /// whoever was away.
+    /// Keeps only Raft's persistent state; a clock reading is useless after a crash.
     pub(super) fn restart_server(&self, crashed: &Server, out: &mut Outbox<Self>) -> Server {
         let forgets = self.has(Bug::RedlockRestart) && crashed.raft.term.0 > 0;
         if forgets {

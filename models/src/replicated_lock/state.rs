@@ -1,4 +1,4 @@
-//! What servers and clients remember, what nodes say to each other, and what they tell.
+//! The state and messages of servers and clients.
 
 use splitbrain::invariants::Specification;
 use splitbrain::{ClientId, NodeId, data};
@@ -38,17 +38,17 @@ pub struct Count {
 }
 
 impl Server {
-    /// Whether it leads, as far as it knows.
+    /// Returns whether it leads, as far as it knows.
     pub fn leads(&self) -> bool {
         self.raft.leads()
     }
 
-    /// The lock as it knows it: with everything applied that it knows to be committed.
+    /// Returns the lock as it knows it: with everything applied that it knows to be committed.
     pub fn lock(&self) -> &LockMachine {
         &self.raft.applied.machine
     }
 
-    /// The lock as it will be once everything in its log is committed, if it ever is.
+    /// Returns the lock as it will be once everything in its log is committed, if it ever is.
     pub(super) fn lock_to_come(&self) -> LockMachine {
         let mut lock = *self.lock();
         let pending = self.raft.log.behind(self.raft.commit);
@@ -58,14 +58,14 @@ impl Server {
         lock
     }
 
-    /// Whether its log has nothing that it does not know to be committed.
+    /// Returns whether its log has nothing that it does not know to be committed.
     pub(super) fn is_settled(&self) -> bool {
         self.raft.commit == self.raft.log.last()
     }
 
-    /// Whether it put that request into its log in this term already, and it is not applied yet.
-    /// One of an earlier term does not count: it is committed with the next entry of this term, and
-    /// not without one (Raft, §5.4.2).
+    /// Returns whether it put that request into its log in this term already, and it is not applied
+    /// yet. One of an earlier term does not count: it is committed with the next entry of this
+    /// term, and not without one (Raft, §5.4.2).
     pub(super) fn has_proposed(&self, request: &Request<Command>) -> bool {
         let pending = self.raft.log.behind(self.raft.commit);
         let mut own = pending.filter(|entry| entry.term == self.raft.term);
@@ -101,7 +101,7 @@ pub struct Asked {
 /// The lock in a client's hands.
 #[data(Copy)]
 pub struct Holding {
-    /// The first tick of its own clock at which it no longer believes to hold the lock.
+    /// The first tick of its own clock at which it no longer believes that it holds the lock.
     pub ends: u64,
     /// How many requests it has sent to the store under this lease.
     pub requests: u8,
@@ -113,12 +113,12 @@ pub struct Holding {
 }
 
 impl Client {
-    /// Whether at this tick of its own clock it believes to hold the lock.
+    /// Returns whether at this tick of its own clock it believes that it holds the lock.
     pub fn believes(&self, now: u64) -> bool {
         self.holding.is_some_and(|holding| now < holding.ends)
     }
 
-    /// Whether it is past the answer to that request of its to the store, for good.
+    /// Returns whether it is past the answer to that request of its to the store, permanently.
     pub fn is_past(&self, fence: Fence) -> bool {
         let answered = |holding: Holding| {
             fence.number < holding.requests
@@ -128,7 +128,7 @@ impl Client {
     }
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message {
@@ -170,7 +170,7 @@ pub enum Timer {
     Retry,
 }
 
-/// What nodes tell the outside.
+/// The events emitted by nodes.
 #[data]
 pub enum Event {
     /// What Raft tells.
@@ -186,7 +186,7 @@ pub enum Event {
         /// The answer.
         answer: Answer,
     },
-    /// A client took up the lock.
+    /// A client acquired the lock.
     Acquired(Token),
     /// A client learned that its lease lasts longer.
     Prolonged(Token),

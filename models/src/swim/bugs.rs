@@ -1,16 +1,16 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake in the group.
+/// A known bug in the group.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// Of a member that is dead already no later death is taken up.
+    /// A later death of an already dead member is ignored.
     DeadIncarnationHole,
     /// Whatever is heard last of a member counts.
     NoIncarnation,
-    /// A word of the same incarnation ends a suspicion.
+    /// An Alive of the same incarnation clears a suspicion.
     AliveGeSuspect,
     /// A member that is suspected does not raise its incarnation.
     NoSelfRefute,
@@ -18,11 +18,11 @@ pub enum Bug {
     RestartIncarnationZero,
     /// A suspicion is one of the member, whatever its incarnation.
     TimerNotPerIncarnation,
-    /// Who does not answer is dead.
+    /// A member that fails one probe is declared dead.
     NoSuspicion,
     /// Nobody else is asked.
     NoIndirect,
-    /// Nobody who is asked asks on.
+    /// Members do not relay ping-reqs.
     RelayMissing,
     /// A suspicion brings a member back that is gone.
     SuspectReadds,
@@ -30,12 +30,12 @@ pub enum Bug {
     DeadForgotten,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::DeadIncarnationHole.name(),
-        about: "A death of a member that is dead already is not looked at, so its incarnation is \
-                not kept, and an old word brings the member back though a later death was heard.",
+        about: "A Confirm for a member that is already dead is ignored, so its incarnation is not \
+                recorded, and an old Alive revives the member despite the later death.",
         source: "al8n/memberlist#197, inherited from hashicorp/memberlist",
         invariant: "death-undone-by-next",
         explored: ("buried", &[]),
@@ -43,16 +43,16 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoIncarnation.name(),
-        about: "Words of a member's health have no order: whichever comes last counts.",
-        source: "Das, Gupta & Motivala 2002, §4.2, by leaving out incarnations",
+        about: "Membership updates have no incarnation order, so the last one to arrive wins.",
+        source: "Das, Gupta & Motivala 2002, §4.2, by omitting incarnations",
         invariant: "records-rise",
         explored: ("small", &[("nodes", 2), ("turns", 2111)]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::AliveGeSuspect.name(),
-        about: "A word that was said before the suspicion ends it: of a member that has crashed \
-                there may always be one more on its way.",
+        about: "An Alive sent before a suspicion clears it, although such a message from a crashed \
+                member may always still be in flight.",
         source: "Das, Gupta & Motivala 2002, §4.2: alive overrides suspect of lower incarnations",
         invariant: "records-rise",
         explored: ("small", &[("nodes", 2), ("turns", 2111)]),
@@ -62,15 +62,15 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::NoSelfRefute.name(),
         about: "A member hears that it is suspected and does nothing about it; it answers pings, \
                 and is declared dead all the same.",
-        source: "Das, Gupta & Motivala 2002, §4.2, by leaving it out",
+        source: "Das, Gupta & Motivala 2002, §4.2, by omitting it",
         invariant: "no-false-death",
         explored: ("patient", &[]),
         simulated: ("storm-lossy", &[]),
     },
     BugInfo {
         name: Bug::RestartIncarnationZero.name(),
-        about: "A member that restarts begins at incarnation 0, where everything said of its \
-                former life counts against it.",
+        about: "A restarted member begins at incarnation 0, so old updates about it override its \
+                new ones.",
         source: "habitat-sh/habitat#5581, hashicorp/memberlist#345",
         invariant: "own-incarnation",
         explored: ("rejoined", &[]),
@@ -78,8 +78,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TimerNotPerIncarnation.name(),
-        about: "A suspicion goes on though it was refuted, and its end is the death of the \
-                incarnation that refuted it.",
+        about: "A suspicion timer keeps running after a refutation, and declares the refuting \
+                incarnation dead.",
         source: "daos-stack/daos#18635",
         invariant: "no-false-death",
         explored: ("patient", &[]),
@@ -88,16 +88,16 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::NoSuspicion.name(),
         about: "A member that does not answer a single probe is declared dead.",
-        source: "Das, Gupta & Motivala 2002, §4.2, by leaving it out",
+        source: "Das, Gupta & Motivala 2002, §4.2, by omitting it",
         invariant: "no-false-death",
         explored: ("patient", &[]),
         simulated: ("storm-lossy", &[]),
     },
     BugInfo {
         name: Bug::NoIndirect.name(),
-        about: "Nobody else is asked, so a broken link between two members makes each declare the \
-                other dead.",
-        source: "Das, Gupta & Motivala 2002, §3.1, by leaving out ping-req",
+        about: "There are no indirect probes, so a broken link between two members makes each \
+                declare the other dead.",
+        source: "Das, Gupta & Motivala 2002, §3.1, by omitting ping-req",
         invariant: "no-false-death",
         explored: ("broken-link", &[("turns", 11_111_111)]),
         simulated: ("storm-cut", &[]),
@@ -121,10 +121,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DeadForgotten.name(),
-        about: "The dead are not asked again. After a partition each side thinks the other dead, \
-                and nobody asks.",
-        source: "Das, Gupta & Motivala 2002, where the word of a death overrides every other; \
-                 Serf's reconnect",
+        about: "Dead members are never probed again, so after a partition each side considers the \
+                other dead forever.",
+        source: "Das, Gupta & Motivala 2002, where Confirm overrides every other message; Serf's \
+                 reconnect",
         invariant: "views-converge",
         explored: ("small", &[("nodes", 2), ("turns", 11_112_222)]),
         simulated: ("storm", &[]),

@@ -1,4 +1,4 @@
-//! How news travel: what rides on a message, and what becomes of it where it arrives.
+//! Dissemination: which updates are piggybacked on a message, and how the receiver applies them.
 
 use splitbrain::NodeId;
 
@@ -6,8 +6,8 @@ use super::{Bug, Event, Member, Message, Out, Purpose, Rumor, State, Swim};
 use crate::parts::membership::{Record, Status};
 
 impl Swim {
-    /// Sends a message with everything that is still to be told, and what its reader is accused of.
-    /// A ping also says who sends it.
+    /// Sends a message, piggybacking all pending updates and any accusation against the receiver. A
+    /// ping also carries the sender's record.
     pub(super) fn send(&self, state: &mut State, to: NodeId, purpose: Purpose, out: &mut Out) {
         let mut rumors = Vec::new();
         if state.tells > 0 || matches!(purpose, Purpose::Ping { .. }) {
@@ -55,7 +55,7 @@ impl Swim {
         out.emit(Event::Refutes(state.incarnation));
     }
 
-    /// Comes to know something of another member, if it is news; then it is to be told.
+    /// Records an update about another member, if it is new, and queues it for dissemination.
     pub(super) fn learn(&self, state: &mut State, of: NodeId, record: Record, out: &mut Out) {
         let known = state.members[of.index()];
         if !self.is_news(known.map(|member| member.record), record, out) {
@@ -78,7 +78,7 @@ impl Swim {
         out.emit(Event::News(of, record));
     }
 
-    /// Whether a record is newer than what is known.
+    /// Returns whether a record is newer than what is known.
     fn is_news(&self, known: Option<Record>, record: Record, out: &mut Out) -> bool {
         let Some(known) = known else { return true };
         let right = record.supersedes(known);

@@ -1,4 +1,4 @@
-//! What must hold of the group, and what must be reachable.
+//! The invariants and goals of the group.
 
 use splitbrain::invariants::Monotonic;
 use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken};
@@ -9,7 +9,7 @@ use crate::parts::membership::{Incarnation, Record, Status};
 /// Of whom a node knows something.
 type View = (NodeId, NodeId);
 
-/// All that a group is held to; accuracy is asked of the patient only.
+/// Returns all invariants. Accuracy is checked only under the timing assumption.
 pub fn all(patient: bool) -> Vec<Invariant<Swim>> {
     of(patient, views_converge())
 }
@@ -25,7 +25,7 @@ pub(super) fn of(patient: bool, views: Invariant<Swim>) -> Vec<Invariant<Swim>> 
 pub(super) fn death_undone_by_next() -> Invariant<Swim> {
     Invariant::history(
         "death-undone-by-next",
-        "A node that has heard of a member's death in an incarnation thinks it well only in a \
+        "A node that knows a member to be dead in one incarnation considers it alive only in a \
          higher one.",
         Monotonic::<View, Incarnation>::new(),
         |deaths, observed| match *observed {
@@ -47,7 +47,7 @@ pub(super) fn death_undone_by_next() -> Invariant<Swim> {
     )
 }
 
-/// Whether what is known of a member undoes a death that was heard of, and may.
+/// Checks whether what is known of a member undoes a death that was heard of, and may.
 fn undone(deaths: &mut Monotonic<View, Incarnation>, view: View, known: Option<Record>) -> Held {
     let (Some(&death), Some(known)) = (deaths.last(&view), known) else { return Ok(()) };
     if known.incarnation > death {
@@ -65,8 +65,8 @@ fn undone(deaths: &mut Monotonic<View, Incarnation>, view: View, known: Option<R
 pub(super) fn records_rise() -> Invariant<Swim> {
     Invariant::history(
         "records-rise",
-        "What a node knows of a member is never replaced by something older: an older incarnation, \
-         or better news of the same.",
+        "A node's record of a member is never replaced by an older incarnation, or by a better \
+         status in the same incarnation.",
         Monotonic::<View, Record>::new(),
         |records, observed| match *observed {
             Observed::Event { node, event: Event::News(of, _), state } => {
@@ -103,8 +103,8 @@ fn forget<V: Ord + Clone + std::hash::Hash + std::fmt::Debug + Send + Sync + 'st
 pub(super) fn own_incarnation() -> Invariant<Swim> {
     Invariant::<Swim>::nodes(
         "own-incarnation",
-        "Nobody knows a member in an incarnation above its own: only it raises that, and it never \
-         goes back.",
+        "No node knows a higher incarnation of a member than the member itself: only the member \
+         increments it, and it never decreases.",
         |_, nodes| {
             for (node, of, known) in views(nodes) {
                 let own = nodes[of.index()].state.incarnation;
@@ -129,7 +129,7 @@ pub(super) fn own_incarnation() -> Invariant<Swim> {
     })
 }
 
-/// Accuracy, where the network is patient.
+/// Accuracy, under the timing assumption.
 pub(super) fn no_false_death() -> Invariant<Swim> {
     Invariant::nodes("no-false-death", "No member that is up is declared dead.", |_, nodes| {
         let wrong = views(nodes)
@@ -141,23 +141,24 @@ pub(super) fn no_false_death() -> Invariant<Swim> {
     })
 }
 
-/// Completeness and accuracy, once faults have ceased.
+/// Completeness and accuracy, after faults stop.
 pub(super) fn views_converge() -> Invariant<Swim> {
     Invariant::settles(
         "views-converge",
-        "Once faults have ceased, each member comes to know exactly those to be alive that are.",
+        "After faults stop, each member eventually considers exactly the live members alive.",
         60.s(),
         |_, nodes| are_true(nodes),
     )
 }
 
-/// The same of every schedule: for small groups. In large ones more timeouts pass than are followed.
+/// Convergence on every schedule, for small groups. Large ones need more timeouts than the check
+/// allows.
 pub(super) fn views_converge_always() -> Invariant<Swim> {
     let Invariant { name, sentence, .. } = views_converge();
     Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| are_true(nodes))
 }
 
-/// Whether each member that is up knows exactly the others that are.
+/// Checks whether each member that is up knows exactly the others that are.
 fn are_true(nodes: &Nodes<Swim>) -> Held {
     for node in members(nodes) {
         for of in (0..nodes.len()).map(NodeId::at).filter(|of| *of != node) {
@@ -198,7 +199,7 @@ pub(super) fn crash_confirmed() -> Goal<Swim> {
 pub(super) fn refutation_heard() -> Goal<Swim> {
     Goal::seen(
         "refutation-heard",
-        "A member that was suspected says that it is well, and is heard.",
+        "A suspected member refutes the suspicion, and the refutation is received.",
         |_, observed| match observed {
             Observed::Event { event: Event::News(_, record), .. } => {
                 record.status == Status::Alive && record.incarnation > Incarnation(1)
@@ -225,7 +226,7 @@ pub(super) fn acked_through_relay() -> Goal<Swim> {
 pub(super) fn all_alive_again() -> Goal<Swim> {
     Goal::nodes(
         "all-alive-again",
-        "Somebody has refuted a suspicion, or has joined anew, and all know all to be well.",
+        "A member has refuted a suspicion or rejoined, and all members consider each other alive.",
         |_, nodes| {
             let anew = nodes.iter().any(|node| node.state.incarnation > Incarnation(1));
             anew && members(nodes).count() == nodes.len() && are_true(nodes).is_ok()
@@ -253,13 +254,13 @@ pub(super) fn views_true() -> Goal<Swim> {
     })
 }
 
-/// Whether a node is up and a member.
+/// Returns whether a node is up and a member.
 fn is_member(nodes: &Nodes<Swim>, of: NodeId) -> bool {
     let node = &nodes[of.index()];
     node.up && node.state.is_member()
 }
 
-/// The members that are up.
+/// Returns the members that are up.
 fn members(nodes: &Nodes<Swim>) -> impl Iterator<Item = NodeId> {
     (0..nodes.len()).map(NodeId::at).filter(|node| is_member(nodes, *node))
 }

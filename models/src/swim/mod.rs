@@ -10,31 +10,31 @@
 //! link or lost message to be thought of as failed. Targets are taken in turn (§4.3, *round-robin
 //! probe target selection*), so that nobody is left out for long.
 //!
-//! **Suspicion** (§4.2). A target that did not answer either way is not dead but *suspected*, for
-//! so many of the suspecting member's own periods. It hears of that like all others, and refutes
-//! it: it raises its *incarnation* and says that it is alive in that one. What was said of lower
-//! incarnations is over then. If it stays suspected it is declared dead (the paper's *confirm*).
-//! The order on such records is a part of its own, [`crate::parts::membership`].
+//! **Suspicion** (§4.2). A target that answers neither directly nor indirectly is first
+//! *suspected*, for a fixed number of the suspecting member's periods. When it learns of this, it
+//! refutes the suspicion: it increments its *incarnation* and announces that it is alive, which
+//! overrides all updates about lower incarnations. If it stays suspected, it is declared dead (the
+//! paper's *Confirm*). [`crate::parts::membership`] defines the order of these records.
 //!
-//! **Dissemination** (§4.1). News ride on pings, acks and ping-reqs, each a bounded number of times
-//! (§5: λ log n), and no message is sent for them alone, but when somebody joins or leaves.
+//! **Dissemination** (§4.1). Updates are piggybacked on pings, acks and ping-reqs, each a bounded
+//! number of times (§5: λ log n). Only joining and leaving send messages of their own.
 //!
 //! # Beyond the paper
 //!
-//! The paper's group is one from which the dead are gone for good, and a partition of it stays one.
-//! Five things, most of them from the implementations that came after, make it whole again:
+//! In the paper, dead members never return and a partitioned group stays split. Five additions,
+//! mostly from later implementations, let it heal:
 //!
-//! - A death is one of an incarnation, and the next undoes it.
-//! - A member that is suspected or thought dead is told so in every message to it (the *buddy
+//! - A death applies to one incarnation, and the next incarnation overrides it.
+//! - A member that is suspected or thought dead is notified in every message to it (the *buddy
 //!   system* of Dadgar, Phillips & Currey, *Lifeguard: Local Health Awareness for More Accurate
-//!   Failure Detection* (2018), there for pings): bounded gossip may have missed it. Whoever hears
-//!   an accusation that it has refuted already says so again.
+//!   Failure Detection* (2018), there for pings): bounded gossip may have missed it. A member that
+//!   receives an already refuted accusation repeats its refutation.
 //! - The dead stay on the list and are pinged in their turn (Serf's *reconnect*): after a partition
 //!   both sides think the other dead, and somebody must ask.
-//! - A ping says who asks, and in which incarnation: a member of whom bounded gossip did not reach
-//!   everybody would be a stranger to some for ever.
-//! - A node that restarts knows its last incarnation, and joins in the next. Who joins says so to
-//!   everybody, again and again until somebody who knows the members welcomes it.
+//! - A ping carries its sender's incarnation. Otherwise some members might never learn of a member
+//!   that bounded gossip failed to announce.
+//! - A restarted node remembers its last incarnation and joins with the next. A joining node
+//!   announces itself to all, repeatedly, until a member welcomes it.
 //!
 //! # What is claimed
 //!
@@ -42,29 +42,28 @@
 //! incarnation; what a node knows of a member is never replaced by something older; nobody but the
 //! member itself raises its incarnation.
 //!
-//! **Accuracy** is not safety: where timers may fire at any time, an answer that is slow is one
-//! that never comes, and a member that is well is soon declared dead. It needs the network to be
-//! *patient*: no member goes on with its probe while messages of it are on their way. Then a member
-//! that is up is not declared dead for a broken link, nor for two lost messages, if suspicion lasts
-//! long enough. It is counted in the suspecting member's own periods, which is the only clock it
-//! has: a round of probes for its accuser, which asks it again in that round; and a period more for
-//! those who hear of it, since they may be in the middle of one, with a ping on its way that says
-//! nothing of the suspicion. Every verdict prints the assumption. Where more is lost, accuracy is a
-//! matter of probability, and is measured at a stated rate of loss.
+//! **Accuracy** is not a safety property: if timers may fire at any time, a slow ack looks like a
+//! missing one, and a live member is soon declared dead. It needs a timing assumption, which every
+//! verdict prints: no probe times out while its messages are in flight. Then neither a broken link
+//! nor two lost messages get a live member declared dead, provided that suspicion lasts long
+//! enough. Suspicion is measured in the suspecting member's own periods, its only clock. The
+//! accuser waits one round of probes, in which it pings the suspect again. Other members wait one
+//! period more, because they may be in mid-period, with a ping in flight that does not mention the
+//! suspicion. With more loss, accuracy is probabilistic, and is measured at a stated loss rate.
 //!
-//! **Completeness and convergence**: from whatever was reached, if faults cease, there comes a moment at
-//! which each member knows exactly those to be alive that are. So it is on every schedule in which
-//! nobody gives up an answer that is on its way. Behind a storm one run is made, for a minute at most: it
-//! may take more timeouts there than all schedules are followed for.
+//! **Completeness and convergence**: from every reachable state, if faults stop, each member
+//! eventually considers exactly the live members alive. This holds on every schedule in which no
+//! probe times out while its ack is in flight. After a simulation's faults, a single run of at most
+//! a minute is checked, because recovery may take more timeouts than the exhaustive check allows.
 //!
 //! Not modelled:
 //! - Protocol periods of one fixed length: a probe that is answered directly takes one wait, and
 //!   one that is not takes two.
 //! - Random choices of relays and targets: all are asked, in a fixed order. So nothing is said of
 //!   how soon a crash is noticed, which the paper bounds by asking in turn, in an order that is
-//!   shuffled anew after each round (§4.3).
-//! - Numbers of probes, so a late ack counts for the next probe of its target.
-//! - A bound on how much rides on a message, which small groups do not reach.
+//!   shuffled again after each round (§4.3).
+//! - Probe sequence numbers, so a late ack counts for the next probe of its target.
+//! - A limit on piggybacked updates per message, which small groups do not reach.
 //! - Discovery: the addresses of all who may ever join are known.
 //! - A crash of all members at once, after which nobody could welcome anybody.
 //! - Exchange of whole lists now and then (memberlist's push-pull): without it two who join at the
@@ -93,10 +92,10 @@ pub use state::{
 /// must be longer than a round trip usually takes, or else everybody suspects everybody (§3.1).
 const WAIT: Span = Span::millis(400);
 
-/// The code of one node.
+/// The protocol of one node.
 #[data(Saved)]
 pub struct Swim {
-    /// How often a member tells each piece of news (λ log n).
+    /// How often a member piggybacks each update (λ log n).
     pub tells: u8,
     /// How many of its own periods a member suspects another before it declares it dead. With none
     /// it is SWIM without suspicion (§3).
@@ -105,7 +104,7 @@ pub struct Swim {
     pub outside: u8,
     /// Whether the link between n0 and n1 is broken, both ways, all the time.
     pub cut: bool,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -284,8 +283,8 @@ impl Swim {
         self.learn(state, target, record.but(status), out);
     }
 
-    /// A period ends. Suspicions are counted in this member's own; at the end of one stands a
-    /// death.
+    /// Counts down suspicions at the end of a period, and declares a member dead when its count
+    /// runs out.
     fn count_down(&self, state: &mut State, out: &mut Out) {
         for other in state.others(|_| true) {
             let Some(member) = &mut state.members[other.index()] else { continue };
@@ -309,7 +308,7 @@ impl Swim {
         set_timer(out);
     }
 
-    /// Tells a new member of everybody.
+    /// Sends a new member the membership list.
     fn welcome(&self, state: &State, newcomer: NodeId, out: &mut Out) {
         let known = out.nodes().filter_map(|node| Some(Rumor(node, state.knows(node)?)));
         let others = known.filter(|Rumor(node, _)| *node != newcomer);

@@ -15,8 +15,8 @@ impl Listed for SwimModel {
 
     const INFO: ModelInfo<Swim> = ModelInfo {
         name: "swim",
-        about: "SWIM: group membership by probing in turn, asking others, suspicion that can be \
-                refuted, and gossip that rides along.",
+        about: "SWIM: group membership by round-robin probing, indirect probes, refutable \
+                suspicion, and piggybacked gossip.",
         source: "Das, Gupta & Motivala, SWIM: Scalable Weakly-consistent Infection-style Process \
                  Group Membership Protocol (DSN 2002); the buddy system of Dadgar, Phillips & \
                  Currey, Lifeguard (2018)",
@@ -38,7 +38,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "nodes", default: 3, range: 2..=9 },
     Parameter {
         name: "turns",
-        about: "whose waits for an ack end, in order: a digit for each, 1 is n0",
+        about: "the members whose probes time out, in order, one digit each: 1 is n0",
         default: 1111,
         range: 0..=999_999_999_999,
     },
@@ -50,7 +50,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "tells",
-        about: "how often a member tells a piece of news",
+        about: "how often a member piggybacks each update",
         default: 1,
         range: 1..=100,
     },
@@ -66,11 +66,11 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=9,
     },
-    Parameter { name: "crashes", about: "members that stop", default: 0, range: 0..=9 },
-    Parameter { name: "restarts", about: "members that run again", default: 0, range: 0..=9 },
+    Parameter { name: "crashes", about: "members that crash", default: 0, range: 0..=9 },
+    Parameter { name: "restarts", about: "members that restart", default: 0, range: 0..=9 },
     Parameter {
         name: "mortal",
-        about: "nodes that may crash, a digit each: 2 is n1",
+        about: "nodes that may crash, one digit each: 2 is n1",
         default: 2,
         range: 0..=999_999_999,
     },
@@ -83,7 +83,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "patience",
-        about: "1: nobody gives a probe up while messages of it are on their way",
+        about: "1: no probe times out while its messages are in flight",
         default: 0,
         range: 0..=1,
     },
@@ -92,25 +92,25 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "n0 is hasty, and suspects a member that is well, which refutes it.",
+        about: "n0 times out early and suspects a live member, which refutes it.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "crash",
-        about: "n1 may crash, and n0 and n2 come to know.",
+        about: "n1 may crash, and n0 and n2 detect it.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("turns", 11131)],
     },
     ScenarioInfo {
         name: "rejoined",
-        about: "n1 crashes and comes back, in its next incarnation.",
+        about: "n1 crashes and restarts, in its next incarnation.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("turns", 111)],
     },
     ScenarioInfo {
         name: "left",
-        about: "n2 leaves and comes back while n0 is hasty.",
+        about: "n2 leaves and rejoins while n0 times out early.",
         engine: Engine::Explore,
         settings: &[("inputs", 2), ("turns", 11)],
     },
@@ -122,13 +122,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "two-probers",
-        about: "n0 and n2 are hasty, and suspect each other and n1.",
+        about: "n0 and n2 time out early, and suspect each other and n1.",
         engine: Engine::Explore,
         settings: &[("turns", 13_131)],
     },
     ScenarioInfo {
         name: "patient",
-        about: "Two messages are lost, everybody is patient, and nobody is declared dead.",
+        about: "Two messages are lost, no probe times out early, and nobody is declared dead.",
         engine: Engine::Explore,
         settings: &[("patience", 1), ("drops", 2), ("suspicion", 2), ("turns", 111_111)],
     },
@@ -152,21 +152,21 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "again",
-        about: "n1 crashes and comes back among two hasty members.",
+        about: "n1 crashes and restarts among two members that time out early.",
         engine: Engine::ExploreDeep,
         settings: &[("crashes", 1), ("restarts", 1), ("turns", 131_131)],
     },
     ScenarioInfo {
         name: "storm",
-        about: "Four nodes under loss, copies, partitions, pauses and crashes; one leaves and \
+        about: "Four nodes under loss, duplication, partitions, pauses and crashes; one leaves and \
                 joins now and then.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("suspicion", 3), ("tells", 4), ("mortal", 234)],
     },
     ScenarioInfo {
         name: "storm-lossy",
-        about: "Three patient members lose up to two messages in five, and nobody is declared \
-                dead.",
+        about: "Three members that never time out early lose up to two messages in five, and \
+                nobody is declared dead.",
         engine: Engine::Simulate,
         settings: &[("patience", 1), ("suspicion", 40), ("tells", 4)],
     },

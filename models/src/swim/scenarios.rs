@@ -72,7 +72,7 @@ fn inputs(ask: &Ask<'_>) -> Vec<(To, Input)> {
     turns.take(ask.get("inputs") as usize).map(|input| (last, input)).collect()
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Swim>> {
     let (refuted, again) = (invariants::refutation_heard, invariants::all_alive_again);
     match ask.scenario {
@@ -90,7 +90,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Swim>> {
     }
 }
 
-/// How the simulator runs it, with faults for which the scenario is made.
+/// The simulation settings, with faults for which the scenario is made.
 fn storm(ask: &Ask<'_>) -> Storm<Swim> {
     let none = FaultKinds { pauses: true, duplication: true, ..FaultKinds::NONE };
     let kinds = match ask.scenario {

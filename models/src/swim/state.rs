@@ -1,4 +1,4 @@
-//! What a member remembers, says, waits for, is asked and tells.
+//! A member's state, messages, timers, inputs and events.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use splitbrain::{NodeId, data};
 
 use crate::parts::membership::{Incarnation, Record, Status};
 
-/// What one node remembers.
+/// The state of one node.
 #[data]
 pub struct State {
     /// Whether it is a member of the group.
@@ -17,7 +17,7 @@ pub struct State {
     /// What it knows of each node of the cluster, in order; nothing of those it never heard of, and
     /// nothing of itself.
     pub members: Vec<Option<Member>>,
-    /// How often its own record is still to be told.
+    /// The remaining transmissions of its own record.
     pub tells: u8,
     /// Whom it probes, or probed last.
     pub probe: Probe,
@@ -41,7 +41,7 @@ pub struct Member {
     pub record: Record,
     /// While it is suspected: how many more of this node's own periods it has to refute that.
     pub suspicion: u8,
-    /// How often the record is still to be told.
+    /// The remaining transmissions of the record.
     pub tells: u8,
 }
 
@@ -54,7 +54,7 @@ pub struct Probe {
     pub phase: Phase,
 }
 
-/// How far a probe is.
+/// The progress of a probe.
 #[data(Copy)]
 pub enum Phase {
     /// The target was pinged.
@@ -65,7 +65,7 @@ pub enum Phase {
     Over,
 }
 
-/// What is told of a member along with other messages.
+/// A membership update, piggybacked on other messages.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Rumor(pub NodeId, pub Record);
 
@@ -75,12 +75,12 @@ impl fmt::Debug for Rumor {
     }
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Message {
     /// What it is for.
     pub purpose: Purpose,
-    /// What is told along with it.
+    /// The piggybacked updates.
     pub rumors: Vec<Rumor>,
 }
 
@@ -119,7 +119,7 @@ pub enum Purpose {
     Join,
     /// These are.
     Welcome,
-    /// Nothing but what is told along with it.
+    /// Carries only piggybacked updates.
     Tell,
 }
 
@@ -152,10 +152,10 @@ pub enum Input {
     Leave,
 }
 
-/// What a node tells the outside.
+/// The events emitted by a node.
 #[data(Copy)]
 pub enum Event {
-    /// It has come to know this of a member, by itself or from others.
+    /// It has eventually know this of a member, by itself or from others.
     News(NodeId, Record),
     /// It has refuted what was said of it.
     Refutes(Incarnation),
@@ -182,7 +182,7 @@ impl State {
         }
     }
 
-    /// Whether it is a member, welcomed or not.
+    /// Returns whether it is a member, welcomed or not.
     pub fn is_member(&self) -> bool {
         self.standing != Standing::Outside
     }
@@ -192,7 +192,7 @@ impl State {
         self.members[other.index()].map(|member| member.record)
     }
 
-    /// The others of whom that is true, in order.
+    /// Returns the others of whom that is true, in order.
     pub(super) fn others(&self, is_one: impl Fn(Record) -> bool) -> Vec<NodeId> {
         let mut others = Vec::new();
         for (at, member) in self.members.iter().enumerate() {

@@ -1,36 +1,39 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake with the token.
+/// A known bug in the token.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A node that has waited for long makes a new token.
+    /// A node that has timed out makes a new token.
     MakesNewToken,
     /// A node has the number of its last token in memory alone.
     ForgetsNumber,
-    /// A node passes the token on and does not look whether it arrives.
+    /// A node passes the token on and does not check whether it arrives.
     PassesOnce,
     /// A node that crashed waits for the token, which it had.
     DiesWithHolder,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::MakesNewToken.name(),
-        about: "A node that has waited for long takes the token for lost and makes a new one, though the \
-                old one is only slow.",
-        source: "AxonIQ/AxonFramework#4825, where a claim is taken over that seems to have run out",
+        about: "A node regenerates the token after a timeout, although the old token is only \
+                delayed.",
+        source: "AxonIQ/AxonFramework#4825, where a claim that appears to have expired is taken \
+                 over",
         invariant: "mutual-exclusion",
         explored: ("ring", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::ForgetsNumber.name(),
-        about: "A node forgets in a crash which token it had last, and takes an old copy for the token.",
-        source: "the numbers by which old copies are known (Amir et al. 1995), by losing them in a crash",
+        about: "A crash erases a node's last token number, so it accepts an old duplicate as the \
+                token.",
+        source: "Amir et al. 1995, by losing the sequence numbers that identify duplicates in a \
+                 crash",
         invariant: "mutual-exclusion",
         explored: ("crash", &[]),
         simulated: ("storm", &[]),
@@ -45,7 +48,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DiesWithHolder.name(),
-        about: "A node crashes while it has the token, comes back, and waits for it like all others.",
+        about: "A node crashes while it has the token, restarts, and waits for it like all others.",
         source: "MIT 6.826 (1997), lecture 17: the ring must be watched for a token that is lost",
         invariant: "everybody-gets-in",
         explored: ("crash", &[]),

@@ -1,33 +1,34 @@
-//! The token ring: one at a time, by a token that goes round.
+//! The token ring: mutual exclusion by a circulating token.
 //!
-//! Nodes share something that only one of them may use at a time. They stand in a ring, and a **token** goes
-//! from each to the next (Le Lann 1977). Who has it may enter the *critical section*; who has no need of it
-//! passes it on after a moment. So nobody asks anybody, and everybody's turn comes.
+//! Nodes share a resource that only one may use at a time. They form a ring and pass a **token**
+//! along it (Le Lann 1977). The holder may enter the *critical section*; a node that does not need
+//! the token passes it on after a moment. No requests are needed, and every node gets its turn.
 //!
-//! That is all, if no message is ever lost and nobody ever fails. Else the token is gone, and all wait for
-//! ever. To make a new one is easy, and dangerous: who has waited for long cannot know whether the token is
-//! lost or only slow, and two tokens are worse than none. So here it is never made anew, but said again, as
-//! in the ring of Totem (Amir et al. 1995):
+//! A lost message or a crash loses the token, and all nodes wait forever. Regenerating it is easy
+//! but dangerous: a timeout cannot distinguish a lost token from a slow one, and two tokens are
+//! worse than none. So here the token is retransmitted but never regenerated, as in Totem's ring
+//! (Amir et al. 1995):
 //!
-//! - **The token has a number**, one higher each time it is passed on. A node takes it only if the number is
-//!   higher than that of the last token it had. Any other is an old copy.
-//! - **Who has passed it on says so again** until the token comes round. If it was lost, the copy is the
-//!   token now. If not, nobody takes the copy.
-//! - **The number of the last token is on a node's disk.** After a crash it does not know whether it had
-//!   passed that on. It passes it on: at worst that is one more copy.
+//! - **The token has a number**, one higher each time it is passed on. A node takes it only if the
+//!   number is higher than that of the last token it had. Any other is an old copy.
+//! - **The sender retransmits the token** until it comes around again. If the original was lost,
+//!   the copy becomes the token; otherwise the copy is ignored.
+//! - **The number of the last token is on a node's disk.** After a crash it does not know whether
+//!   it had passed that on. It passes it on: at worst that is one more copy.
 //!
-//! What stays is a node that never comes back: the token ends there. The others would have to close the ring
-//! without it and agree on who makes the new token. That is what leaders were first elected for
-//! ([`election`](crate::election)), and it is safe only where silence means death.
+//! A permanent crash still loses the token. The others would have to close the ring and agree on
+//! who regenerates it. That was the original purpose of leader [`election`](crate::election), and
+//! it is safe only if a timeout implies a crash.
 //!
-//! **In the end who waits gets in**, once messages arrive and nodes are up: that is `everybody-gets-in`.
+//! **Every waiting node eventually enters**, once messages arrive and nodes are up
+//! (`everybody-gets-in`).
 //!
 //! Not modelled:
 //! - Nodes that leave the ring or join it.
-//! - What is done in the critical section: who crashes there leaves it.
+//! - Work in the critical section: a node that crashes there leaves it.
 //!
-//! Sources: G. Le Lann, *Distributed Systems: Towards a Formal Approach*, IFIP Congress 1977. Y. Amir et al.,
-//! *The Totem Single-Ring Ordering and Membership Protocol*, ACM TOCS 13(4), 1995.
+//! Sources: G. Le Lann, *Distributed Systems: Towards a Formal Approach*, IFIP Congress 1977. Y.
+//! Amir et al., *The Totem Single-Ring Ordering and Membership Protocol*, ACM TOCS 13(4), 1995.
 
 mod bugs;
 mod scenarios;
@@ -40,20 +41,20 @@ pub use scenarios::TokenRingModel;
 /// Nodes in a ring, each before the one with the next number.
 #[data(Saved)]
 pub struct TokenRing {
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data(Copy)]
 pub struct Member {
     /// The number of the last token that it had.
     pub token: u32,
-    /// How it stands to the token.
+    /// The node's status with respect to the token.
     pub stance: Stance,
 }
 
-/// How a node stands to the token.
+/// A node's status with respect to the token.
 #[data(Copy)]
 pub enum Stance {
     /// It has no need of it.

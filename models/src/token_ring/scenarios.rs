@@ -10,7 +10,7 @@ use splitbrain::{
 use super::bugs::BUGS;
 use super::{Bug, Enter, Stance, Timer, TokenRing};
 
-/// The nodes that are up and stand so to the token.
+/// Returns the live nodes with the given stance.
 fn all_that(stance: Stance, nodes: &Nodes<TokenRing>) -> impl Iterator<Item = NodeId> {
     let so = nodes.iter().enumerate().filter(move |(_, it)| it.up && it.state.stance == stance);
     so.map(|(at, _)| NodeId::at(at))
@@ -35,7 +35,7 @@ fn mutual_exclusion() -> Invariant<TokenRing> {
 fn everybody_gets_in() -> Invariant<TokenRing> {
     Invariant::recovers_despite_loss(
         "everybody-gets-in",
-        "Without further faults every node that waits comes to be in the critical section.",
+        "Without further faults every node that waits is eventually in the critical section.",
         Calm::default(),
         |_, nodes| match all_that(Stance::Waiting, nodes).next() {
             Some(node) => broken(format!("{node} waits for the token")),
@@ -71,8 +71,8 @@ impl Listed for TokenRingModel {
 
     const INFO: ModelInfo<TokenRing> = ModelInfo {
         name: "token_ring",
-        about: "Mutual exclusion by a token that goes round a ring, and is neither lost nor \
-                doubled.",
+        about: "Mutual exclusion by a token that circulates on a ring and is neither lost nor \
+                duplicated.",
         source: "Le Lann, Distributed Systems: Towards a Formal Approach (IFIP Congress 1977); \
                  Amir et al., The Totem Single-Ring Ordering and Membership Protocol (TOCS 1995)",
         prose: include_str!("mod.rs"),
@@ -113,12 +113,12 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "passes", about: "times the token is passed on", default: 4, range: 0..=100 },
     Parameter {
         name: "repeats",
-        about: "times a node says again that it has passed it on",
+        about: "retransmissions of the token",
         default: 1,
         range: 0..=100,
     },
-    Parameter { name: "crashes", about: "times a node stops", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "times one runs again", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "crashes", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "restarts", default: 0, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -130,7 +130,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "crash",
-        about: "A node crashes, with the token or without, and comes back.",
+        about: "A node crashes, with the token or without, and restarts.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -142,13 +142,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Five nodes lose messages, are cut off, stand still, crash and come back.",
+        about: "Five nodes lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("nodes", 5), ("crashes", 1), ("restarts", 1)],
     },
 ];
 
-/// How the simulator runs it: whoever has been in the critical section wants to go there again.
+/// The simulation settings: whoever has been in the critical section wants to go there again.
 fn storm() -> Storm<TokenRing> {
     Storm::default()
         .lasts(10.s(), 10.s())

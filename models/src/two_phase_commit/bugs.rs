@@ -1,29 +1,29 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a participant or of the coordinator.
+/// A known bug in a participant or of the coordinator.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A participant in doubt that has waited for long aborts.
+    /// A participant in doubt that has timed out aborts.
     AbortsInDoubt,
     /// A participant votes yes before that is in its log.
     YesUnlogged,
-    /// The coordinator tells its decision before that is in its log.
+    /// The coordinator sends its decision before it logs it.
     ToldBeforeLogged,
-    /// The coordinator takes a vote that is missing for a yes.
+    /// The coordinator counts a missing vote as yes.
     SilenceIsConsent,
     /// A coordinator that finds no decision in its log waits on.
     WaitsForLostVotes,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::AbortsInDoubt.name(),
-        about: "A participant that has voted yes and hears nothing for long aborts alone, while the \
-                others commit.",
+        about: "A participant that voted yes aborts unilaterally after a timeout, while the others \
+                commit.",
         source: "MySQL 5.7 Reference Manual, Restrictions on XA Transactions: before 5.7.7 a prepared \
                  transaction was rolled back when its client disconnected",
         invariant: "agreement",
@@ -41,8 +41,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ToldBeforeLogged.name(),
-        about: "The coordinator tells everybody to commit before that is safe in its log. After a crash \
-                it finds no decision there, and aborts what others have committed.",
+        about: "The coordinator sends commit before it has logged the decision. After a crash it \
+                finds no decision and aborts what others have committed.",
         source: "greenplum-db/gpdb#12199, where a recovery misses the coordinator's record",
         invariant: "final-decision",
         explored: ("crash", &[]),
@@ -50,8 +50,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SilenceIsConsent.name(),
-        about: "A coordinator that has waited for long commits if nobody has said no.",
-        source: "Bernstein, Hadzilacos & Goodman 1987, condition AC3, by leaving out votes that are \
+        about: "After a timeout, the coordinator commits if nobody has voted no.",
+        source: "Bernstein, Hadzilacos & Goodman 1987, condition AC3, by omitting votes that are \
                  missing",
         invariant: "all-said-yes",
         explored: ("votes", &[]),
@@ -59,8 +59,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::WaitsForLostVotes.name(),
-        about: "A coordinator that crashed before it had decided waits for votes that were sent long ago. \
-                Participants in doubt ask it for ever.",
+        about: "A coordinator that crashed before it had decided waits for votes that were sent \
+                long ago. Participants in doubt ask it forever.",
         source: "MartinKalema/horizontal-scaling-convex#158",
         invariant: "outcome-known",
         explored: ("crash", &[]),

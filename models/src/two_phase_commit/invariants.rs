@@ -1,4 +1,4 @@
-//! What must hold of the transaction, and what must be reachable.
+//! The invariants and goals of the transaction.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
 use super::{COORDINATOR, Event, Phase, TwoPhaseCommit};
 
-/// The first node in that phase.
+/// Returns the first node in that phase.
 fn first_in(phase: Phase, nodes: &Nodes<TwoPhaseCommit>) -> Option<NodeId> {
     nodes.iter().position(|node| node.state.phase == phase).map(NodeId::at)
 }
@@ -16,7 +16,7 @@ fn first_in(phase: Phase, nodes: &Nodes<TwoPhaseCommit>) -> Option<NodeId> {
 pub(super) fn agreement() -> Invariant<TwoPhaseCommit> {
     Invariant::nodes(
         "agreement",
-        "All nodes that come to a decision come to the same.",
+        "All nodes that reach a decision reach the same one.",
         |_, nodes| match (first_in(Phase::Committed, nodes), first_in(Phase::Aborted, nodes)) {
             (Some(one), Some(other)) => {
                 broken(format!("{one} has committed, and {other} has aborted"))
@@ -30,7 +30,7 @@ pub(super) fn agreement() -> Invariant<TwoPhaseCommit> {
 pub(super) fn final_decision() -> Invariant<TwoPhaseCommit> {
     Invariant::history(
         "final-decision",
-        "Nobody goes back on its decision.",
+        "No node reverses its decision.",
         Agreement::<NodeId, Phase>::new(),
         |decided, observed| match observed {
             Observed::Event { node, event: Event::Decided(phase), .. } => {
@@ -69,7 +69,7 @@ pub(super) fn all_said_yes(participants: BTreeSet<NodeId>) -> Invariant<TwoPhase
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     Invariant::recovers_despite_loss(
         "outcome-known",
-        "Without further faults every participant that is up comes to know the outcome.",
+        "Without further faults every participant that is up eventually knows the outcome.",
         Calm::default(),
         |_, nodes| {
             let waits = |phase| matches!(phase, Phase::Working | Phase::InDoubt);

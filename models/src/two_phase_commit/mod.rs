@@ -2,37 +2,38 @@
 //!
 //! A **coordinator** asks the **participants** whether they can commit.
 //!
-//! - **Phase 1: they vote.** Who votes no aborts at once. Who votes yes writes that to its log first, and
-//!   gives up the right to abort alone: from there on it is *in doubt*.
-//! - **Phase 2: the coordinator decides.** If all have said yes, it commits, else it aborts. It writes the
-//!   decision to its log, and then tells it.
+//! - **Phase 1: voting.** A participant that votes no aborts at once. One that votes yes logs its
+//!   vote first and gives up the right to abort unilaterally: it is now *in doubt*.
+//! - **Phase 2: decision.** The coordinator commits if all voted yes, and aborts otherwise. It logs
+//!   the decision before it sends it.
 //!
-//! Whoever waits too long for something does what it may (Bernstein et al. 1987, §7.4, the *termination
-//! protocol*). A participant that has not voted aborts, and so does a coordinator that lacks a vote: nobody
-//! can have committed. But a participant in doubt must ask. The coordinator knows, if it has decided.
-//! Other participants may know as well, or not have voted yet: then they abort, and say so.
+//! Timeouts are handled by the *termination protocol* (Bernstein et al. 1987, §7.4). A participant
+//! that has not voted aborts, and so does a coordinator that lacks a vote, because nobody can have
+//! committed. A participant in doubt must ask for the outcome. The coordinator knows it if it has
+//! decided. Other participants may know it too; one that has not voted yet aborts and reports that.
 //!
-//! After a crash a node goes on from its log. If there is neither a yes nor a decision in it, it aborts.
+//! After a crash a node goes on from its log. If there is neither a yes nor a decision in it, it
+//! aborts.
 //!
-//! **Blocking.** If the coordinator stays down and all others are in doubt, nobody can tell what it has
-//! decided, and they must wait for it, with all that the transaction has locked. `blocking` shows that
-//! moment, after three steps, and `crash` with `--restarts 0` how they ask each other for ever. Paxos Commit
-//! does not block while a majority of acceptors is up, since these remember the votes (Gray & Lamport 2006,
-//! §4).
+//! **Blocking.** If the coordinator stays down and all others are in doubt, nobody can tell what it
+//! has decided, and they must wait for it, with all that the transaction has locked. `blocking`
+//! shows that moment, after three steps, and `crash` with `--restarts 0` how they ask each other
+//! forever. Paxos Commit does not block while a majority of acceptors is up, since these remember
+//! the votes (Gray & Lamport 2006, §4).
 //!
-//! Bernstein et al. say in five conditions what a protocol for this must do. The first three are the first
-//! three invariants. Of the fourth, that it commits if all say yes and nothing fails, the goal `committed`
-//! checks that it can. The fifth is `outcome-known`: once all failures are repaired, every participant is
-//! told in the end.
+//! Bernstein et al. give five conditions for atomic commitment. The first three are the first three
+//! invariants. The fourth requires a commit if all vote yes and nothing fails; the goal `committed`
+//! checks that this is possible. The fifth is `outcome-known`: once all failures are repaired,
+//! every participant eventually learns the outcome.
 //!
 //! Not modelled:
 //! - What the transaction does, and what it locks: a participant votes as it likes.
 //! - A second transaction: none depends on another.
 //! - Forgetting: a real coordinator drops its decision when all have acknowledged it.
 //!
-//! Sources: P. A. Bernstein, V. Hadzilacos, N. Goodman, *Concurrency Control and Recovery in Database
-//! Systems*, 1987, chapter 7. J. Gray, L. Lamport, *Consensus on Transaction Commit*, ACM TODS 31(1), 2006,
-//! §3.
+//! Sources: P. A. Bernstein, V. Hadzilacos, N. Goodman, *Concurrency Control and Recovery in
+//! Database Systems*, 1987, chapter 7. J. Gray, L. Lamport, *Consensus on Transaction Commit*, ACM
+//! TODS 31(1), 2006, §3.
 
 mod bugs;
 mod invariants;
@@ -48,14 +49,14 @@ pub use scenarios::TwoPhaseCommitModel;
 /// A coordinator, n0, and participants.
 #[data(Saved)]
 pub struct TwoPhaseCommit {
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
 /// The node that decides.
 pub const COORDINATOR: NodeId = NodeId(0);
 
-/// What a node remembers.
+/// The state of a node.
 #[data]
 pub struct Process {
     /// How far it is.
@@ -64,7 +65,7 @@ pub struct Process {
     pub yes: BTreeSet<NodeId>,
 }
 
-/// How far a node is.
+/// A node's progress in the protocol.
 #[data(Copy)]
 pub enum Phase {
     /// The coordinator waits for votes.
@@ -79,7 +80,7 @@ pub enum Phase {
     Aborted,
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
     /// Can you commit?
@@ -105,7 +106,7 @@ pub enum Timer {
     Ask,
 }
 
-/// What a node tells the outside.
+/// The events emitted by a node.
 #[data(Copy)]
 pub enum Event {
     /// It has voted yes.

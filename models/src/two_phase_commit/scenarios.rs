@@ -1,4 +1,4 @@
-//! The scenarios: how many take part, who crashes, and who comes back.
+//! The scenarios: how many take part, who crashes, and who restarts.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -68,8 +68,8 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "times a node stops", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "times one runs again", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "crashes", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "restarts", default: 0, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -87,7 +87,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "blocking",
-        about: "A node stays down. If it is the coordinator, the others may have to wait for ever.",
+        about: "A node stays down. If it is the coordinator, the others may have to wait forever.",
         engine: Engine::Explore,
         settings: &[("crashes", 1)],
     },
@@ -99,7 +99,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three nodes lose messages, are cut off, stand still, crash and come back.",
+        about: "Three nodes lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -117,7 +117,8 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<TwoPhaseCommit>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. There is one transaction, so storms are short, and there can be many.
+/// The simulation settings. There is one transaction, so simulations are short, and there can be
+/// many.
 fn storm() -> Storm<TwoPhaseCommit> {
     Storm::default().lasts(300.ms(), 1.s()).kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
 }

@@ -1,9 +1,9 @@
-//! The deliberate mistakes.
+//! The known bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake with the log.
+/// A known bug in the log.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A write is answered when its record is written.
@@ -26,7 +26,7 @@ pub enum Bug {
     NextSyncForgotten,
 }
 
-/// The mistakes as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::AckBeforeSync.name(),
@@ -39,17 +39,16 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SyncAnswersLaterWrites.name(),
-        about: "When a sync is done everything written is answered, with what was written after it \
-                had begun.",
-        source: "group commit, by letting a group grow while it is on its way",
+        about: "A completed sync acknowledges all writes, including those made after it began.",
+        source: "group commit, by letting a group grow while it is being synced",
         invariant: "durability",
         explored: ("crash", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::AppliedBeforeLogged.name(),
-        about: "A write is applied when its record is written, and read before that is durable: \
-                what somebody has seen is undone by a crash.",
+        about: "A write is applied and read before its record is durable, so a crash undoes a \
+                value that a client has seen.",
         source: "by letting readers not wait until a record is durable",
         invariant: "linearizability",
         explored: ("reads", &[]),
@@ -57,8 +56,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TornTailKept.name(),
-        about: "A recovery ends at a torn record and leaves it there. What is written behind it is \
-                synced and answered, and the next recovery ends at the same place.",
+        about: "Recovery stops at a torn record but does not remove it. Later records are synced \
+                and acknowledged, but the next recovery stops at the same point.",
         source: "pmcfadin/cqlite#1390",
         invariant: "durability",
         explored: ("again", &[]),
@@ -66,16 +65,16 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TornReadAsWhole.name(),
-        about: "A recovery looks at no checksums, and takes half a record for a whole one.",
-        source: "by leaving out the checksums",
+        about: "Recovery ignores checksums and treats a torn record as complete.",
+        source: "by omitting the checksums",
         invariant: "validity",
         explored: ("crash", &[]),
         simulated: ("storm", &[]),
     },
     BugInfo {
         name: Bug::RecoveredUnsynced.name(),
-        about: "After the crash of the process a recovery reads, from memory, what was never \
-                synced. It is seen, and then the power fails.",
+        about: "After a process crash, recovery reads unsynced records from the page cache. A \
+                client sees them, and then the power fails.",
         source: "kuzudb/kuzu#5843",
         invariant: "linearizability",
         explored: ("reads", &[]),
@@ -92,8 +91,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CheckpointMislabelled.name(),
-        about: "A checkpoint bears the number of the last record written, which is not in it: a \
-                recovery does not redo it.",
+        about: "A checkpoint is labelled with the last record written, which it does not include, \
+                so recovery does not redo that record.",
         source: "postgres/postgres, transam/README: a page bears the LSN of the latest record that \
                  changed it",
         invariant: "prefix-order",
@@ -102,9 +101,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NextSyncForgotten.name(),
-        about: "When a sync is done, none begins for what was written meanwhile. Those who wrote it wait \
-                until somebody else writes.",
-        source: "DeWitt et al. 1984, by leaving out the next group",
+        about: "When a sync completes, none is started for writes made meanwhile, so their clients \
+                wait until the next write.",
+        source: "DeWitt et al. 1984, by omitting the next group",
         invariant: "written-in-the-end",
         explored: ("again", &[]),
         simulated: ("storm", &[]),

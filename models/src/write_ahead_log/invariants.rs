@@ -1,4 +1,4 @@
-//! What must hold of the store, and what must be reachable.
+//! The invariants and goals of the store.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use super::{Answer, Event, Input, Key, Lsn, Value, Waiting, WriteAheadLog};
 pub(super) fn durability() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "durability",
-        "What was answered is there after every crash.",
+        "Every acknowledged write survives every crash.",
         Durability::<Lsn>::new(),
         |answered, observed| match observed {
             Observed::Event {
@@ -34,7 +34,7 @@ pub(super) fn durability() -> Invariant<WriteAheadLog> {
 pub(super) fn validity() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "validity",
-        "Whatever a recovery finds, some client asked to write.",
+        "Recovery finds only what some client wrote.",
         Validity::<(Key, Value)>::new(),
         |asked, observed| match observed {
             Observed::Input { input, .. } => {
@@ -57,11 +57,11 @@ pub(super) fn validity() -> Invariant<WriteAheadLog> {
 /// The writes in the order of the log, without those that a crash took.
 type History = Vec<(Key, Value)>;
 
-/// Recovery finds how the log began, and nothing else.
+/// Recovery finds a prefix of the log, and nothing else.
 pub(super) fn prefix_order() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "prefix-order",
-        "A recovery finds what the log's first writes made, up to one of them and without a gap.",
+        "Recovery finds the result of a prefix of the logged writes, without gaps.",
         History::new(),
         |history, observed| match observed {
             Observed::Input { input, .. } => {
@@ -101,8 +101,8 @@ type Registers = BTreeMap<Key, Linearizable<Register<Option<Value>>, ClientId>>;
 pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "linearizability",
-        "The answers are those of one store that does each operation at some moment between \
-         request and answer, or some time after the crash that left it unanswered, or never.",
+        "The responses are those of a single store on which each operation takes effect between \
+         request and response. An operation cut off by a crash may take effect later or never.",
         Registers::new(),
         |registers, observed| match observed {
             Observed::Input { client, input, .. } => {
@@ -133,12 +133,12 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
     )
 }
 
-/// The log opens again, and nobody waits for ever.
+/// The log opens again, and nobody waits forever.
 pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
     Invariant::recovers_despite_loss(
         "written-in-the-end",
-        "After the last crash the server runs again, has done everything that is in its log, and keeps \
-         nobody waiting.",
+        "After the last crash the server restarts, applies everything in its log, and leaves no \
+         client waiting.",
         Calm::default(),
         |_, nodes| {
             let (up, server) = (nodes[0].up, &nodes[0].state);
@@ -156,42 +156,42 @@ pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
 
 /// A write is answered.
 pub(super) fn answered() -> Goal<WriteAheadLog> {
-    Goal::event("answered", "A write is durable, and its client is told so.", |event| {
+    Goal::event("answered", "A write is durable and acknowledged.", |event| {
         matches!(event, Event::Answered { answer: Answer::Written(_), .. })
     })
 }
 
-/// A sync is for many.
+/// One sync covers several writes.
 pub(super) fn group_commit() -> Goal<WriteAheadLog> {
     Goal::event("group-commit", "One sync makes several writes durable.", |event| {
         matches!(event, Event::Synced { records: 2.. })
     })
 }
 
-/// A crash takes what was not answered.
+/// A crash loses an unacknowledged write.
 pub(super) fn lost() -> Goal<WriteAheadLog> {
-    Goal::event("unanswered-lost", "A crash takes a write that was not answered.", |event| {
+    Goal::event("unanswered-lost", "A crash loses an unacknowledged write.", |event| {
         matches!(event, Event::Recovered { lost: 1.., .. })
     })
 }
 
-/// A crash leaves what was not answered.
+/// An unacknowledged write survives a crash.
 pub(super) fn found() -> Goal<WriteAheadLog> {
     Goal::event(
         "unanswered-found",
-        "A write that was not answered is there after the crash, for good.",
+        "An unacknowledged write survives a crash permanently.",
         |event| matches!(event, Event::Recovered { found: 1.., .. }),
     )
 }
 
 /// A torn record is cut off.
 pub(super) fn torn() -> Goal<WriteAheadLog> {
-    Goal::event("torn-tail", "A recovery finds half a record, and cuts it off.", |event| {
+    Goal::event("torn-tail", "Recovery finds a torn record and truncates it.", |event| {
         matches!(event, Event::Recovered { torn: true, .. })
     })
 }
 
-/// A checkpoint makes up for the log.
+/// A checkpoint replaces a prefix of the log.
 pub(super) fn checkpointed() -> Goal<WriteAheadLog> {
     Goal::event("log-cut", "A checkpoint is synced, and the log up to it is cut.", |event| {
         matches!(event, Event::Checkpointed(_))
@@ -202,7 +202,7 @@ pub(super) fn checkpointed() -> Goal<WriteAheadLog> {
 pub(super) fn redone() -> Goal<WriteAheadLog> {
     Goal::seen(
         "image-and-log",
-        "A recovery begins with a checkpoint, and redoes the log behind it.",
+        "A recovery begins with a checkpoint, and redoes the log after it.",
         |_, observed| match observed {
             Observed::Restart { state, .. } => {
                 Lsn::default() < state.checkpoint() && state.checkpoint() < state.store.lsn

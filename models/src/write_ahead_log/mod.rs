@@ -1,43 +1,43 @@
-//! A store behind a write-ahead log: what was answered survives, whenever the power fails.
+//! A store with a write-ahead log: acknowledged writes survive any power failure.
 //!
-//! A server keeps a small key-value store in memory. What is in memory a crash takes, and a disk
-//! that is written here and there shows half of a change when the power fails in between. So what
-//! is to be done is written first, as a *record* at the end of a **log**, and the store is changed
-//! when that is safe (Gray & Reuter 1993). Three rules make a server of that.
+//! A server keeps a small key-value store in memory. A crash erases memory, and a power failure can
+//! leave an in-place disk update half done. So each change is first appended as a *record* to a
+//! **log**, and the store is changed once the record is durable (Gray & Reuter 1993). There are
+//! three rules.
 //!
 //! - **Log first.** A write is *applied* to the store, and its client is *answered*, when its
 //!   record is durable and not before. Then whatever is read and whatever was answered is in the
 //!   log, and no crash can undo it. Writes are applied in the order of the log.
-//! - **Sync for many.** Written is not durable: the record may be in the memory of the operating
-//!   system or of the disk, and a *sync* (`fsync`) gets it out. Syncs are slow, and one of them is
-//!   as slow as another, so writes share them: **group commit** (DeWitt et al. 1984). A sync covers
-//!   what was written when it *began*. What comes while it is under way waits for the next one.
-//! - **Redo, up to the torn tail.** After a crash the server reads its log from the beginning and
-//!   applies it. Of what was not synced some may be there, and at its end half a record: a *torn*
-//!   one, whose checksum does not fit. There the log ends. What is torn was never answered; it is
-//!   cut off before anything is written behind it, or the next recovery would end there, too.
+//! - **Group commit.** A written record may still be in the cache of the operating system or the
+//!   disk until a *sync* (`fsync`) makes it durable. Syncs are slow regardless of size, so writes
+//!   share them (DeWitt et al. 1984). A sync covers what was written when it *began*; later writes
+//!   wait for the next one.
+//! - **Redo, up to the torn tail.** After a crash the server replays its log from the beginning.
+//!   Some unsynced records may have survived, and the last may be *torn*, with an invalid checksum.
+//!   The log ends there. A torn record was never acknowledged. It is truncated before anything is
+//!   appended, or the next recovery would stop there too.
 //!
 //! A **checkpoint** keeps recovery short. An image of the store is written to another file, with
 //! the number (LSN) of the last record in it. Once *that* is synced, the log up to there is
 //! needless and cut off. A crash in between leaves an image and the records that made it; a record
 //! that is in the image is not applied again (Mohan et al. 1992, on the LSN of a page).
 //!
-//! A write that was not answered may be lost or found, and its client cannot know; if found, it is
-//! there for good. To that end a recovery syncs what it has read before anybody sees it: when only
-//! the process died, what was written and not synced is still in memory, where it is read as if it
-//! were on the disk, until the power fails.
+//! An unacknowledged write may be lost or recovered, and its client cannot know which. Once
+//! recovered it must stay, so recovery syncs the log before it serves anyone: after a process
+//! crash, unsynced records are still readable from the page cache, but a power failure would lose
+//! them.
 //!
-//! **After the last crash the log opens again**, on every schedule, and everything in it is done: the
-//! store has it, and nobody waits for an answer.
+//! **After the last crash the server recovers**, on every schedule: the store has everything in the
+//! log, and no client is left waiting.
 //!
 //! Not modelled:
-//! - Syncs that fail: after one, nobody knows what is on the disk, and a second one may report
-//!   success for what the first has lost (Rebello et al. 2020). All that helps is to crash.
+//! - Failed syncs: afterwards the disk's contents are unknown, and a second sync may report success
+//!   for data that the first lost (Rebello et al. 2020). The only remedy is to crash.
 //! - Disks that lie about syncs, that write out of order, or whose old records go bad.
 //! - Undo: a write is one record, so that there are no transactions to take back.
 //! - A file's own name and length, which need syncs of their own, and in which file systems differ
 //!   (Pillai et al. 2014): cutting a file is durable at once.
-//! - Clients that ask again: who is not answered does not know, and asks for something else.
+//! - Client retries: a client without a response moves on to another request.
 //!
 //! Sources: J. Gray, A. Reuter, *Transaction Processing: Concepts and Techniques*, 1993. D. DeWitt
 //! et al., *Implementation Techniques for Main Memory Database Systems*, SIGMOD 1984. C. Mohan et
@@ -61,7 +61,7 @@ pub use state::{Answer, Event, Input, Key, Lsn, Record, Server, Store, Timer, Va
 pub struct WriteAheadLog {
     /// How many records are applied from one checkpoint to the next; with 0 there are none.
     pub checkpoint: u32,
-    /// The deliberate mistake, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -126,12 +126,12 @@ impl Protocol for WriteAheadLog {
         }
     }
 
-    /// The log and the images survive, as the disk has them. The store is made anew of the last
-    /// whole image and of the log behind it, up to where that ends or is torn.
+    /// The log and the images survive as they are on disk. The store is rebuilt from the last
+    /// complete image and the log after it, up to its end or a torn record.
     fn restart(&self, crashed: &Server, out: &mut Outbox<Self>) -> Server {
         let mut images = out.recover(&crashed.images);
         let mut log = out.recover(&crashed.log);
-        // A torn image was never finished: the one before it is there, and the log behind that.
+        // A torn image was never finished: the one before it is there, and the log after that.
         if let Some(torn) = images.torn() {
             images.truncate(torn);
         }
@@ -147,7 +147,7 @@ impl Protocol for WriteAheadLog {
                 Written::Torn => break,
             }
         }
-        // Nobody would find what is written behind half a record.
+        // Nobody would find what is written after half a record.
         let torn = log.torn();
         match (torn, self.bug) {
             (Some(_), Some(Bug::TornTailKept)) => out.mark(Bug::TornTailKept.name()),

@@ -16,7 +16,7 @@ impl Listed for WriteAheadLogModel {
 
     const INFO: ModelInfo<WriteAheadLog> = ModelInfo {
         name: "write_ahead_log",
-        about: "A store behind a write-ahead log: group commit, recovery from a torn log, \
+        about: "A store with a write-ahead log: group commit, recovery from a torn log, and \
                 checkpoints.",
         source: "Gray & Reuter, Transaction Processing (1993); DeWitt et al., Implementation \
                  Techniques for Main Memory Database Systems (SIGMOD 1984); Mohan et al., ARIES \
@@ -66,8 +66,8 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=1_000,
     },
-    Parameter { name: "crashes", about: "times the server stops", default: 1, range: 0..=10 },
-    Parameter { name: "restarts", about: "times it runs again", default: 1, range: 0..=10 },
+    Parameter { name: "crashes", about: "server crashes", default: 1, range: 0..=10 },
+    Parameter { name: "restarts", about: "server restarts", default: 1, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -91,7 +91,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "checkpoint",
-        about: "Checkpoints make up for the log, and the power fails twice.",
+        about: "Checkpoints replace the log, and the power fails twice.",
         engine: Engine::Explore,
         settings: &[("writes", 2), ("checkpoint", 1), ("crashes", 2), ("restarts", 2)],
     },
@@ -110,13 +110,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three clients, while the power fails and the process dies or stands still.",
+        about: "Three clients, while the power fails and the process dies or pauses.",
         engine: Engine::Simulate,
         settings: &[("writers", 3), ("reads", 1), ("checkpoint", 3)],
     },
 ];
 
-/// The value that a client writes as its k-th. No other write has it.
+/// Returns the value that a client writes as its k-th. No other write has it.
 fn value(ClientId(client): ClientId, k: u32) -> Value {
     Value(10 * (k + 1) + u32::from(client))
 }
@@ -154,7 +154,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<WriteAheadLog>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it.
+/// The simulation settings.
 fn storm() -> Storm<WriteAheadLog> {
     let kinds = FaultKinds { power: true, crashes: true, pauses: true, ..FaultKinds::NONE };
     Storm::default()
@@ -164,8 +164,9 @@ fn storm() -> Storm<WriteAheadLog> {
         .progress(invariants::answered())
 }
 
-/// What a client of the simulator asks: two writes, then a read, of a few keys for a while, then of
-/// others. What a crash left unanswered is a possibility for ever, and monitors keep all of a key.
+/// Returns a simulated client's request: two writes, then a read. The keys change over time,
+/// because an operation cut off by a crash stays pending forever and monitors keep a key's whole
+/// history.
 fn request(_: &WriteAheadLog, client: ClientId, k: u32) -> Option<(To, Input)> {
     let key = Key((k / 20 * 3 + (u32::from(client.0) + k) % 3) as u8);
     let input = match k % 3 {

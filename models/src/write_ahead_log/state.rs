@@ -12,7 +12,7 @@ use splitbrain::{ClientId, Disk, Written, data};
 pub struct Lsn(pub u32);
 
 impl Lsn {
-    /// That of the record behind it.
+    /// That of the record after it.
     pub fn next(self) -> Lsn {
         Lsn(self.0 + 1)
     }
@@ -36,7 +36,7 @@ impl Debug for Key {
     }
 }
 
-/// What is stored. Clients write each value once, from 1 on, so that a read tells whose it is.
+/// A stored value. Clients write each value once, counting from 1, so a read identifies its write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Value(pub u32);
 
@@ -68,8 +68,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Applies a record, unless it was applied already: the test by which redo may be done as often
-    /// as there are crashes (Mohan et al. 1992, on a page's LSN).
+    /// Applies a record unless its LSN shows that it was already applied, which makes redo
+    /// idempotent (Mohan et al. 1992, on a page's LSN).
     pub fn apply(&mut self, record: &Record) {
         if record.lsn > self.lsn {
             self.lsn = record.lsn;
@@ -105,7 +105,7 @@ pub struct Waiting {
 }
 
 impl Server {
-    /// How many records of the log there are up to that one.
+    /// Returns how many records of the log there are up to that one.
     pub(super) fn records_to(&self, lsn: Lsn) -> usize {
         let within = |written: &Written<Record>| match written {
             Written::Whole(record) => record.lsn <= lsn,
@@ -125,7 +125,7 @@ impl Server {
         }
     }
 
-    /// The last checkpoint that was begun; where there is none, the empty store.
+    /// Returns the last checkpoint that was begun; where there is none, the empty store.
     pub(super) fn checkpoint(&self) -> Lsn {
         self.images.readable().last().map_or(Lsn::default(), |image| image.lsn)
     }
@@ -167,7 +167,7 @@ pub enum Timer {
     Checkpoint,
 }
 
-/// What the server tells the outside.
+/// The events emitted by the server.
 #[data(Copy)]
 pub enum Event {
     /// A client is answered.
@@ -179,13 +179,13 @@ pub enum Event {
     },
     /// A sync made that many records durable.
     Synced {
-        /// How many.
+        /// The amount to add.
         records: usize,
     },
     /// A checkpoint made up for the log up to that record, and the log was cut there.
     Checkpointed(Lsn),
-    /// The server runs again. What became of the writes that nobody was answered for, it cannot
-    /// know; those who watch do.
+    /// The server has recovered. It cannot know the fate of unacknowledged writes, but the monitors
+    /// can.
     Recovered {
         /// How many of them it found in its log.
         found: usize,

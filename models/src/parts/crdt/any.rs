@@ -1,4 +1,4 @@
-//! Any of the types behind one face, for those who do not care which.
+//! One interface for all the CRDTs.
 
 use splitbrain::data;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use super::{
 };
 use crate::parts::dots::ReplicaId;
 
-/// Which type.
+/// The kind of a CRDT.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
@@ -61,7 +61,7 @@ impl Kind {
     }
 }
 
-/// An update, of whichever type it is one.
+/// An update to any of the types.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
@@ -89,7 +89,7 @@ pub enum Change {
     Erase(u8),
 }
 
-/// What a value says to those who read it.
+/// The value that a reader sees.
 #[data]
 pub enum Reading {
     /// A count.
@@ -140,7 +140,7 @@ pub enum AnyCrdt {
     GCounter(GCounter),
     /// A counter that goes up and down.
     PnCounter(PnCounter),
-    /// A register of which the last write stands.
+    /// A last-writer-wins register.
     LwwRegister(LwwRegister<u8>),
     /// A register that keeps concurrent values.
     MvRegister(MvRegister<u8>),
@@ -148,13 +148,13 @@ pub enum AnyCrdt {
     Flag(EnableWinsFlag),
     /// A set.
     OrSet(OrSet<u8>),
-    /// A map of which the last writes stand.
+    /// A last-writer-wins map.
     LwwMap(LwwMap<u8, u8>),
     /// A sequence.
     Sequence(Sequence<char>),
 }
 
-/// As the type itself is shown: each story is of one type.
+/// Formats as the inner type, because a trace has only one type.
 impl fmt::Debug for AnyCrdt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -171,7 +171,7 @@ impl fmt::Debug for AnyCrdt {
 }
 
 impl AnyCrdt {
-    /// Not updated yet, at that replica.
+    /// Creates an empty value of `kind` at replica `me`.
     pub fn new(kind: Kind, me: ReplicaId) -> AnyCrdt {
         match kind {
             Kind::GCounter => AnyCrdt::GCounter(GCounter::new(me)),
@@ -185,7 +185,7 @@ impl AnyCrdt {
         }
     }
 
-    /// The same value at another replica.
+    /// Returns a copy of the value for another replica.
     pub fn fork(&self, me: ReplicaId) -> AnyCrdt {
         match self {
             AnyCrdt::GCounter(counter) => AnyCrdt::GCounter(counter.fork(me)),
@@ -199,7 +199,7 @@ impl AnyCrdt {
         }
     }
 
-    /// Which type it is.
+    /// Returns the kind of this value.
     pub fn kind(&self) -> Kind {
         match self {
             AnyCrdt::GCounter(_) => Kind::GCounter,
@@ -213,8 +213,8 @@ impl AnyCrdt {
         }
     }
 
-    /// Whether it is one of its updates, and there is something to it: nobody removes what is not
-    /// there.
+    /// Returns whether `change` applies to this type and has an effect. Removing an absent element
+    /// does not.
     pub fn admits(&self, change: Change) -> bool {
         match (self, change) {
             (AnyCrdt::GCounter(_), Change::Increment)
@@ -235,7 +235,7 @@ impl AnyCrdt {
     /// Updates it; returns the delta.
     ///
     /// # Panics
-    /// When it is no update of this type, or of elements that are not there.
+    /// Panics if `change` is for another type or refers to an absent element.
     pub fn apply(&mut self, change: Change) -> AnyCrdt {
         match (&mut *self, change) {
             (AnyCrdt::GCounter(it), Change::Increment) => AnyCrdt::GCounter(it.increment(1)),
@@ -263,10 +263,10 @@ impl AnyCrdt {
         }
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     ///
     /// # Panics
-    /// When they are of different types.
+    /// Panics if the types differ.
     pub fn merge(&mut self, other: &AnyCrdt) {
         match (&mut *self, other) {
             (AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => mine.merge(theirs),
@@ -281,17 +281,17 @@ impl AnyCrdt {
         }
     }
 
-    /// Both merged, at this one's replica.
+    /// Returns the merge of both values, at this value's replica.
     pub fn merged(&self, other: &AnyCrdt) -> AnyCrdt {
         let mut both = self.clone();
         both.merge(other);
         both
     }
 
-    /// Whether merging the other would tell it nothing new: the order of the semilattice.
+    /// Returns whether merging `other` would change nothing: the order of the semilattice.
     pub fn knows_as_much_as(&self, other: &AnyCrdt) -> bool {
         match (self, other) {
-            // Without a copy: stores hold them by the hundred.
+            // Avoid a copy: stores hold hundreds of these.
             (AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => mine.knows_as_much_as(theirs),
             (AnyCrdt::PnCounter(mine), AnyCrdt::PnCounter(theirs)) => {
                 mine.up.knows_as_much_as(&theirs.up) && mine.down.knows_as_much_as(&theirs.down)
@@ -300,7 +300,7 @@ impl AnyCrdt {
         }
     }
 
-    /// Whether both know the same, at whichever replicas they are.
+    /// Returns whether both states are equal, ignoring their replica ids.
     pub fn is_equal_to(&self, other: &AnyCrdt) -> bool {
         match (self, other) {
             (AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => mine.counts == theirs.counts,
@@ -314,7 +314,7 @@ impl AnyCrdt {
         }
     }
 
-    /// What it says.
+    /// Returns the value that a reader sees.
     pub fn value(&self) -> Reading {
         match self {
             AnyCrdt::GCounter(counter) => Reading::Number(counter.value() as i64),

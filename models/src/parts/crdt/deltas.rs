@@ -1,15 +1,14 @@
-//! Deltas on their way to all others.
+//! A buffer of unacknowledged deltas.
 
 use std::collections::BTreeMap;
 
 use splitbrain::{NodeId, data};
 
-/// The deltas that a replica has taken in, in order, until each of the others has acknowledged
-/// them.
+/// A replica's deltas, in order, kept until every peer has acknowledged them.
 ///
-/// What is sent is always all that the other has not acknowledged, so what it has taken in is
-/// a prefix of what there was: it never sees an effect without its cause. (Almeida et al. 2018,
-/// §6, algorithm 2, and the causal delta-merging condition.)
+/// A peer is always sent everything that it has not acknowledged, so it holds a prefix of the
+/// deltas and never sees an effect without its cause. (Almeida et al. 2018, §6, algorithm 2, and
+/// the causal delta-merging condition.)
 ///
 /// ```
 /// use splitbrain::NodeId;
@@ -31,7 +30,7 @@ pub struct DeltaBuffer<D> {
     next: u32,
     /// Deltas with their numbers, in order and without a gap up to `next`.
     deltas: Vec<(u32, D)>,
-    /// Up to which number, exclusive, each of the others has acknowledged.
+    /// For each peer, the number of its first unacknowledged delta.
     acknowledged: BTreeMap<NodeId, u32>,
 }
 
@@ -42,7 +41,7 @@ pub enum Due<D> {
     Nothing,
     /// These, merged.
     Deltas(Vec<D>),
-    /// The whole value: some of what it lacks is not here as a delta any more.
+    /// The full state, because some of the missing deltas were discarded.
     Everything,
 }
 
@@ -53,23 +52,23 @@ impl<D> Default for DeltaBuffer<D> {
 }
 
 impl<D> DeltaBuffer<D> {
-    /// No delta yet.
+    /// Creates an empty buffer.
     pub const fn new() -> DeltaBuffer<D> {
         DeltaBuffer { next: 0, deltas: Vec::new(), acknowledged: BTreeMap::new() }
     }
 
-    /// Takes in a delta: of an update made here, or one that brought something new.
+    /// Adds the delta of a local update, or a received delta that contained something new.
     pub fn push(&mut self, delta: D) {
         self.deltas.push((self.next, delta));
         self.next += 1;
     }
 
-    /// The number behind the last delta; what whoever has them all acknowledges.
+    /// Returns the number after the last delta, which a peer acknowledges once it has them all.
     pub fn end(&self) -> u32 {
         self.next
     }
 
-    /// Whether that replica has acknowledged everything.
+    /// Returns whether that replica has acknowledged everything.
     pub fn has_told(&self, to: NodeId) -> bool {
         self.acknowledged.get(&to).copied().unwrap_or(0) >= self.next
     }
@@ -89,7 +88,7 @@ impl<D> DeltaBuffer<D> {
         }
     }
 
-    /// That replica has everything up to a number; what all of the others have is forgotten.
+    /// Records a peer's acknowledgement, and discards the deltas that all peers have.
     pub fn acknowledge(&mut self, from: NodeId, upto: u32, others: &[NodeId]) {
         let acknowledged = self.acknowledged.entry(from).or_insert(0);
         *acknowledged = upto.max(*acknowledged);
@@ -98,8 +97,8 @@ impl<D> DeltaBuffer<D> {
         self.deltas.retain(|(number, _)| *number >= all);
     }
 
-    /// What is left of it after a crash: the number of the next delta, which must not be given
-    /// twice. Deltas and acknowledgements may go: the whole value is sent then.
+    /// Returns what survives a crash: the next delta number, which must never be reused. Deltas and
+    /// acknowledgements may be lost, in which case the full state is sent.
     pub fn after_crash(&self) -> DeltaBuffer<D> {
         DeltaBuffer { next: self.next, ..DeltaBuffer::new() }
     }

@@ -4,7 +4,7 @@ use super::kernel::DotKernel;
 use crate::parts::dots::ReplicaId;
 use splitbrain::data;
 
-/// A flag that is enabled and disabled, and is enabled where both happen at the same time.
+/// A flag for which an enable wins over a concurrent disable.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::EnableWinsFlag;
@@ -27,12 +27,12 @@ pub struct EnableWinsFlag {
 }
 
 impl EnableWinsFlag {
-    /// Disabled, at that replica.
+    /// Creates a disabled flag at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> EnableWinsFlag {
         EnableWinsFlag { kernel: DotKernel::new(me.into()) }
     }
 
-    /// The same flag at another replica.
+    /// Returns a copy of the flag for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> EnableWinsFlag {
         EnableWinsFlag { kernel: self.kernel.fork(me.into()) }
     }
@@ -42,17 +42,17 @@ impl EnableWinsFlag {
         EnableWinsFlag { kernel: self.kernel.replace(|()| true, Some(())) }
     }
 
-    /// Disables it, as far as it was seen to be enabled; returns the delta.
+    /// Disables the flag by cancelling the observed enables; returns the delta.
     pub fn disable(&mut self) -> EnableWinsFlag {
         EnableWinsFlag { kernel: self.kernel.replace(|()| true, None) }
     }
 
-    /// Whether it is enabled.
+    /// Returns whether it is enabled.
     pub fn value(&self) -> bool {
         !self.kernel.entries.is_empty()
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &EnableWinsFlag) {
         self.kernel.merge(&other.kernel);
     }

@@ -29,25 +29,25 @@ pub struct GCounter {
 }
 
 impl GCounter {
-    /// Nothing counted, to be counted on by that replica.
+    /// Creates a zero counter at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> GCounter {
         GCounter { me: me.into(), counts: Table::new() }
     }
 
-    /// The same counter at another replica. A copy that goes on under the same id would count what
-    /// is then taken for the same increments.
+    /// Returns a copy for replica `me`. Increments made by two copies under one id would be
+    /// mistaken for each other.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> GCounter {
         GCounter { me: me.into(), counts: self.counts.clone() }
     }
 
-    /// Counts on; returns the delta: the least counter that, merged elsewhere, tells of it.
+    /// Increments the counter and returns the delta: the least state that conveys the increment.
     pub fn increment(&mut self, by: u64) -> GCounter {
         let mine = self.counts.get_or_insert_with(self.me, || 0);
         *mine += by;
         GCounter { me: self.me, counts: [(self.me, *mine)].into_iter().collect() }
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &GCounter) {
         for (&by, &count) in &other.counts {
             let mine = self.counts.get_or_insert_with(by, || 0);
@@ -55,12 +55,12 @@ impl GCounter {
         }
     }
 
-    /// Whether merging the other would tell it nothing new.
+    /// Returns whether merging `other` would change nothing.
     pub(super) fn knows_as_much_as(&self, other: &GCounter) -> bool {
         other.counts.iter().all(|(by, count)| self.counts.get(by).is_some_and(|mine| mine >= count))
     }
 
-    /// How much was counted, as far as is known here.
+    /// Returns the sum of the increments known at this replica.
     pub fn value(&self) -> u64 {
         self.counts.values().sum()
     }

@@ -7,9 +7,9 @@ use crate::parts::dots::{Dot, DotContext, ReplicaId};
 
 /// Entries under dots, with the context of all dots ever seen.
 ///
-/// A dot that is in the context and has no entry was removed. That is all the trace a removal
-/// leaves, and all it needs: no tombstones. Merging keeps what both have, and what one has and the
-/// other never saw. (Almeida et al. 2018, §7.4: the lattice `DotFun⟨V⟩ × CausalContext`.)
+/// A dot that is in the context and has no entry was removed. So a removal needs no tombstone.
+/// Merging keeps what both have, and what one has and the other never saw. (Almeida et al. 2018,
+/// §7.4: the lattice `DotFun⟨V⟩ × CausalContext`.)
 #[data(Saved)]
 pub(crate) struct DotKernel<V> {
     pub(crate) me: ReplicaId,
@@ -28,8 +28,8 @@ impl<V: Clone> DotKernel<V> {
         DotKernel { me, ..self.clone() }
     }
 
-    /// Removes the entries that are such, and puts a new one in, if any; returns the delta: the new
-    /// entry, in a context of its dot and of those removed.
+    /// Removes the entries that match `gone` and inserts the new one, if any. Returns the delta:
+    /// the new entry, with a context of its dot and the removed dots.
     pub(crate) fn replace(&mut self, gone: impl Fn(&V) -> bool, new: Option<V>) -> Self {
         let mut delta = DotKernel::new(self.me);
         self.entries.retain(|dot, entry| {
@@ -49,7 +49,7 @@ impl<V: Clone> DotKernel<V> {
         delta
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub(crate) fn merge(&mut self, other: &Self) {
         let removed = |dot: &Dot| other.context.contains(*dot) && !other.entries.contains_key(dot);
         self.entries.retain(|dot, _| !removed(dot));
@@ -61,7 +61,7 @@ impl<V: Clone> DotKernel<V> {
         self.context.merge(&other.context);
     }
 
-    /// The dots that were seen and are gone.
+    /// Returns the dots that were seen and are gone.
     pub(crate) fn removed(&self) -> Vec<Dot> {
         self.context.dots().filter(|dot| !self.entries.contains_key(dot)).collect()
     }

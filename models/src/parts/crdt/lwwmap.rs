@@ -8,8 +8,8 @@ use serde::Deserialize;
 use super::Stamp;
 use crate::parts::dots::ReplicaId;
 
-/// A map whose keys are last-writer-wins registers, each for itself. A removal is a write, too: its
-/// stamp stays, as a *tombstone*, or an old value that comes late would be back.
+/// A map with a last-writer-wins register per key. A removal is a write too: its stamp stays as a
+/// *tombstone*, so that a delayed old value cannot reappear.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::LwwMap;
@@ -34,12 +34,12 @@ pub struct LwwMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
-    /// The empty map, at that replica.
+    /// Returns the empty map, at that replica.
     pub fn new(me: impl Into<ReplicaId>) -> LwwMap<K, V> {
         LwwMap { me: me.into(), written: BTreeMap::new() }
     }
 
-    /// The same map at another replica.
+    /// Returns a copy of the map for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> LwwMap<K, V> {
         LwwMap { me: me.into(), written: self.written.clone() }
     }
@@ -62,12 +62,12 @@ impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
         delta
     }
 
-    /// What is under a key.
+    /// Returns the value of `key`.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.written.get(key).and_then(|(_, value)| value.as_ref())
     }
 
-    /// The keys that have a value, with it.
+    /// Returns the keys that have values, with their values.
     pub fn value(&self) -> BTreeMap<K, V> {
         let present = |(key, (_, value)): (&K, &(Stamp, Option<V>))| {
             value.clone().map(|value| (key.clone(), value))
@@ -75,7 +75,7 @@ impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
         self.written.iter().filter_map(present).collect()
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &LwwMap<K, V>) {
         for (key, theirs) in &other.written {
             match self.written.get_mut(key) {

@@ -5,10 +5,10 @@ use splitbrain::data;
 
 use crate::parts::dots::ReplicaId;
 
-/// When something was written: a logical time, and whose write it was, to break ties.
+/// The timestamp of a write: a logical time, and the writer to break ties.
 ///
-/// Times are Lamport's: greater than all that the writer had seen. Then the order of stamps extends
-/// that of causes, and no two writes have the same.
+/// Times are Lamport times, greater than any that the writer has seen. So the order of stamps is
+/// total and extends causal order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Stamp {
     /// The logical time.
@@ -24,8 +24,8 @@ impl std::fmt::Debug for Stamp {
     }
 }
 
-/// A register of which the write with the greatest stamp stands. Of two at the same time one is
-/// lost, at every replica the same one.
+/// A register in which the write with the greatest stamp wins. Of two concurrent writes, every
+/// replica discards the same one.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::LwwRegister;
@@ -49,17 +49,17 @@ pub struct LwwRegister<V> {
 }
 
 impl<V: Clone> LwwRegister<V> {
-    /// Never written, at that replica.
+    /// Creates an unwritten register at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> LwwRegister<V> {
         LwwRegister { me: me.into(), written: None }
     }
 
-    /// The same register at another replica.
+    /// Returns a copy of the register for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> LwwRegister<V> {
         LwwRegister { me: me.into(), written: self.written.clone() }
     }
 
-    /// The time of a write here: later than what is known.
+    /// Returns a time for a local write, later than any known.
     pub fn next_time(&self) -> u32 {
         self.written.as_ref().map_or(0, |(stamp, _)| stamp.at) + 1
     }
@@ -69,8 +69,8 @@ impl<V: Clone> LwwRegister<V> {
         self.write_at(self.next_time(), value)
     }
 
-    /// Writes a value at that time, by a clock of one's own; returns the delta. A write that is not
-    /// later than what is known changes nothing.
+    /// Writes a value with a time from the caller's clock; returns the delta. A write that is not
+    /// later than the stored one has no effect.
     pub fn write_at(&mut self, at: u32, value: V) -> LwwRegister<V> {
         let written = Some((Stamp { at, by: self.me }, value));
         let delta = LwwRegister { me: self.me, written };
@@ -78,12 +78,12 @@ impl<V: Clone> LwwRegister<V> {
         delta
     }
 
-    /// The value that stands, if any was written.
+    /// Returns the winning value, if any was written.
     pub fn value(&self) -> Option<&V> {
         self.written.as_ref().map(|(_, value)| value)
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &LwwRegister<V>) {
         let stamp = |of: &LwwRegister<V>| of.written.as_ref().map(|(stamp, _)| *stamp);
         if stamp(other) > stamp(self) {

@@ -1,11 +1,10 @@
 //! Replicated data types that converge by merging: plain values, without any network.
 //!
-//! Each replica updates its own copy at once, asks nobody, and sends its copy to others now and
-//! then. What comes in is *merged*. Copies are ordered by how much they know, an update only adds
-//! to that, and merging makes the least copy that knows what both do: a join of a semilattice. So
-//! it does not matter in which order copies are merged (it is commutative and associative), nor
-//! whether one is merged twice (it is idempotent), and replicas that have seen the same updates are
-//! equal. No consensus, and no assumption on the network but that something gets through.
+//! Each replica updates its own copy without coordination, and occasionally sends it to the others,
+//! which *merge* it. States form a semilattice: an update only moves a state upward, and a merge is
+//! the join, the least state that includes both. Merging is commutative, associative and
+//! idempotent, so order and duplicates do not matter, and replicas that have seen the same updates
+//! are equal. This needs no consensus, and assumes only that some messages eventually arrive.
 //!
 //! | type | concurrent updates | knows by |
 //! |---|---|---|
@@ -15,13 +14,13 @@
 //! | [`EnableWinsFlag`], [`OrSet`] | enabling and adding win | dots |
 //! | [`Sequence`] | neighbours in the same order everywhere | stamps, tombstones |
 //!
-//! An update also returns its *delta*: the least copy that tells of it. Deltas are copies, and are
-//! merged like them; a [`DeltaBuffer`] keeps them until all have acknowledged them.
+//! An update also returns its *delta*: the least state that conveys it. Deltas are merged like any
+//! other state; a [`DeltaBuffer`] keeps them until all peers have acknowledged them.
 //!
-//! A value belongs to the replica whose id it has. Whoever starts from somebody else's copy forks
-//! it ([`GCounter::fork`] and so on): two that update under one id are taken for one.
+//! A value belongs to the replica whose id it carries. To start from another replica's copy, fork
+//! it ([`GCounter::fork`] and so on): two replicas that update under one id are mistaken for one.
 //!
-//! [`AnyCrdt`] is any of them behind one face, and [`Past`] says what its value must be.
+//! [`AnyCrdt`] wraps any of the types, and [`Past`] specifies what its value must be.
 //!
 //! Sources: M. Shapiro, N. Preguiça, C. Baquero, M. Zawirski, *A comprehensive study of Convergent
 //! and Commutative Replicated Data Types*, INRIA RR-7506 (2011); P. S. Almeida, A. Shoker,

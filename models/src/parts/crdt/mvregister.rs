@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::kernel::DotKernel;
 use crate::parts::dots::ReplicaId;
 
-/// A register that keeps all values written at the same time, until a write that saw them.
+/// A register that keeps all concurrently written values until a later write replaces them.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::MvRegister;
@@ -30,12 +30,12 @@ pub struct MvRegister<V> {
 }
 
 impl<V: Ord + Clone> MvRegister<V> {
-    /// Never written, at that replica.
+    /// Creates an unwritten register at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> MvRegister<V> {
         MvRegister { kernel: DotKernel::new(me.into()) }
     }
 
-    /// The same register at another replica.
+    /// Returns a copy of the register for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> MvRegister<V> {
         MvRegister { kernel: self.kernel.fork(me.into()) }
     }
@@ -45,12 +45,12 @@ impl<V: Ord + Clone> MvRegister<V> {
         MvRegister { kernel: self.kernel.replace(|_| true, Some(value)) }
     }
 
-    /// The values of the latest writes, of which none saw another.
+    /// Returns the values of the latest writes, which are mutually concurrent.
     pub fn value(&self) -> BTreeSet<V> {
         self.kernel.entries.values().cloned().collect()
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &MvRegister<V>) {
         self.kernel.merge(&other.kernel);
     }

@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 use super::kernel::DotKernel;
 use crate::parts::dots::ReplicaId;
 
-/// A set to which elements are added and from which they are removed, any number of times. Each
-/// addition has a dot of its own, and a removal takes those that it saw: one that is added
-/// elsewhere at the same time stays. *Add wins.*
+/// A set whose elements can be added and removed any number of times. Each addition has its own
+/// dot, and a removal cancels only the additions that it has observed, so a concurrent *add wins*.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::OrSet;
@@ -31,12 +30,12 @@ pub struct OrSet<E> {
 }
 
 impl<E: Ord + Clone> OrSet<E> {
-    /// The empty set, at that replica.
+    /// Returns the empty set, at that replica.
     pub fn new(me: impl Into<ReplicaId>) -> OrSet<E> {
         OrSet { kernel: DotKernel::new(me.into()) }
     }
 
-    /// The same set at another replica.
+    /// Returns a copy of the set for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> OrSet<E> {
         OrSet { kernel: self.kernel.fork(me.into()) }
     }
@@ -47,22 +46,22 @@ impl<E: Ord + Clone> OrSet<E> {
         OrSet { kernel }
     }
 
-    /// Removes an element, as far as its additions were seen here; returns the delta.
+    /// Removes the observed additions of an element; returns the delta.
     pub fn remove(&mut self, element: &E) -> OrSet<E> {
         OrSet { kernel: self.kernel.replace(|there| there == element, None) }
     }
 
-    /// Whether the element is in the set.
+    /// Returns whether the element is in the set.
     pub fn contains(&self, element: &E) -> bool {
         self.kernel.entries.values().any(|there| there == element)
     }
 
-    /// The elements.
+    /// Returns the elements.
     pub fn value(&self) -> BTreeSet<E> {
         self.kernel.entries.values().cloned().collect()
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &OrSet<E>) {
         self.kernel.merge(&other.kernel);
     }

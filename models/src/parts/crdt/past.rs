@@ -1,9 +1,9 @@
-//! What a replicated value must be: the meaning of its past.
+//! The specification of a replicated value, as a function of its updates.
 //!
-//! A type with concurrent updates has no sequence of them to be explained by. Its definition is a
-//! function of the *operation context*: which updates were seen, which of them had seen which
-//! (visibility), and an order of all that extends it (arbitration). Nothing here knows how the
-//! types work: no merge, no stamps, no dots but for names.
+//! Concurrent updates have no sequential specification. Instead a type is defined as a function of
+//! the *operation context*: the updates seen, which of them saw which (visibility), and a total
+//! order that extends this (arbitration). This module is independent of the implementations: it
+//! uses no merges or stamps, and dots only as names.
 //!
 //! Source: S. Burckhardt, A. Gotsman, H. Yang, M. Zawirski, *Replicated Data Types: Specification,
 //! Verification, Optimality* (POPL 2014).
@@ -39,7 +39,7 @@ pub struct Past {
     updates: Arc<Vec<(Dot, Arc<Update>)>>,
 }
 
-/// A past as it is in files.
+/// The serialized form of a past.
 #[derive(Serialize, Deserialize)]
 struct Written {
     updates: BTreeMap<Dot, Arc<Update>>,
@@ -64,9 +64,9 @@ pub struct Update {
     pub change: Change,
     /// What it had seen.
     pub saw: DotContext,
-    /// Its place in the order of arbitration, with the replica's id to break ties: greater than
-    /// that of all it had seen. An erasure stands right behind the last of them: which came first
-    /// is asked of insertions only.
+    /// The position in arbitration order, greater than that of every update seen; the replica id
+    /// breaks ties. An erasure comes directly after the last update seen, because only insertions
+    /// need arbitration.
     pub order: u32,
 }
 
@@ -78,14 +78,14 @@ impl std::fmt::Debug for Past {
 }
 
 impl Past {
-    /// Adds an update that is made by that replica now, and has seen all this.
+    /// Records a new update by replica `by` that has seen this whole past.
     pub fn record(&mut self, by: ReplicaId, change: Change) -> Dot {
         let dot = self.seen().next(by);
         self.record_as(dot, change);
         dot
     }
 
-    /// The same under a name of one's own, which no other update has.
+    /// Like `record`, with a unique dot chosen by the caller.
     pub fn record_as(&mut self, dot: Dot, change: Change) {
         let last = self.updates.iter().map(|(_, update)| update.order).max().unwrap_or(0);
         let order = if is_erasure(change) { last } else { last + 1 };
@@ -97,7 +97,7 @@ impl Past {
         }
     }
 
-    /// The names of all updates.
+    /// Returns the names of all updates.
     pub fn seen(&self) -> DotContext {
         self.updates.iter().map(|(dot, _)| *dot).collect()
     }
@@ -123,7 +123,7 @@ impl Past {
         self.updates = Arc::new(all);
     }
 
-    /// Whether it is the other with more updates.
+    /// Returns whether this past extends `other` with further updates.
     fn extends(&self, other: &Past) -> bool {
         let mut mine = self.updates.iter();
         other.updates.len() <= self.updates.len()
@@ -132,7 +132,7 @@ impl Past {
             })
     }
 
-    /// Whether it has all updates of the other.
+    /// Returns whether it has all updates of the other.
     pub fn includes(&self, other: &Past) -> bool {
         if Arc::ptr_eq(&self.updates, &other.updates) {
             return true;
@@ -144,7 +144,7 @@ impl Past {
             })
     }
 
-    /// Whether it has that update.
+    /// Returns whether it has that update.
     pub fn contains(&self, dot: Dot) -> bool {
         self.at(dot).is_some()
     }
@@ -154,17 +154,17 @@ impl Past {
         place.ok().map(|at| &self.updates[at])
     }
 
-    /// The updates, by name.
+    /// Returns the updates, by name.
     pub fn updates(&self) -> impl DoubleEndedIterator<Item = (&Dot, &Update)> + ExactSizeIterator {
         self.updates.iter().map(|(dot, update)| (dot, &**update))
     }
 
-    /// Only that update of it, with all that is known of what it saw.
+    /// Returns a past with only the update `dot`, including the record of what it saw.
     pub fn only(&self, dot: Dot) -> Past {
         Past { updates: Arc::new(self.at(dot).cloned().into_iter().collect()) }
     }
 
-    /// The pairs of updates that did not see each other.
+    /// Returns the pairs of updates that did not see each other.
     pub fn concurrent(&self) -> impl Iterator<Item = (&Update, &Update)> {
         let unseen = |dot: &Dot, by: &Update| !by.saw.contains(*dot);
         self.updates.iter().flat_map(move |(one, first)| {
@@ -175,12 +175,12 @@ impl Past {
         })
     }
 
-    /// Whether two of the updates did not see each other.
+    /// Returns whether two of the updates did not see each other.
     pub fn is_concurrent(&self) -> bool {
         self.concurrent().next().is_some()
     }
 
-    /// What a value of that type with this past must say.
+    /// Returns the value that the specification of `kind` prescribes for this past.
     pub fn meaning(&self, kind: Kind) -> Reading {
         match kind {
             Kind::GCounter | Kind::PnCounter => Reading::Number(self.count()),
@@ -214,7 +214,7 @@ impl Past {
         each.sum()
     }
 
-    /// The elements with an addition that no removal of the same element saw.
+    /// Returns the elements with an addition that no removal of the same element saw.
     fn elements(&self) -> Vec<u8> {
         let takes = |added: &Update, by: &Update| match (added.change, by.change) {
             (Change::Add(element), Change::Remove(removed)) => element == removed,
@@ -239,8 +239,8 @@ impl Past {
         map
     }
 
-    /// In their order, each letter goes right behind the one it was inserted behind, and those that
-    /// are erased are not shown.
+    /// Applies insertions in arbitration order, each directly after its predecessor, and hides
+    /// erased characters.
     fn text(&self) -> String {
         // What was inserted in which order of reading; and which of it each update was about.
         let mut letters: Vec<(Dot, char)> = Vec::new();
@@ -256,7 +256,7 @@ impl Past {
             match update.change {
                 Change::Insert(0, letter) => letters.insert(0, (dot, letter)),
                 Change::Insert(at, letter) => {
-                    // What it was inserted behind has not come: nothing can be said of it yet.
+                    // Its predecessor has not arrived, so it cannot be placed yet.
                     let Some(before) = seen.get(usize::from(at) - 1) else { continue };
                     let place = letters.iter().position(|(there, _)| there == before);
                     letters.insert(place.map_or(0, |place| place + 1), (dot, letter));
@@ -273,10 +273,10 @@ impl Past {
         letters.iter().filter(|(dot, _)| !gone.contains(dot)).map(|(_, letter)| *letter).collect()
     }
 
-    /// The updates in the order of arbitration.
+    /// Returns the updates in the order of arbitration.
     fn in_order(&self) -> Vec<(&Dot, &Update)> {
         let mut all: Vec<_> = self.updates().collect();
-        // Of erasures behind the same insertion, one that has seen another has seen more.
+        // Of erasures after the same insertion, one that has seen another has seen more.
         let saw = |update: &Update| match is_erasure(update.change) {
             true => 1 + update.saw.dots().count(),
             false => 0,
@@ -285,7 +285,7 @@ impl Past {
         all
     }
 
-    /// The updates that were seen by no other one that `takes` them away.
+    /// Returns the updates that were seen by no other one that `takes` them away.
     fn unseen_by(&self, takes: impl Fn(&Update, &Update) -> bool) -> impl Iterator<Item = &Update> {
         self.updates().filter_map(move |(dot, update)| {
             let gone = self.updates().any(|(_, by)| by.saw.contains(*dot) && takes(update, by));
@@ -294,12 +294,12 @@ impl Past {
     }
 }
 
-/// Whether an update takes a letter away.
+/// Returns whether an update takes a letter away.
 fn is_erasure(change: Change) -> bool {
     matches!(change, Change::Erase(_))
 }
 
-/// The value that an update wrote into a register.
+/// Returns the value that an update wrote into a register.
 fn written(update: &Update) -> Option<u8> {
     match update.change {
         Change::Write(value) => Some(value),

@@ -4,8 +4,8 @@ use super::GCounter;
 use crate::parts::dots::ReplicaId;
 use splitbrain::data;
 
-/// A counter that goes up and down: one grow-only counter for each way. The difference of both is
-/// no number that only grows, so it cannot be merged by taking the greater.
+/// A PN-counter: one grow-only counter for increments and one for decrements. Their difference is
+/// not monotone, so it could not be merged by taking the maximum.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::PnCounter;
@@ -27,13 +27,13 @@ pub struct PnCounter {
 }
 
 impl PnCounter {
-    /// Zero, to be counted on by that replica.
+    /// Creates a zero counter at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> PnCounter {
         let me = me.into();
         PnCounter { up: GCounter::new(me), down: GCounter::new(me) }
     }
 
-    /// The same counter at another replica.
+    /// Returns a copy of the counter for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> PnCounter {
         let me = me.into();
         PnCounter { up: self.up.fork(me), down: self.down.fork(me) }
@@ -49,13 +49,13 @@ impl PnCounter {
         PnCounter { up: GCounter::new(self.up.me), down: self.down.increment(by) }
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &PnCounter) {
         self.up.merge(&other.up);
         self.down.merge(&other.down);
     }
 
-    /// The count, as far as is known here.
+    /// Returns the count, as far as is known here.
     pub fn value(&self) -> i64 {
         self.up.value() as i64 - self.down.value() as i64
     }

@@ -8,10 +8,10 @@ use crate::parts::dots::ReplicaId;
 
 /// A sequence into which elements are inserted and from which they are removed, such as a text.
 ///
-/// An element is not *at* a place, which would be another one elsewhere, but *after* another
-/// element. So elements are a tree under the head of the sequence. Of those after the same element
-/// the latest stands first, and the whole is read depth first. An element that was removed stays as
-/// a tombstone: others may stand after it.
+/// An element is identified as coming *after* another element, not by its index, which differs
+/// between replicas. The elements form a tree under the head of the sequence, read depth first,
+/// with the latest sibling first. A removed element stays as a tombstone, because others may come
+/// after it.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::Sequence;
@@ -48,12 +48,12 @@ pub(crate) struct Inserted<E> {
 }
 
 impl<E: Ord + Clone> Sequence<E> {
-    /// The empty sequence, at that replica.
+    /// Returns the empty sequence, at that replica.
     pub fn new(me: impl Into<ReplicaId>) -> Sequence<E> {
         Sequence { me: me.into(), inserted: Vec::new(), removed: BTreeSet::new() }
     }
 
-    /// The same sequence at another replica.
+    /// Returns a copy of the sequence for another replica.
     pub fn fork(&self, me: impl Into<ReplicaId>) -> Sequence<E> {
         Sequence { me: me.into(), ..self.clone() }
     }
@@ -61,7 +61,7 @@ impl<E: Ord + Clone> Sequence<E> {
     /// Inserts an element so that it has that index, from 0; returns the delta.
     ///
     /// # Panics
-    /// When the sequence is shorter than that.
+    /// Panics if `index` is greater than the length.
     pub fn insert(&mut self, index: usize, element: E) -> Sequence<E> {
         let shown = self.shown();
         assert!(index <= shown.len(), "no element has index {index} in one of {}", shown.len());
@@ -77,29 +77,29 @@ impl<E: Ord + Clone> Sequence<E> {
     /// Removes the element of that index; returns the delta.
     ///
     /// # Panics
-    /// When there is none.
+    /// Panics if `index` is out of bounds.
     pub fn remove(&mut self, index: usize) -> Sequence<E> {
         let stamp = self.shown()[index].stamp;
         self.removed.insert(stamp);
         Sequence { me: self.me, inserted: Vec::new(), removed: BTreeSet::from([stamp]) }
     }
 
-    /// The elements, in order.
+    /// Returns the elements, in order.
     pub fn value(&self) -> Vec<E> {
         self.shown().into_iter().map(|shown| shown.element.clone()).collect()
     }
 
-    /// How many elements there are.
+    /// Returns how many elements there are.
     pub fn len(&self) -> usize {
         self.shown().len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Takes in what the other knows.
+    /// Merges `other` into this value.
     pub fn merge(&mut self, other: &Sequence<E>) {
         for theirs in &other.inserted {
             let place = self.inserted.binary_search_by(|mine| mine.stamp.cmp(&theirs.stamp));
@@ -110,7 +110,7 @@ impl<E: Ord + Clone> Sequence<E> {
         self.removed.extend(&other.removed);
     }
 
-    /// What is there to see. An element whose predecessor has not come yet is not.
+    /// Returns the visible elements, omitting those whose predecessor has not arrived.
     fn shown(&self) -> Vec<&Inserted<E>> {
         let mut after: BTreeMap<Option<Stamp>, Vec<&Inserted<E>>> = BTreeMap::new();
         for inserted in &self.inserted {

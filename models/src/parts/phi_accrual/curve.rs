@@ -2,7 +2,7 @@
 
 use super::{ONE, Phi};
 
-/// How many deviations late is as late as can be, in millionths.
+/// The cap on lateness, in millionths of a deviation.
 const LATEST: i128 = 10_000 * ONE as i128;
 /// log₁₀ e, in billionths.
 const LOG_E: i128 = 434_294_482;
@@ -17,13 +17,13 @@ const TABLE: [u64; 65] = [
     6, 4, 3, 3, 2, 2, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
 ];
 
-/// The level of a heartbeat that is late by so much, if they deviate by so much, in whole units.
+/// Returns the level for a lateness and a deviation in whole units.
 pub(super) fn level((late, deviation): (u64, u64)) -> Phi {
     phi_of(i128::from(late), i128::from(deviation))
 }
 
-/// The level of a heartbeat that is late by so much, if they deviate by so much. Of no deviation at
-/// all it is what the formula says: any delay is infinitely surprising.
+/// Returns the level for a lateness and a deviation. With a deviation of 0, any delay gives an
+/// infinite level, as the formula does.
 pub fn phi_of(late: i128, deviation: i128) -> Phi {
     match deviation {
         0 if late > 0 => Phi::INFINITE,

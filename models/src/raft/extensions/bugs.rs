@@ -1,8 +1,8 @@
 //! The known bugs of the extensions, as the catalog lists them.
 //!
-//! [`Bug::PreVoteMutualBlock`] is found by exploration only: it is a stall, which shows where one
-//! message is lost (`pre-vote-terms`), but which needs that no other server helps, and so came about
-//! in none of 20,000 simulated runs.
+//! Only exploration finds [`Bug::PreVoteMutualBlock`]. The stall needs one lost message
+//! (`pre-vote-terms`) and no help from any other server, which happened in none of 20,000 simulated
+//! runs.
 
 use splitbrain::catalog::BugInfo;
 
@@ -11,7 +11,7 @@ use super::super::Bug;
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ReadNoQuorum.name(),
-        about: "A leader answers reads without waiting until a majority says that it leads still.",
+        about: "A leader answers reads without waiting for a majority to confirm its leadership.",
         source: "§8; dissertation §6.4",
         invariant: "linearizability",
         explored: ("read-index", &[]),
@@ -27,8 +27,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LeaseDrift.name(),
-        about: "A leader trusts its lease for as long as its followers promised, as if its clock ran \
-                like theirs.",
+        about: "A leader relies on its lease for the full time that its followers promised, \
+                ignoring clock drift.",
         source: "dissertation §6.4.1; tikv/tikv#964, etcd-io/etcd#6005",
         invariant: "linearizability",
         explored: ("lease", &[]),
@@ -36,7 +36,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LeaseForgotten.name(),
-        about: "A restarted server has forgotten what it promised, and does not wait.",
+        about: "A restarted server forgets its lease promise and does not wait for it to expire.",
         source: "dissertation §6.4.1, by letting a restart end the followers' wait",
         invariant: "linearizability",
         explored: ("lease", &[("crashes", 1)]),
@@ -44,7 +44,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TransferKeepsLease.name(),
-        about: "A leader that told another server to stand for election trusts its lease still.",
+        about: "A leader keeps its lease after it sends TimeoutNow to another server.",
         source: "dissertation §6.4.1; tikv/tikv#1593",
         invariant: "linearizability",
         explored: ("lease", &[("transfer", 2)]),
@@ -52,7 +52,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::TransferUnchecked.name(),
-        about: "A server votes for its leader's successor whatever that one's log.",
+        about: "A server votes for the target of a leadership transfer without checking its log.",
         source: "dissertation §3.10",
         invariant: "leader-completeness",
         explored: ("transfer", &[]),
@@ -68,8 +68,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::PreVoteMutualBlock.name(),
-        about: "A server that asks for pre-votes in an old term gets no answer, so that two servers \
-                may refuse each other for ever.",
+        about: "A server that asks for pre-votes in an old term gets no answer, so that two \
+                servers may refuse each other forever.",
         source: "etcd-io/etcd#8243, etcd-io/etcd#8501, databendlabs/openraft#1796",
         invariant: "no-mutual-block",
         explored: ("pre-vote-terms", &[]),
@@ -77,19 +77,19 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::LeaderHeardForever.name(),
-        about: "A server that has waited in vain for its leader goes on to refuse pre-votes, as if it \
-                heard of that one still. The old leader may have the longest log: then nobody is \
-                elected any more.",
-        source: "dissertation §9.6, by leaving out that a server refuses only for an election timeout",
+        about: "A server keeps rejecting pre-votes after its leader has timed out. If the old \
+                leader has the longest log, no leader is ever elected again.",
+        source: "dissertation §9.6, by omitting the rule that a server refuses only for an \
+                 election timeout",
         invariant: "leader-in-the-end",
         explored: ("pre-vote-terms", &[("commands", 1), ("at", 1), ("crashes", 1)]),
-        // Servers that are down in the end run again, as after a storm.
+        // Crashed servers restart at the end, as they do after a simulation's fault phase.
         simulated: ("storm-pre-vote", &[("crashes", 1)]),
     },
     BugInfo {
         name: Bug::NoStepDown.name(),
-        about: "A leader that no majority answers leads on: whoever asks it waits in vain, though \
-                others could elect one that commits.",
+        about: "A leader that loses contact with a majority does not step down. Its clients wait \
+                forever, although the others could elect a working leader.",
         source: "dissertation §6.2; etcd-io/etcd#3866, valkey-io/valkey#3861",
         invariant: "no-unheard-leader",
         explored: ("check-quorum", &[]),
@@ -97,7 +97,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SnapshotTruncatesSuffix.name(),
-        about: "A follower removes whatever it has behind a snapshot received.",
+        about: "A follower discards the entries that follow a received snapshot.",
         source: "Figure 13, InstallSnapshot, 6; camunda/camunda#6092",
         invariant: "durability",
         explored: ("snapshot", &[]),
@@ -105,8 +105,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SnapshotMislabel.name(),
-        about: "A snapshot says that it ends an entry earlier than it does, so that this entry is \
-                applied to it once more.",
+        about: "A snapshot's last included index is one too low, so that entry is applied twice.",
         source: "Figure 13; deventlab/d-engine#418",
         invariant: "snapshot-matching",
         explored: ("snapshot", &[]),
@@ -114,8 +113,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::PurgedPrevDeletesAll.name(),
-        about: "A follower takes a call for entries that its snapshot stands for as conflicting, and \
-                removes all that it has behind the snapshot.",
+        about: "A follower treats an AppendEntries for entries covered by its snapshot as a \
+                conflict, and deletes its whole log after the snapshot.",
         source: "§7; databendlabs/openraft#511",
         invariant: "durability",
         explored: ("snapshot", &[]),

@@ -18,9 +18,8 @@ impl Listed for RaftExtensionsModel {
 
     const INFO: ModelInfo<Raft<Total>> = ModelInfo {
         name: "raft_extensions",
-        about: "Raft with what deployments add: reads by ReadIndex and by lease, snapshots, \
-                PreVote, leadership transfer, and leaders that step down when no majority answers \
-                them.",
+        about: "Raft with common extensions: ReadIndex and lease reads, snapshots, PreVote, \
+                leadership transfer and CheckQuorum.",
         source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
                  (Extended Version), 2014, §7 and §8; Ongaro, Consensus: Bridging Theory and \
                  Practice, 2014, §3.10, §5, §6.2, §6.4, §9.6",
@@ -50,7 +49,7 @@ const PARAMETERS: &[Parameter] = &[
     model::RETRIES,
     Parameter {
         name: "reads",
-        about: "Where clients read, a digit each, every one a client of its own: 1 is n0.",
+        about: "The servers that clients read from, one digit per client: 1 is n0.",
         default: 0,
         range: 0..=999_999,
     },
@@ -60,20 +59,20 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=2,
     },
-    Parameter { name: "lease", about: "How many ticks a lease lasts.", default: 2, range: 1..=100 },
+    Parameter { name: "lease", about: "The length of a lease, in ticks.", default: 2, range: 1..=100 },
     Parameter {
         name: "skew",
-        about: "How many ticks servers assume that a clock gains or loses at most during a lease.",
+        about: "The maximum clock drift during a lease that servers assume, in ticks.",
         default: 1,
         range: 1..=50,
     },
     Parameter {
         name: "apart",
-        about: "How many ticks clocks are apart at most. 0: as many as `skew` says.",
+        about: "The actual maximum difference between clocks, in ticks. 0: the same as `skew`.",
         default: 0,
         range: 0..=50,
     },
-    Parameter { name: "ticks", about: "How far clocks go.", default: 0, range: 0..=20 },
+    Parameter { name: "ticks", about: "The number of ticks that clocks advance.", default: 0, range: 0..=20 },
     Parameter {
         name: "noop",
         about: "1: a new leader commits an empty entry.",
@@ -89,14 +88,14 @@ const PARAMETERS: &[Parameter] = &[
     model::CHECK_QUORUM,
     Parameter {
         name: "transfer",
-        about: "To whom the leader hands its leadership: 1 is n0. 0: to nobody. In a storm, 1: to \
-                any server, now and then.",
+        about: "The target of a leadership transfer: 1 is n0, 0 is none. In simulation, 1 \
+                transfers to any server from time to time.",
         default: 0,
         range: 0..=9,
     },
     Parameter {
         name: "compact",
-        about: "How many applied entries make a snapshot. 0: there are none.",
+        about: "The number of applied entries that triggers a snapshot. 0: no snapshots.",
         default: 0,
         range: 0..=20,
     },
@@ -140,8 +139,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "pre-vote-terms",
-        about: "Of two servers one stands, the other misses it and asks for pre-votes in the term \
-                before: it learns of the later one. One message is lost.",
+        about: "One of two servers starts an election. The other misses it, requests pre-votes in \
+                the previous term, and learns the later one. One message is lost.",
         engine: Engine::Explore,
         settings: &[
             ("nodes", 2),
@@ -154,8 +153,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "check-quorum",
-        about: "n0 leads, and steps down where no majority answers it; its client asks once more, \
-                perhaps n1, which may lead next.",
+        about: "n0 leads and steps down if no majority responds; its client retries, possibly at \
+                n1, which may lead next.",
         engine: Engine::Explore,
         settings: &[
             ("check-quorum", 1),
@@ -167,7 +166,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "transfer",
-        about: "n0 hands its leadership to n1, perhaps in vain, and takes a command.",
+        about: "n0 starts a leadership transfer to n1, which may fail, and accepts a command.",
         engine: Engine::Explore,
         settings: &[("turns", 1), ("commands", 1), ("at", 1), ("transfer", 2), ("noop", 0)],
     },

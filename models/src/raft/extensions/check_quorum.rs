@@ -1,4 +1,5 @@
-//! Leaders that no majority answers (dissertation §6.2): they step down, so that clients ask elsewhere.
+//! CheckQuorum (dissertation §6.2): a leader that loses contact with a majority steps down, so that
+//! clients try another server.
 
 use splitbrain::NodeId;
 
@@ -7,8 +8,7 @@ use super::super::{Bug, Out, Raft};
 use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
-    /// A leader waits for the answers of a majority, anew and for as long as others wait for a leader;
-    /// one that does not check its quorum waits for nobody.
+    /// Gives a majority another election timeout to respond, if CheckQuorum is enabled.
     pub(in super::super) fn wait_for_majority(&self, out: &mut Out<S>) {
         match self.options.check_quorum {
             true => out.set_timer(Timer::Election, self.options.timing.election()),
@@ -16,7 +16,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// A follower has answered its leader, whatever it said.
+    /// Records a follower's response, whether it is a success or a failure.
     pub(in super::super) fn note_answer(
         &self,
         state: &mut State<S>,
@@ -39,8 +39,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// A leader has waited in vain for the answers of a majority. One that is a majority by itself is
-    /// asked nothing and waits on.
+    /// Handles a leader's timeout without responses from a majority. A leader that is a majority by
+    /// itself stays leader.
     pub(in super::super) fn miss_majority(&self, state: &mut State<S>, out: &mut Out<S>) {
         if state.members.decided_by(&[out.me()]) {
             return self.wait_for_majority(out);

@@ -1,4 +1,4 @@
-//! What must hold of the extensions beside what must hold of Raft, and what must be reachable.
+//! The invariants and goals of the extensions, in addition to Raft's.
 
 use splitbrain::{Goal, Held, Invariant, Nodes, Observed, broken, data};
 
@@ -7,20 +7,20 @@ use super::super::state::{Event, Role, State, Wait};
 use super::super::{Raft, invariants};
 use crate::parts::machine::{Applied, Seen, StateMachine};
 
-/// All of them, Raft's included.
+/// Returns all invariants, including Raft's.
 pub(super) fn all<S: StateMachine>(machine: S) -> Vec<Invariant<Raft<S>>> {
     let mut all = invariants::all(machine.clone());
     all.push(snapshot_matching(machine));
     all
 }
 
-/// A snapshot equals the entries that it stands for: it ends in the term in which the last of them
-/// was made, is what the machine becomes when they are applied in order, and names the members that
-/// they name last. This is log matching for what logs have forgotten.
+/// A snapshot matches the entries that it replaces: it has the term of the last one, the state that
+/// results from applying them in order, and their latest configuration. This is log matching for
+/// compacted entries.
 pub fn snapshot_matching<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
     Invariant::history(
         "snapshot-matching",
-        "A snapshot is what the machine becomes by the entries that it stands for.",
+        "A snapshot equals the result of applying the entries that it replaces.",
         Past { applied: Vec::new(), start: machine },
         |past, observed| match observed {
             Observed::Event { event: Event::Applied { index, entry }, .. } => {
@@ -35,8 +35,7 @@ pub fn snapshot_matching<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
     )
 }
 
-/// What was applied at each place first. That all servers apply the same is another invariant's
-/// business.
+/// The first entry applied at each index. Another invariant checks that all servers apply the same.
 #[data]
 struct Past<S: StateMachine> {
     applied: Vec<Entry<S::Operation>>,
@@ -50,7 +49,7 @@ impl<S: StateMachine> Past<S> {
         }
     }
 
-    /// Whether a server's snapshot is what its past makes of the machine.
+    /// Checks a server's snapshot against the result of applying the recorded entries.
     fn explains(&self, state: &State<S>) -> Held {
         let base = state.log.base();
         let Some(entries) = self.applied.get(..base.index.0 as usize) else {
@@ -86,13 +85,13 @@ impl<S: StateMachine> Past<S> {
     }
 }
 
-/// No server is stuck in an old term: where all mail has arrived, one that asks for pre-votes knows
-/// the latest term of any server that runs. It fails of two servers that refuse each other for ever
+/// No server is stuck in an old term: when no messages are in flight, a pre-candidate knows the
+/// latest term of any running server. Two servers that reject each other forever violate this
 /// (etcd#8243).
 pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::quiet(
         "no-mutual-block",
-        "Who asks for pre-votes learns of the latest term.",
+        "A server that requests pre-votes learns the latest term.",
         |_, nodes| {
             let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
             let latest = running().map(|state| state.term).max();
@@ -109,11 +108,12 @@ pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// A leader that no majority answers leads no longer than an election timeout (dissertation §6.2).
+/// A leader without responses from a majority steps down within an election timeout (dissertation
+/// §6.2).
 pub fn no_unheard_leader<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::history(
         "no-unheard-leader",
-        "A leader that no majority answers for an election timeout leads no longer.",
+        "A leader steps down if no majority responds for an election timeout.",
         (),
         |(), observed| match observed {
             Observed::Event { node, event: Event::SteppedDown { term }, state }
@@ -162,7 +162,7 @@ pub(super) fn read_at_once<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A leader whose lease was renewed once already has a read that waits for the next time.
+/// A read waits for the renewal of a lease that was already renewed once.
 pub(super) fn lease_expired<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::node("lease-expired", "A lease is over, and a read waits until it is renewed.", |node| {
         match &node.state.role {
@@ -176,7 +176,7 @@ pub(super) fn lease_expired<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A server asks for pre-votes in vain.
+/// A server's pre-vote request fails.
 pub(super) fn pre_vote_refused<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes(
         "pre-vote-refused",
@@ -199,7 +199,7 @@ pub(super) fn transfer_completed<S: StateMachine>() -> Goal<Raft<S>> {
     )
 }
 
-/// The server that a leader hands its leadership to, if it is in a later term already.
+/// Returns the target of a leadership transfer, if it is already in a later term.
 fn successor<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Option<&State<S>> {
     nodes.iter().find_map(|node| {
         let Role::Leader(leader) = &node.state.role else { return None };
@@ -208,7 +208,7 @@ fn successor<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Option<&State<S>> {
     })
 }
 
-/// A leader hears nobody, and gives up.
+/// A leader loses contact with a majority and steps down.
 pub(super) fn leader_stepped_down<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::event("leader-stepped-down", "A leader that no majority answers steps down.", |event| {
         matches!(event, Event::SteppedDown { .. })
@@ -217,14 +217,14 @@ pub(super) fn leader_stepped_down<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A follower catches up by a snapshot.
 pub(super) fn snapshot_installed<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("snapshot-installed", "A follower takes over a snapshot.", |event| {
+    Goal::event("snapshot-installed", "A follower installs a snapshot.", |event| {
         matches!(event, Event::Installed { .. })
     })
 }
 
 /// A late snapshot removes nothing.
 pub(super) fn suffix_kept<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("suffix-kept", "A follower keeps what it has behind a snapshot.", |event| {
+    Goal::event("suffix-kept", "A follower keeps the entries that follow a snapshot.", |event| {
         matches!(event, Event::Installed { suffix: true })
     })
 }

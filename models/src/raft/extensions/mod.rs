@@ -1,62 +1,63 @@
-//! What deployed Raft has beyond the paper's core: fewer useless elections, leadership that is
-//! handed over, reads that spare the log, and logs that do not grow for ever.
+//! Extensions that deployed Raft systems add to the paper's core: PreVote, CheckQuorum, leadership
+//! transfer, reads that bypass the log, and log compaction.
 //!
 //! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)*
 //! (2014), §7 and §8; Ongaro, *Consensus: Bridging Theory and Practice* (2014), §3.10, §5, §6.2,
-//! §6.4 and §9.6. Each is an [option](super::Options) of [`Raft`]; without it no state is touched.
+//! §6.4 and §9.6. Each is an [option](super::Options) of [`Raft`]; a disabled option changes no
+//! state.
 //!
-//! **PreVote (§9.6).** A server that was cut off raises its term again and again, and deposes a
-//! healthy leader when it returns. So it asks first who would vote for it, and raises its term only
-//! if a majority would. A server would not if its log is ahead, or if it has heard of a leader and its
-//! election timer has not run out since. The answers bind nobody: neither term nor vote changes, and so
-//! all of Raft's arguments stand. There is a trap (etcd#8243): of two servers left, the one has the
-//! later term and the other the longer log. The first is refused for its log, and the second, if it
-//! is ignored for its term, never learns of it. Here a refusal carries the term of the server that
-//! refuses, and the one that asked takes it over.
+//! **PreVote (§9.6).** A partitioned server keeps incrementing its term, and deposes a healthy
+//! leader when it rejoins. With PreVote it first asks who would vote for it, and increments its
+//! term only if a majority would. A server refuses if its own log is more up-to-date, or if it has
+//! heard from a leader since its election timer last expired. Pre-votes change neither term nor
+//! vote, so Raft's safety argument is unaffected. There is a trap (etcd#8243): of two remaining
+//! servers, one has the later term and the other the longer log. The first is rejected for its log;
+//! the second, if it is ignored for its term, never learns the later term. Here a rejection carries
+//! the voter's term, which the pre-candidate adopts.
 //!
-//! **Leaders that nobody answers (§6.2).** A leader whose heartbeats arrive keeps the others from
-//! electing another one, even if their answers are lost. It can commit nothing then, and clients that
-//! ask it wait for ever. So it steps down when an election timeout passes without the answers of a
-//! majority (*CheckQuorum*). Safety does not rest on it: a leader that was cut off and does not know
-//! of a later term can commit nothing either way. Such a server soon stands for election again, and
-//! hears of no vote; without PreVote its ever greater terms depose whoever the others elect.
+//! **CheckQuorum (§6.2).** A leader whose heartbeats arrive prevents a new election even if the
+//! responses are lost. It cannot commit anything, so its clients wait forever. It therefore steps
+//! down when an election timeout passes without responses from a majority. Safety does not depend
+//! on this: a partitioned leader cannot commit either way. Such a server soon becomes a candidate
+//! and receives no votes; without PreVote, its increasing terms depose every leader that the others
+//! elect.
 //!
-//! **Leadership transfer (§3.10).** The leader takes no more commands, sends its successor what it
-//! lacks, and tells it to stand for election at once. Nobody asks then whether a leader was heard
-//! of; logs are compared as ever. A successor that does not come forward is given up.
+//! **Leadership transfer (§3.10).** The leader stops accepting commands, brings the target's log up
+//! to date, and sends it TimeoutNow to start an election at once. In that election voters do not
+//! check whether they have heard from a leader, but compare logs as usual. The leader aborts a
+//! transfer that times out.
 //!
-//! **Reads (§8, §6.4).** An answer from the leader's state may be old in two ways: another leads by
-//! now and has committed more, or what earlier leaders committed is not known here yet. The second
-//! is over once an entry of the leader's own term is committed. Against the first, *ReadIndex* asks
-//! a majority after the read came in; who answers has voted for no later leader until then. A
-//! *lease* saves the asking: who answers at all also promises to elect nobody for a while. Each
-//! measures that while on its own clock: clocks need not show the same time, but they must run
-//! about as fast. None may gain or lose more than `skew` ticks while a lease of `lease` ticks
-//! lasts. So a follower keeps its promise for `lease + skew` ticks from its answer on, and the
-//! leader trusts it for `lease - skew` ticks from its question on. (The dissertation has a factor
-//! in place of these margins: followers wait for an election timeout, and the leader divides that
-//! by the bound on drift.) Where clocks drift further, a read may be old. A restarted server has
-//! forgotten what it promised and waits for as long as any promise may last. A leader that told
-//! another to stand has no lease any more in its term: the calls of that one override promises. One
-//! that changes the members has none until those of now have confirmed it.
+//! **Reads (§8, §6.4).** A leader's state can be stale in two ways: a newer leader has committed
+//! more, or this leader does not yet know what earlier leaders committed. The second ends once an
+//! entry of the leader's own term is committed. To rule out the first, *ReadIndex* contacts a
+//! majority after the read arrives; a server that responds has not yet voted for a later leader. A
+//! *lease* saves that round trip: a server that responds also promises not to elect anyone for some
+//! time. Each server measures that time on its own clock, so clocks need not be synchronized, but
+//! none may gain or lose more than `skew` ticks during a lease of `lease` ticks. A follower keeps
+//! its promise for `lease + skew` ticks from its response, and the leader relies on it for `lease -
+//! skew` ticks from its request. (The dissertation uses a factor instead of margins: followers wait
+//! an election timeout, and the leader divides that by the drift bound.) With more drift, a read
+//! may be stale. A restarted server has forgotten its promise, so it waits as long as any promise
+//! can last. A leader that has sent TimeoutNow has no lease for the rest of its term, because the
+//! target's vote requests override promises. A leader that changes the configuration has no lease
+//! until the new configuration confirms it.
 //!
-//! **Snapshots (§7, §5).** The state machine, its sessions included, stands for the entries applied
-//! to it; the log forgets them and remembers the place and term of the last one. A follower that
-//! lacks forgotten entries gets the snapshot. It may be late: a follower that has the snapshot's
-//! last entry keeps what it has behind it, which it may have acknowledged.
+//! **Snapshots (§7, §5).** A snapshot of the state machine, including its sessions, replaces the
+//! applied entries. The log discards them and keeps the index and term of the last one. A follower
+//! that needs discarded entries receives the snapshot instead. A snapshot may arrive late, so a
+//! follower that has its last entry keeps the entries after it, which it may have acknowledged.
 //!
-//! **Once the faults are over**, every schedule must come to a leader that can commit
-//! (`leader-in-the-end`): a server that refuses votes, steps down or hands over must not keep the
-//! others from one. It is not asked of leases, for what calm is does not say how clocks go on.
+//! **After faults stop**, every schedule must reach a leader that can commit (`leader-in-the-end`):
+//! a server that refuses votes, steps down or transfers leadership must not prevent that. This is
+//! not checked with leases, because the recovery check does not define how clocks advance.
 //!
 //! Not modelled:
 //! - Membership changes: the cluster is fixed.
 //! - Reads at followers: they would ask the leader for its commit index.
-//! - Applying as a step of its own: what is known to be committed is applied, so no read waits for
-//!   that.
+//! - Applying as a separate step: committed entries are applied at once, so no read waits for that.
 //! - Snapshots in chunks, and the time that it takes to write or load one.
-//! - The end of sessions: clients are remembered.
-//! - Writing to disk as a step of its own: a handler's change is durable when its messages leave.
+//! - Session expiry: clients are never forgotten.
+//! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
 mod bugs;
 mod catalog;
@@ -81,8 +82,8 @@ pub use reads::{Pending, Reads, Round, Rounds};
 pub(super) use snapshots::{lacks_discarded, send_snapshot};
 
 impl<S: StateMachine> Raft<S> {
-    /// The rest of the transition table: what a server of each role does about the messages of the
-    /// extensions. It has taken over a later term already.
+    /// Handles the extensions' messages for each role. The server has already adopted any later
+    /// term.
     pub(super) fn on_extension(
         &self,
         state: &mut State<S>,
@@ -93,25 +94,25 @@ impl<S: StateMachine> Raft<S> {
         let stale = message.term() < state.term;
         let term = state.term;
         match (&state.role, message) {
-            // The only call that is looked at whatever its term: it raises none.
+            // The only request that is handled regardless of its term, because it raises no term.
             (_, Message::RequestPreVote { term, last_index, last_term }) => {
                 self.consider_pre_vote(state, from, term, (last_term, last_index), out);
             }
-            // A call of an older term: the caller learns that its time is over.
+            // Reject a request from an older term, so that the sender learns the current one.
             (_, Message::RequestTransferVote { .. }) if stale => {
                 out.send(from, Message::Vote { term, granted: false });
             }
             (_, Message::Confirm { .. } | Message::InstallSnapshot { .. }) if stale => {
                 out.send(from, Message::Rejected { term, hint: Index(0) });
             }
-            // Of a question that this server no longer asks, or of a leader that is none any more.
+            // A response to an outdated request, or a message from a former leader.
             (_, Message::PreVote { .. } | Message::Confirmed { .. }) if stale => {}
             (_, Message::TimeoutNow { .. }) if stale => {}
 
             (Role::PreCandidate { .. }, Message::PreVote { granted: true, .. }) => {
                 self.count_pre_vote(state, from, out);
             }
-            // A refusal has done its work with its term; a server that does not ask needs no grant.
+            // A rejection only passes on its term, and only a pre-candidate needs a grant.
             (_, Message::PreVote { .. }) => {}
 
             (Role::Leader(_), Message::TimeoutNow { .. }) => {
@@ -151,13 +152,13 @@ impl<S: StateMachine> Raft<S> {
     }
 }
 
-/// Whether this message of the extensions does nothing at this server, now or ever after.
+/// Returns whether this extension message has no effect on the server, now or later.
 pub(super) fn ignores_extension<S: StateMachine>(state: &State<S>, message: &Message<S>) -> bool {
     let is_now = message.term() == state.term;
     let is_past = message.term() < state.term;
     match message {
         Message::PreVote { granted: false, .. } => is_past || is_now,
-        // A server may ask more than once in a term, and count what it was granted before.
+        // A server may request pre-votes several times in a term, and counts earlier grants.
         Message::PreVote { granted: true, .. } | Message::TimeoutNow { .. } => is_past,
         // A server stands for election once a term, so it will not lead this one again.
         Message::Confirmed { round, .. } => match &state.role {

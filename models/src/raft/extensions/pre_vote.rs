@@ -9,7 +9,7 @@ use super::super::{Bug, Out, Raft};
 use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
-    /// Has waited in vain for a sign of a leader.
+    /// Handles an election timeout at a server that is not the leader.
     pub(in super::super) fn miss_leader(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug == Some(Bug::LeaderHeardForever) && state.hears_leader {
             out.mark(Bug::LeaderHeardForever.name());
@@ -25,7 +25,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Asks who would vote for it. Its term and vote stay as they are.
+    /// Requests pre-votes without changing the term or the vote.
     fn ask_for_pre_votes(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug == Some(Bug::PreVoteClearsVote) && state.voted_for.take().is_some() {
             out.mark(Bug::PreVoteClearsVote.name());
@@ -38,8 +38,7 @@ impl<S: StateMachine> Raft<S> {
         self.count_pre_vote(state, out.me(), out);
     }
 
-    /// Says whether it would vote for that server. `end` is the term and place of the last entry of
-    /// that one's log.
+    /// Responds to a pre-vote request. `end` is the term and index of the sender's last entry.
     pub(super) fn consider_pre_vote(
         &self,
         state: &State<S>,
@@ -52,17 +51,17 @@ impl<S: StateMachine> Raft<S> {
             if self.bug == Some(Bug::PreVoteMutualBlock) {
                 return out.mark(Bug::PreVoteMutualBlock.name());
             }
-            // It may be the only one whose log is long enough: it must learn of the term.
+            // The sender may have the only up-to-date log, so it must learn the term.
             return out.send(from, Message::PreVote { term: state.term, granted: false });
         }
-        // Any other refusal would tell it nothing.
+        // Any other rejection would carry no information.
         let misses_leader = !state.leads() && !state.hears_leader;
         if misses_leader && self.is_up_to_date(state, end, out) {
             out.send(from, Message::PreVote { term, granted: true });
         }
     }
 
-    /// Counts who would vote for it; with a majority it stands for election.
+    /// Counts a pre-vote, and starts an election with a majority.
     pub(super) fn count_pre_vote(&self, state: &mut State<S>, voter: NodeId, out: &mut Out<S>) {
         let Role::PreCandidate { votes } = &mut state.role else {
             unreachable!("only servers that asked count");

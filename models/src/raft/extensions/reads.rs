@@ -1,4 +1,4 @@
-//! Reads that spare the log (§8; dissertation §6.4): ReadIndex, and leases.
+//! Reads that bypass the log (§8; dissertation §6.4): ReadIndex and leases.
 
 use splitbrain::{NodeId, data};
 
@@ -11,43 +11,42 @@ use crate::parts::machine::{Request, StateMachine};
 #[data(Copy, Default, Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Reads {
-    /// As any command, through the log.
+    /// Through the log, like any command.
     #[default]
     Log,
-    /// From the leader's state, when a majority has said after the read came in that it leads
+    /// From the leader's state, once a majority has confirmed its leadership after the read arrived
     /// (ReadIndex).
     Index,
-    /// From the leader's state, while what a majority said last may be trusted (§6.4.1).
+    /// From the leader's state, while its lease is valid (§6.4.1).
     Lease {
-        /// How many ticks a lease lasts in true time.
+        /// The length of a lease, in ticks of real time.
         lease: u64,
-        /// How many ticks a clock is assumed to gain or lose at most while a lease lasts; less than
-        /// `lease`.
+        /// The assumed maximum clock drift during a lease, in ticks; less than `lease`.
         skew: u64,
     },
 }
 
-/// A round of heartbeats by which a leader learns that it leads still. They are counted, or, with
-/// leases, named by the leader's tick when they began.
+/// A round of heartbeats that confirms leadership. Rounds are numbered sequentially or, with
+/// leases, by the leader's tick at their start.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Round(pub u64);
 
-/// What a leader knows of its rounds.
+/// A leader's record of its heartbeat rounds.
 #[data(Default, Saved)]
 pub struct Rounds {
-    /// The last one that began.
+    /// The last round started.
     pub begun: Option<Round>,
-    /// The last one that a majority answered.
+    /// The last round that a majority answered.
     pub confirmed: Option<Round>,
-    /// The last one that a majority of earlier members answered: no lease rests on it.
+    /// The last round confirmed by an earlier configuration. It grants no lease.
     outlived: Option<Round>,
-    /// Who answered later ones than that, each with the last, in order.
+    /// The servers that answered later rounds, sorted, each with its latest round.
     pub answers: Vec<(NodeId, Round)>,
 }
 
 impl Rounds {
-    /// Whether an answer to that round says nothing new.
+    /// Returns whether a response to `round` is obsolete.
     pub(super) fn are_past(&self, round: Round) -> bool {
         Some(round) <= self.confirmed
     }
@@ -60,7 +59,7 @@ impl Rounds {
         }
     }
 
-    /// Notes an answer, and whether a majority has answered now; `me` needs no asking.
+    /// Records a response and updates the confirmed round. `me` counts without responding.
     pub fn note(&mut self, from: NodeId, round: Round, members: &Configuration, me: NodeId) {
         if self.are_past(round) {
             return;
@@ -85,9 +84,9 @@ impl Rounds {
 /// A read that waits for its answer.
 #[data(Saved)]
 pub struct Pending<C> {
-    /// What was asked.
+    /// The client's request.
     pub request: Request<C>,
-    /// The round that must be confirmed: one that began when the read had come in.
+    /// The round that must be confirmed, which started after the read arrived.
     pub round: Option<Round>,
 }
 
@@ -97,12 +96,12 @@ impl<S: StateMachine> Raft<S> {
         match self.options.reads {
             Reads::Log => true,
             Reads::Index => false,
-            // Its lease is worth nothing once another was told to stand for election.
+            // The lease is void once the leader has sent TimeoutNow.
             Reads::Lease { .. } => leader.resigned,
         }
     }
 
-    /// A client reads, perhaps once more.
+    /// Handles a client's read, which may be a retry.
     pub(in super::super) fn take_read(
         &self,
         state: &mut State<S>,
@@ -134,7 +133,7 @@ impl<S: StateMachine> Raft<S> {
         self.answer_reads(state, Wait::Nothing, out);
     }
 
-    /// Begins to ask the others whether it leads still.
+    /// Starts a round of heartbeats to confirm leadership.
     fn begin_round(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &mut state.role else {
             unreachable!("only leaders ask");
@@ -150,16 +149,16 @@ impl<S: StateMachine> Raft<S> {
         self.ask_electors(state, &Message::Confirm { term: state.term, round }, out);
     }
 
-    /// A leader names other members. Its lease is worth nothing among them: it rests on promises by a
-    /// majority of those before, and two changes on there may be a majority that promised nothing.
-    /// (A round of ReadIndex stays good: it says who led when the read came in.)
+    /// Ends the lease on a configuration change. The lease depends on promises from a majority of
+    /// the old configuration, and two changes later there may be a majority that promised nothing.
+    /// (A ReadIndex round stays valid: it shows who was leader when the read arrived.)
     pub(in super::super) fn end_lease(&self, leader: &mut Leader<S::Operation>) {
         if let Reads::Lease { .. } = self.options.reads {
             leader.rounds.outlived = leader.rounds.confirmed;
         }
     }
 
-    /// It is time for heartbeats: a lease is renewed, and a question that may be lost asked again.
+    /// On a heartbeat timeout, renews the lease or repeats a request that may have been lost.
     pub(in super::super) fn confirm_again(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &state.role else {
             unreachable!("only leaders send heartbeats");
@@ -177,7 +176,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Confirms that it follows that leader. With leases that is a promise, too.
+    /// Confirms the sender's leadership. With leases this is also a promise.
     pub(super) fn confirm(
         &self,
         state: &mut State<S>,
@@ -192,7 +191,7 @@ impl<S: StateMachine> Raft<S> {
         out.send(leader, Message::Confirmed { term: state.term, round });
     }
 
-    /// A follower has confirmed a round.
+    /// Records that a follower has confirmed a round.
     pub(super) fn note_confirmed(
         &self,
         state: &mut State<S>,
@@ -207,7 +206,7 @@ impl<S: StateMachine> Raft<S> {
         self.answer_reads(state, Wait::Confirmation, out);
     }
 
-    /// Answers the reads that need wait no longer. `after` is what has just come about.
+    /// Answers the reads that are ready. `after` is what has just happened.
     pub(in super::super) fn answer_reads(
         &self,
         state: &mut State<S>,
@@ -238,7 +237,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Whether it knows all that was committed before its term: an entry of its own is, too (§8).
+    /// Returns whether the leader has committed an entry of its own term, and so knows everything
+    /// committed before (§8).
     fn knows_committed(&self, state: &State<S>, out: &mut Out<S>) -> bool {
         let knows = state.log.term_at(state.commit) == Some(state.term);
         if self.bug == Some(Bug::ReadindexNoNoop) && !knows {
@@ -248,9 +248,9 @@ impl<S: StateMachine> Raft<S> {
         knows
     }
 
-    /// Whether by its own clock nobody else can have been elected since its last round began: those
-    /// who confirmed it elect nobody for `lease` ticks after that, and its own clock may have lost
-    /// `skew` of these.
+    /// Returns whether the lease is valid by the leader's clock. The servers that confirmed a round
+    /// elect nobody for `lease` ticks after its start, and the leader's clock may have lost `skew`
+    /// of those.
     fn has_lease(&self, leader: &Leader<S::Operation>, out: &mut Out<S>) -> bool {
         let Reads::Lease { lease, skew } = self.options.reads else { return false };
         let Some(Round(began)) = leader.rounds.confirmed else { return false };
@@ -266,14 +266,13 @@ impl<S: StateMachine> Raft<S> {
         holds
     }
 
-    /// Whether it has promised to elect nobody, itself included, and its clock says that the promise
-    /// holds still.
+    /// Returns whether this server's promise to elect nobody, including itself, is still in effect.
     pub(super) fn is_bound(&self, state: &State<S>, out: &mut Out<S>) -> bool {
         state.promise > 0 && out.now() < state.promise
     }
 
-    /// Whether a promise keeps it from looking at this call at all: not even its term counts. The
-    /// call of a server that its leader told to stand is none of these.
+    /// Returns whether a promise makes this server ignore the message, including its term. Vote
+    /// requests of a leadership transfer are exempt.
     pub(in super::super) fn keeps_promise(
         &self,
         state: &State<S>,
@@ -283,7 +282,8 @@ impl<S: StateMachine> Raft<S> {
         matches!(message, Message::RequestVote { .. }) && self.is_bound(state, out)
     }
 
-    /// What a restarted server promises: it may have promised as much just before it crashed.
+    /// Returns the promise that a restarted server assumes: the longest that it could have made
+    /// just before the crash.
     pub(in super::super) fn promise_after_restart(&self, out: &mut Out<S>) -> u64 {
         match self.options.reads {
             Reads::Log | Reads::Index => 0,

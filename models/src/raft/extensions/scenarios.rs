@@ -1,4 +1,4 @@
-//! The systems that Raft's extensions are checked in.
+//! The scenarios for Raft's extensions.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -27,7 +27,7 @@ const RECOVERS: [&str; 7] = [
     "storm-check-quorum",
 ];
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let protocol =
         Raft { bug: ask.bug.and_then(Bug::named), options: options(ask)?, ..Raft::new(Total(0)) };
@@ -83,7 +83,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// What the servers do beyond the core.
+/// Returns the extensions that the parameters enable.
 fn options(ask: &Ask<'_>) -> Result<Options, String> {
     let (lease, skew) = (ask.get("lease"), ask.get("skew"));
     if ask.get("by") == 2 && lease <= skew {
@@ -106,7 +106,7 @@ fn options(ask: &Ask<'_>) -> Result<Options, String> {
     })
 }
 
-/// Everybody has a clock where there are leases. A tick of the simulator is a quarter of a second.
+/// With leases, every server has a clock. In simulation a tick is a quarter of a second.
 fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
     if ask.get("by") != 2 {
         return Clocks::none();
@@ -122,7 +122,7 @@ fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
     }
 }
 
-/// The steps a scenario begins behind, and what they stand for.
+/// Returns the steps that precede a scenario, with their description.
 fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
     let (n0, n1) = (NodeId(0), NodeId(1));
     let first = elected(n0, n1, Term(1), (Index(0), Term(0)));
@@ -159,8 +159,8 @@ fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
     }
 }
 
-/// The steps by which a follower stores its leader's next entry of term 1, and the leader learns of
-/// it.
+/// Returns the steps by which a follower stores its leader's next entry of term 1, and the leader
+/// learns of it.
 fn stored(
     leader: NodeId,
     follower: NodeId,
@@ -179,12 +179,12 @@ fn stored(
     ]
 }
 
-/// What a client reads: to add nothing is to read.
+/// Returns a read request, which adds zero.
 fn read(client: ClientId, asked: u32) -> Input<Add> {
     Input::Read(Request { client, serial: Serial(asked), command: Add { add: 0 } })
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let by = ask.get("by");
     match ask.scenario {
@@ -242,8 +242,8 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     }
 }
 
-/// Clients that add up and read, each asking again until it is answered, and perhaps an operator,
-/// under every kind of fault but wiped disks.
+/// Simulation settings: clients that add and read, retrying until answered, and optionally an
+/// operator, under every fault except disk loss.
 fn storm(ask: &Ask<'_>) -> Storm<Counter> {
     let operated = ask.get("transfer") > 0;
     Storm::default()
@@ -257,7 +257,7 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
         }))
 }
 
-/// What a client asks as its k-th request: it reads every other time. The fourth is the operator.
+/// Returns a client's k-th request; every other one is a read. The fourth client is the operator.
 fn request(_: &Counter, client: ClientId, asked: u32) -> Option<(To, Input<Add>)> {
     let input = match (client, (asked + u32::from(client.0)) % 2) {
         (ClientId(3), _) => Input::Transfer(NodeId(asked as u8 % 3)),

@@ -1,4 +1,4 @@
-//! Snapshots in the place of entries that were applied (§7).
+//! Log compaction with snapshots (§7).
 
 use splitbrain::NodeId;
 
@@ -16,7 +16,7 @@ pub(in super::super) fn lacks_discarded<S: StateMachine>(state: &State<S>, to: N
     leader.followers[to.index()].next <= state.log.base().index
 }
 
-/// Sends a follower the snapshot, and all entries behind it.
+/// Sends a follower the snapshot, and all entries after it.
 pub(in super::super) fn send_snapshot<S: StateMachine>(
     state: &State<S>,
     to: NodeId,
@@ -33,12 +33,12 @@ pub(in super::super) fn send_snapshot<S: StateMachine>(
     }
 }
 
-/// What a leader sent: the term and place just before the entries, and the entries.
+/// The term and index that precede a leader's entries, and the entries.
 type Sent<C> = ((Term, Index), Segments<Entry<C>>);
 
 impl<S: StateMachine> Raft<S> {
-    /// What a leader sent, without what this server's snapshot stands for: that is committed, so any
-    /// later leader's log agrees with it.
+    /// Removes the entries that this server's snapshot covers from what a leader sent. They are
+    /// committed, so every later leader's log agrees with them.
     pub(in super::super) fn behind_base(
         &self,
         state: &mut State<S>,
@@ -59,7 +59,7 @@ impl<S: StateMachine> Raft<S> {
         (base, entries.behind(covered))
     }
 
-    /// Puts a snapshot in the place of what was applied, once that is enough.
+    /// Replaces the applied entries with a snapshot once there are enough of them.
     pub(in super::super) fn compact(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Some(enough) = self.options.compact else { return };
         let mut end = state.commit;
@@ -79,7 +79,7 @@ impl<S: StateMachine> Raft<S> {
         out.emit(Event::Compacted);
     }
 
-    /// Takes over the leader's snapshot (Figure 13).
+    /// Installs the leader's snapshot (Figure 13).
     pub(super) fn install(
         &self,
         state: &mut State<S>,
@@ -98,7 +98,7 @@ impl<S: StateMachine> Raft<S> {
             is_news = true;
         }
         if is_news {
-            // Entries behind the snapshot stay, if they continue it.
+            // Entries after the snapshot stay, if they continue it.
             state.log.rebase(base);
             state.commit = end;
             state.members = self.members_in_force(&state.log, end, out.cluster());
@@ -110,7 +110,8 @@ impl<S: StateMachine> Raft<S> {
         out.send(leader, Message::Appended { term: state.term, matched: end });
     }
 
-    /// Whether there are entries that continue this snapshot, which is no older than the server's own.
+    /// Returns whether there are entries that continue this snapshot, which is no older than the
+    /// server's own.
     fn truncates(&self, state: &State<S>, base: &Base) -> bool {
         let continues = state.log.term_at(base.index) == Some(base.term);
         continues && state.log.last() > base.index

@@ -11,7 +11,7 @@ use super::reads::Reads;
 use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
-    /// Begins to hand its leadership to that server, for as long as an election takes.
+    /// Starts a leadership transfer, which times out after an election timeout.
     pub(in super::super) fn hand_over(&self, state: &mut State<S>, to: NodeId, out: &mut Out<S>) {
         let Role::Leader(leader) = &mut state.role else {
             unreachable!("only leaders hand over");
@@ -25,7 +25,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Tells its successor, if there is one and it holds the whole log, to stand for election.
+    /// Sends TimeoutNow to the transfer target, if there is one and its log is up to date.
     pub(in super::super) fn hand_over_if_caught_up(&self, state: &mut State<S>, out: &mut Out<S>) {
         // It may have left the cluster by what it has just committed.
         let Role::Leader(leader) = &mut state.role else { return };
@@ -33,7 +33,7 @@ impl<S: StateMachine> Raft<S> {
         if leader.followers[to.index()].matched < state.log.last() {
             return;
         }
-        // From here on its successor may lead, whatever the others promised.
+        // From now on the target may become leader, whatever the others promised.
         let has_leases = matches!(self.options.reads, Reads::Lease { .. });
         if has_leases && self.bug == Some(Bug::TransferKeepsLease) {
             out.mark(Bug::TransferKeepsLease.name());
@@ -41,14 +41,14 @@ impl<S: StateMachine> Raft<S> {
             leader.resigned = true;
         }
         if has_leases && leader.resigned {
-            // If asked again, they go through the log.
+            // Retried reads go through the log.
             leader.reads.clear();
         }
         out.send(to, Message::TimeoutNow { term: state.term });
     }
 
-    /// Stands for election because its leader said so: nobody is asked for pre-votes. A server that
-    /// has since been removed would only retire again.
+    /// Starts an election on TimeoutNow, skipping PreVote. A server that has since been removed
+    /// does not, because it would only retire again.
     pub(super) fn take_over(&self, state: &mut State<S>, out: &mut Out<S>) {
         if !self.stands(state, out) {
             return;
@@ -61,8 +61,8 @@ impl<S: StateMachine> Raft<S> {
         self.stand_for_election(state, call, out);
     }
 
-    /// Votes for its leader's successor, under the same conditions as for anybody else, but whatever
-    /// it promised. `end` is the term and place of the successor's last entry.
+    /// Handles a transfer target's vote request like any other, but ignores lease promises. `end`
+    /// is the term and index of the target's last entry.
     pub(super) fn consider_successor(
         &self,
         state: &mut State<S>,

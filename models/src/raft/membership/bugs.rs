@@ -1,15 +1,15 @@
-//! Mistakes in changes of members, each with its source.
+//! Known bugs in membership changes, each with its source.
 
 use splitbrain::catalog::BugInfo;
 
 use super::super::Bug;
 
-/// The bugs as the catalog lists them.
+/// The catalog entries of the bugs.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::SingleServerNoBarrier.name(),
-        about: "A new leader changes the members before an entry of its own term is committed, \
-                so that the leaders of two terms may begin changes that cannot see each other.",
+        about: "A new leader changes the configuration before an entry of its own term is \
+                committed, so the leaders of two terms may begin changes unaware of each other.",
         source: "Ongaro, Safety of Raft single-server membership changes (gist.github.com), on \
                  the patch to dissertation §4.1; atomix/copycat#23, AxonIQ/axon-server-se#120",
         invariant: "leader-completeness",
@@ -18,8 +18,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::JointUnionMajority.name(),
-        about: "In joint consensus a majority of all voters together decides, instead of a \
-                majority of the old and one of the new.",
+        about: "Joint consensus uses one majority of all voters instead of separate majorities of \
+                the old and the new.",
         source: "§6; microsoft/CCF#3948",
         invariant: "leader-completeness",
         explored: ("joint-takeover", &[("nodes", 5), ("members", 3), ("joint", 145)]),
@@ -27,7 +27,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ConfigNotRolledBack.name(),
-        about: "The members that a removed entry named stay in force.",
+        about: "A configuration stays in effect after its entry is truncated.",
         source: "§6, dissertation §4.1; camunda/camunda#57393",
         invariant: "leader-completeness",
         explored: ("rival-changes", &[]),
@@ -35,9 +35,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ConfigOnCommitOnly.name(),
-        about: "Members come into force when a server applies the entry that names them, instead of \
-                when it stores it. One that is slow to apply two changes still goes by the members \
-                before both, and decides apart from those who go by the last.",
+        about: "A configuration takes effect when it is applied instead of when it is appended. A \
+                server that lags two changes behind uses quorums that need not intersect those of \
+                the latest configuration.",
         source: "§6, dissertation §4.1; etcd-io/etcd#7280, etcd-io/etcd#11284",
         invariant: "election-safety",
         explored: ("one-by-one", &[("turns", 1312)]),
@@ -45,7 +45,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::MultiServerChange.name(),
-        about: "Many members are changed at once, without joint consensus between.",
+        about: "Several members are changed at once, without joint consensus.",
         source: "§6, Figure 10",
         invariant: "election-safety",
         explored: (
@@ -64,8 +64,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::JointNeverLeft.name(),
-        about: "A new leader does not end the joint consensus that another began: two sets of \
-                voters decide together for ever, and no other change can begin.",
+        about: "A new leader does not complete the joint consensus that an earlier leader began, \
+                so the cluster stays in it forever and no other change can begin.",
         source: "§6; etcd-io/etcd#12136",
         invariant: "changes-end",
         explored: ("joint", &[]),

@@ -17,8 +17,8 @@ impl Listed for RaftMembershipModel {
 
     const INFO: ModelInfo<Raft<Total>> = ModelInfo {
         name: "raft_membership",
-        about: "Raft whose members change while it runs: one server at a time, or many by joint \
-                consensus; learners, and a leader that removes itself.",
+        about: "Raft with membership changes: single-server changes, joint consensus, learners, \
+                and a leader that removes itself.",
         source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
                  (Extended Version), 2014, §6; Ongaro, Consensus: Bridging Theory and Practice, \
                  2014, §4; Ongaro, Safety of Raft single-server membership changes \
@@ -39,7 +39,7 @@ const PARAMETERS: &[Parameter] = &[
     model::NODES,
     Parameter {
         name: "members",
-        about: "How many of them, from n0 on, are members at first. 0 is all.",
+        about: "The number of servers, from n0, in the initial configuration. 0 is all.",
         default: 0,
         range: 0..=9,
     },
@@ -49,32 +49,32 @@ const PARAMETERS: &[Parameter] = &[
     model::COMMANDS,
     Parameter {
         name: "learn",
-        about: "Servers to send the log, a digit each: 3 is n2. Changes are asked for one after \
-                the other, first these.",
+        about: "Servers to add as learners, one digit each: 3 is n2. Changes are requested in \
+                sequence, these first.",
         default: 0,
         range: DIGITS,
     },
     Parameter {
         name: "add",
-        about: "Servers to make voters, a digit each, after that.",
+        about: "Servers to make voters, one digit each, after that.",
         default: 0,
         range: DIGITS,
     },
     Parameter {
         name: "remove",
-        about: "Servers to remove, a digit each, after that.",
+        about: "Servers to remove, one digit each, after that.",
         default: 0,
         range: DIGITS,
     },
     Parameter {
         name: "joint",
-        about: "The voters to have in the end, by joint consensus, a digit each. 0 is no change.",
+        about: "The final voters, reached by joint consensus, one digit each. 0 is no change.",
         default: 0,
         range: DIGITS,
     },
     Parameter {
         name: "at",
-        about: "Where the changes are asked for, a digit each: 12 is n0, n1. 0 is any leader.",
+        about: "Where the changes are asked for, one digit each: 12 is n0, n1. 0 is any leader.",
         default: 0,
         range: DIGITS,
     },
@@ -117,7 +117,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "removed-server",
-        about: "n2 is removed, is not told, and stands for election.",
+        about: "n2 is removed without learning of it, and starts an election.",
         engine: Engine::Explore,
         settings: &[("turns", 13), ("remove", 3)],
     },
@@ -147,8 +147,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "joint-takeover",
-        about: "n0 leads n1, and the two give way to n0 and n2 by joint consensus; n1 may lead \
-                meanwhile.",
+        about: "n0 leads n0 and n1, and changes the voters to n0 and n2 by joint consensus; n1 may \
+                lead meanwhile.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("turns", 12), ("joint", 13)],
     },
@@ -160,22 +160,22 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "needed-again",
-        about: "n0 hands over to n1, but crashes before n1 hears that it leads alone: n0 must stand \
-                for election once more.",
+        about: "n0 hands over to n1, but crashes before n1 learns that it is the only voter, so n0 \
+                must be elected once more.",
         engine: Engine::Explore,
         settings: &[("nodes", 2), ("members", 1), ("turns", 121), ("joint", 2), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "crash",
-        about: "n0 leads two servers and adds a third; one crashes at any time, and knows the \
-                members from its log again.",
+        about: "n0 leads two servers and adds a third; one crashes at any time and recovers the \
+                configuration from its log.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("turns", 12), ("add", 3), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "rival-changes",
-        about: "n0 removes n3, and n1 removes n2, each as the leader of four; then n0 may lead \
-                again. The members that they come to could decide apart.",
+        about: "n0 removes n3 and n1 removes n2, each as the leader of four; then n0 may lead \
+                again. The two resulting configurations have disjoint quorums.",
         engine: Engine::ExploreDeep,
         settings: &[("nodes", 4), ("turns", 121), ("remove", 43), ("at", 12)],
     },

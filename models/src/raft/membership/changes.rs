@@ -1,4 +1,5 @@
-//! Changes of members: when one may begin, when it is complete, and which members are in force.
+//! Membership changes: when one may begin, when it is complete, and which configuration is in
+//! effect.
 
 use splitbrain::{NodeId, data};
 
@@ -8,23 +9,23 @@ use super::super::state::{Event, Message, Role, State};
 use super::super::{Bug, Out, Raft};
 use crate::parts::machine::{Request, StateMachine};
 
-/// What an operator asks for: what shall be so, so that asking twice does no harm.
+/// An operator's request. It states the desired result, so it is idempotent.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Change {
-    /// This server is sent the log, to catch up (dissertation §4.2.1). It does not vote.
+    /// Adds a learner, which receives the log to catch up but does not vote (dissertation §4.2.1).
     Learner(NodeId),
-    /// This server votes: a learner that has caught up, or a new one (AddServer, §4.1).
+    /// Adds a voter: a learner that has caught up, or a new server (AddServer, §4.1).
     Voter(NodeId),
-    /// This server is no member (RemoveServer, §4.1).
+    /// Removes a server (RemoveServer, §4.1).
     Remove(NodeId),
-    /// These servers vote and no others: by joint consensus (§6).
+    /// Replaces the set of voters by joint consensus (§6).
     Joint(Vec<NodeId>),
 }
 
 impl Configuration {
-    /// The members to name next for a change to come about: nothing where it has come about
-    /// already, or nobody would be left to vote.
+    /// Returns the next configuration for `change`, or `None` if the change is already done or
+    /// would leave no voter.
     pub fn after(&self, change: &Change) -> Option<Configuration> {
         let mut members = self.clone();
         match change {
@@ -51,7 +52,7 @@ impl Configuration {
         (is_one && members != *self).then_some(members)
     }
 
-    /// C_new, where this is C_old,new: the members with which joint consensus ends.
+    /// Returns C_new, if this is C_old,new.
     pub fn next_alone(&self) -> Option<Configuration> {
         let voters = self.next.clone()?;
         Some(Configuration { voters, next: None, learners: self.learners.clone() })
@@ -59,13 +60,13 @@ impl Configuration {
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// The members before any log says otherwise.
+    /// Returns the initial configuration.
     pub(in super::super) fn first_members(&self, servers: usize) -> Configuration {
         let members = self.options.members.map_or(servers, usize::from);
         Configuration::of((0..members).map(NodeId::at))
     }
 
-    /// The members in force: those that the log names last, committed or not (§6).
+    /// Returns the configuration in effect: the latest in the log, committed or not (§6).
     pub(in super::super) fn members_in_force(
         &self,
         log: &Log<S::Operation>,
@@ -76,7 +77,7 @@ impl<S: StateMachine> Raft<S> {
         log.members_at(end).cloned().unwrap_or_else(|| self.first_members(servers))
     }
 
-    /// Goes by the members that the log has just named.
+    /// Adopts the configuration that was just appended.
     pub(in super::super) fn change_members(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug == Some(Bug::ConfigOnCommitOnly) {
             return out.mark(Bug::ConfigOnCommitOnly.name());
@@ -84,8 +85,8 @@ impl<S: StateMachine> Raft<S> {
         state.members = self.members_in_force(&state.log, state.commit, out.cluster());
     }
 
-    /// Goes by the members last committed, where that is the mistake. Applying them may take a server a
-    /// while; but a leader has done so before it begins the next change.
+    /// Adopts the last committed configuration, if that bug is enabled. A server may be slow to
+    /// apply it, but a leader does so before it begins the next change.
     pub(in super::super) fn apply_members(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug != Some(Bug::ConfigOnCommitOnly) {
             return;
@@ -96,7 +97,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Puts the members of before in force again: the log has lost a change.
+    /// Restores the previous configuration after a configuration entry is truncated.
     pub(in super::super) fn roll_back_members(&self, state: &mut State<S>, out: &mut Out<S>) {
         out.emit(Event::RolledBack);
         if self.bug == Some(Bug::ConfigOnCommitOnly) {
@@ -112,14 +113,15 @@ impl<S: StateMachine> Raft<S> {
 
     /// Whether a leader may begin a change now.
     ///
-    /// The change before must be committed: two changes of one server each are one of two (§6,
-    /// dissertation §4.1). Joint consensus must be over, too, for its end is settled already. And a
-    /// change of one server must wait for an entry of the leader's own term to be committed: the
-    /// leaders of two terms may each begin one from the same members, and the majorities of what
-    /// they come to need not meet (Ongaro, *Safety of Raft single-server membership changes*).
-    /// Joint consensus needs no such barrier: it asks a majority of the old members in any case.
+    /// The previous change must be committed, because two single-server changes add up to a
+    /// two-server change (§6, dissertation §4.1). Joint consensus must be over too, because its
+    /// result is already fixed. A single-server change must also wait until an entry of the
+    /// leader's own term is committed: otherwise the leaders of two terms may each change the same
+    /// configuration, and the majorities of the results need not intersect (Ongaro, *Safety of Raft
+    /// single-server membership changes*). Joint consensus needs no such barrier, because it always
+    /// requires a majority of the old configuration.
     ///
-    /// A learner that is to vote must hold what is committed (dissertation §4.2.1).
+    /// A learner must have all committed entries before it is promoted (dissertation §4.2.1).
     pub(in super::super) fn may_begin(&self, state: &State<S>, change: &Change) -> bool {
         let Role::Leader(leader) = &state.role else { return false };
         let is_committed = state.log.last_change().is_none_or(|(index, _)| index <= state.commit);
@@ -136,7 +138,7 @@ impl<S: StateMachine> Raft<S> {
         is_free && is_ready && is_safe
     }
 
-    /// A leader adds the members that are asked for to its log, where they are in force at once.
+    /// Appends the requested configuration to the leader's log, where it takes effect at once.
     pub(in super::super) fn begin_change(
         &self,
         state: &mut State<S>,
@@ -158,11 +160,10 @@ impl<S: StateMachine> Raft<S> {
         self.append(state, Payload::Members(Box::new(members)), out);
     }
 
-    /// What a leader does about a change that is committed: where two sets of voters decided
-    /// together it names the next alone, and where it is no voter itself it leads no longer (§6,
-    /// dissertation §4.2.2).
+    /// Completes a committed change: the leader appends C_new after C_old,new, and steps down if it
+    /// is no longer a voter (§6, dissertation §4.2.2).
     pub(in super::super) fn complete_change(&self, state: &mut State<S>, out: &mut Out<S>) {
-        // Mostly there is nothing to complete, and no need to look for the last change.
+        // Usually there is nothing to complete, so avoid searching for the last change.
         if !state.members.is_joint() && state.members.votes(out.me()) {
             return;
         }
@@ -182,12 +183,13 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Whether a server stands for election when it hears of no leader.
+    /// Returns whether a server becomes a candidate on an election timeout.
     ///
-    /// One that does not vote by the members in force may have to, nevertheless: until they are
-    /// committed the votes of those before may be needed, and they may be refused to everybody
-    /// else, for its log is the longest (dissertation §4.2.2). So it stands as long as it would
-    /// vote by the members that it knows to be committed. It does not count its own vote then.
+    /// A server that is not a voter in its latest configuration may still have to: until that
+    /// configuration is committed, the old voters may be needed, and it may be the only electable
+    /// server because its log is the longest (dissertation §4.2.2). So it remains eligible while it
+    /// is a voter in the last configuration that it knows to be committed. It does not count its
+    /// own vote then.
     pub(in super::super) fn stands(&self, state: &State<S>, out: &Out<S>) -> bool {
         let votes = |members: &Configuration| members.votes(out.me());
         votes(&state.members)
@@ -197,8 +199,9 @@ impl<S: StateMachine> Raft<S> {
             }
     }
 
-    /// Whether a server that hears of a leader, or leads, disregards a candidate and its term: it
-    /// may be a server that was removed and does not know it (§6, dissertation §4.2.3).
+    /// Returns whether a leader, or a server that has recently heard from one, disregards a
+    /// candidate and its term. The candidate may be a removed server that is unaware of its removal
+    /// (§6, dissertation §4.2.3).
     pub(in super::super) fn disregards(&self, state: &State<S>, message: &Message<S>) -> bool {
         let is_candidate = matches!(message, Message::RequestVote { .. });
         self.options.loyal && is_candidate && (state.hears_leader || state.leads())
@@ -220,8 +223,8 @@ impl<S: StateMachine> Raft<S> {
         mistaken
     }
 
-    /// The last index up to which enough voters hold the log. A leader that does not vote does not
-    /// count, either (§6, dissertation §4.2.2).
+    /// Returns the highest index replicated on a quorum. A leader that is not a voter does not
+    /// count itself (§6, dissertation §4.2.2).
     pub(in super::super) fn held_by_enough(
         &self,
         members: &Configuration,
@@ -231,7 +234,7 @@ impl<S: StateMachine> Raft<S> {
         let by_enough = members.held_by_majority(held);
         let (bug, mistaken) = match self.bug {
             Some(bug @ Bug::NonvotingLeaderSelfCount) if !members.votes(out.me()) => {
-                // It takes the place of the voter that holds least.
+                // The leader replaces the voter with the lowest match index.
                 let last = members.voters.iter().copied().min_by_key(|&voter| held(voter));
                 let own = held(out.me());
                 let counted = |node| if Some(node) == last { own } else { held(node) };
@@ -249,14 +252,14 @@ impl<S: StateMachine> Raft<S> {
         mistaken
     }
 
-    /// The two sets of voters as one, where that is the mistake and there are two.
+    /// Returns the union of a joint configuration's voters, if that bug is enabled.
     fn union(&self, members: &Configuration) -> Option<Configuration> {
         let is_mistaken = self.bug == Some(Bug::JointUnionMajority) && members.is_joint();
         is_mistaken.then(|| Configuration::of(members.electors()))
     }
 }
 
-/// Whether a leader knows an entry of its own term to be committed.
+/// Returns whether a leader knows an entry of its own term to be committed.
 fn has_committed<S: StateMachine>(state: &State<S>) -> bool {
     state.log.term_at(state.commit) == Some(state.term)
 }

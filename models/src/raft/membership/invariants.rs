@@ -1,4 +1,4 @@
-//! What must hold, and be reachable, where members change.
+//! The invariants and goals of membership changes.
 
 use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Observed, broken};
 
@@ -8,29 +8,29 @@ use super::super::state::Event;
 use super::super::{Raft, Role};
 use crate::parts::machine::StateMachine;
 
-/// All of Raft's, and that members change by steps that keep majorities together.
+/// Returns Raft's invariants, and that the quorums of consecutive configurations intersect.
 pub(super) fn all<S: StateMachine>(machine: S, first: Configuration) -> Vec<Invariant<Raft<S>>> {
     let mut all = invariants::all(machine);
-    // The members of a fixed cluster are a simpler matter.
+    // Replace the durability invariant, which assumes a fixed configuration.
     all.retain(|invariant| invariant.name != "durability");
     all.extend([durability(), adjacent_configurations(first)]);
     all
 }
 
-/// Durability, where members change: whatever one server knows to be committed is on the disks of
-/// so many that nothing is decided without one of them.
+/// Durability under membership changes: every quorum includes a server that has each committed
+/// entry on disk.
 ///
-/// By which members? By those that the log names last up to the entry. They need not be in force
-/// any more, nor yet be those by whose majority it was committed: a leader may have stored its next
-/// change behind the entry, and commits the entry by the members of that one, which may even be
-/// lost later. But a leader changes members only once the change before is committed, so it is one
-/// change at most; and members that follow each other in a log cannot decide apart. So whoever
-/// decided by either has a server in every deciding set of those named before. (Of an odd number of
-/// voters that is a majority; of an even number, half.)
+/// The quorums are those of the latest configuration up to the entry. That need not be the
+/// configuration in effect, nor the one that committed the entry: a leader may have appended its
+/// next change after the entry and committed the entry under that change, which may even be lost
+/// later. But a leader begins a change only when the previous one is committed, so the two differ
+/// by at most one change, and the quorums of consecutive configurations intersect. So the servers
+/// that committed the entry intersect every quorum of the earlier configuration. (That takes a
+/// majority of an odd number of voters, and half of an even number.)
 pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::nodes(
         "durability",
-        "Nothing is decided without a server that holds what is committed.",
+        "Every quorum includes a server that has all committed entries.",
         |protocol, nodes| {
             for (at, node) in nodes.iter().enumerate() {
                 let (log, commit) = (&node.state.log, node.state.commit);
@@ -51,21 +51,20 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// Configurations that follow each other in a log have no majorities apart: between any two of
-/// them there is a server that takes part in both. This is what joint consensus (§6) and changes of
-/// one server at a time (dissertation §4.1, Figure 4.3) are for.
+/// The quorums of consecutive configurations in a log intersect. This is the purpose of joint
+/// consensus (§6) and of single-server changes (dissertation §4.1, Figure 4.3).
 ///
-/// `first` are the members before any log names others.
+/// `first` is the initial configuration.
 pub fn adjacent_configurations<S: StateMachine>(first: Configuration) -> Invariant<Raft<S>> {
     Invariant::history(
         "adjacent-configurations",
-        "Members that follow each other in a log cannot decide apart.",
+        "The quorums of consecutive configurations in a log intersect.",
         first,
         are_adjacent,
     )
 }
 
-/// What one stored entry says about that.
+/// Checks one stored entry against the previous configuration.
 fn are_adjacent<S: StateMachine>(
     first: &mut Configuration,
     observed: &Observed<'_, Raft<S>>,
@@ -73,7 +72,7 @@ fn are_adjacent<S: StateMachine>(
     let Observed::Event { node, event: Event::Stored { index }, state } = observed else {
         return Ok(());
     };
-    // A snapshot may stand for it already.
+    // The entry may already be in a snapshot.
     let Some(stored) = state.log.at(*index) else { return Ok(()) };
     let Some(after) = stored.payload.members() else { return Ok(()) };
     let before = state.log.members_at(index.before()).unwrap_or(first);
@@ -85,13 +84,13 @@ fn are_adjacent<S: StateMachine>(
     ))
 }
 
-/// Left to themselves the servers elect a leader, and it brings to an end what was begun. It must commit an
-/// entry of its own term for that ([`Options::noop`](super::super::Options)).
+/// Without further faults, the servers elect a leader that completes any change in progress. For
+/// that it must commit an entry of its own term ([`Options::noop`](super::super::Options)).
 pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::recovers_despite_loss(
         "changes-end",
-        "Left to themselves, the servers that run come to have a leader that can commit, and no \
-         change of members is left half done.",
+        "Without further faults, the running servers eventually have a leader that can commit, and \
+         no membership change is left incomplete.",
         Calm::default(),
         |_, nodes| {
             let leader = invariants::leader_of_majority(nodes)?;
@@ -105,10 +104,10 @@ pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
     )
 }
 
-/// Members named in a log, and those named before them, if any are.
+/// A configuration in a log, and the previous one, if any.
 type Succession<'a> = (&'a Configuration, Option<&'a Configuration>);
 
-/// What members were just committed, as far as this server knows.
+/// Returns the configuration that this server has just committed, if any.
 fn committed<'a, S: StateMachine>(observed: &'a Observed<'_, Raft<S>>) -> Option<Succession<'a>> {
     match observed {
         Observed::Event { event: Event::Applied { index, entry }, state, .. } => {
@@ -118,7 +117,7 @@ fn committed<'a, S: StateMachine>(observed: &'a Observed<'_, Raft<S>>) -> Option
     }
 }
 
-/// A change of one step comes about.
+/// A single-step change is committed.
 pub(super) fn change_committed<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::seen("change-committed", "A change of members is committed.", |_, observed| {
         committed(observed).is_some_and(|(members, _)| !members.is_joint())
@@ -127,7 +126,7 @@ pub(super) fn change_committed<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// Joint consensus ends.
 pub(super) fn joint_left<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::seen("joint-left", "Joint consensus comes to its end.", |_, observed| {
+    Goal::seen("joint-left", "Joint consensus completes.", |_, observed| {
         committed(observed).is_some_and(|(_, before)| before.is_some_and(Configuration::is_joint))
     })
 }
@@ -142,14 +141,14 @@ pub(super) fn learner_promoted<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A leader has led others to do without it.
+/// A leader commits its own removal and retires.
 pub(super) fn leader_retired<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("leader-retired", "A leader commits that it is no member, and retires.", |event| {
+    Goal::event("leader-retired", "A leader commits its own removal and retires.", |event| {
         matches!(event, Event::Retired { .. })
     })
 }
 
-/// Somebody leads those who are left.
+/// The remaining members elect a leader.
 pub(super) fn successor_elected<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes(
         "successor-elected",
@@ -170,11 +169,11 @@ pub(super) fn successor_elected<S: StateMachine>() -> Goal<Raft<S>> {
     )
 }
 
-/// A server that votes no longer is needed once more, to commit just that.
+/// A removed server is elected once more, to commit its own removal.
 pub(super) fn elected_without_a_vote<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::seen(
         "elected-without-a-vote",
-        "A server that does not vote by its own log is elected.",
+        "A server that is not a voter according to its own log is elected.",
         |_, observed| match observed {
             Observed::Event { node, event: Event::Elected { .. }, state } => {
                 !state.members.votes(*node)
@@ -186,7 +185,7 @@ pub(super) fn elected_without_a_vote<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A change that was never committed is undone.
 pub(super) fn change_rolled_back<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("change-rolled-back", "A change that gives way is undone.", |event| {
+    Goal::event("change-rolled-back", "A membership change is truncated and rolled back.", |event| {
         matches!(event, Event::RolledBack)
     })
 }

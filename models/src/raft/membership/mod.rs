@@ -1,63 +1,64 @@
-//! Changes of members: the cluster takes in servers and dismisses them while it runs.
+//! Membership changes: adding and removing servers while the cluster runs.
 //!
 //! Ongaro and Ousterhout (2014), §6; Ongaro's dissertation, *Consensus: Bridging Theory and
-//! Practice* (2014), §4, as mended in 2015; section numbers above 4 with a dot are the latter's.
+//! Practice* (2014), §4, as corrected in 2015. Section numbers of the form 4.x refer to the
+//! dissertation.
 //!
-//! The members are named by entries of the log, and a server goes by those that its log names
-//! *last*, committed or not; if such an entry gives way, those before are in force again. No two
-//! servers change over at the same moment. So there is a time when some decide by the old members
-//! and others by the new, and all depends on this: **whoever decides by the one must share a server
-//! with whoever decides by the other.** From three to five servers, two of the old decide without
-//! the three others that the new ask (Figure 10). There are two ways.
+//! Configurations are stored in log entries. A server uses the *latest* configuration in its log,
+//! committed or not, and falls back to the previous one if that entry is truncated. Servers do not
+//! switch at the same moment, so for a time some use the old configuration and others the new.
+//! Safety requires that **every quorum of one intersects every quorum of the other.** Going
+//! directly from three servers to five, two old servers form a quorum that is disjoint from a new
+//! quorum of the other three (Figure 10). There are two solutions.
 //!
-//! **One server at a time (dissertation §4.1).** A majority of some voters and one of the same with
-//! one more or one less always share a server. A leader begins the next change only when the one
-//! before is committed. That is not enough, as was found a year later: the leaders of two terms may
-//! each begin a change of the same members without knowing of the other's, and what they come to is
-//! apart by two servers. So a leader first commits an entry of its own term (Ongaro, *Safety of
-//! Raft single-server membership changes*): then no change of an earlier term that it does not hold
-//! can win any more. It appends an empty entry for that when it is elected
-//! ([`Options::noop`](super::Options)).
+//! **One server at a time (dissertation §4.1).** The majorities of two configurations that differ
+//! by one server always intersect. A leader begins a change only when the previous one is
+//! committed. As was found a year later, that is not enough: the leaders of two terms may each
+//! change the same configuration, unaware of each other, and the results differ by two servers. So
+//! a leader first commits an entry of its own term (Ongaro, *Safety of Raft single-server
+//! membership changes*), after which no change of an earlier term that it lacks can be committed.
+//! It appends a no-op for this when it is elected ([`Options::noop`](super::Options)).
 //!
-//! All this counts on servers that go by their *logs*. One that waits until it has applied a change
-//! may be two changes behind another one, and the two can elect leaders of one term (the bug
-//! `config-on-commit-only`). etcd waits, and so lets no server stand for election that knows of a
-//! change it has yet to apply.
+//! All this assumes that a configuration takes effect when it is *appended*. A server that waits
+//! until it has applied a change may lag two changes behind another, and the two can elect
+//! different leaders in one term (the bug `config-on-commit-only`). etcd does wait, and therefore
+//! lets no server with an unapplied change become a candidate.
 //!
-//! **Joint consensus (§6, dissertation §4.3).** For any other change the log names both, C_old,new:
-//! elections and commitment take a majority of the old *and* one of the new. When that entry is
-//! committed nobody can decide by the old alone, and the leader appends C_new.
+//! **Joint consensus (§6, dissertation §4.3).** Any other change goes through C_old,new, in which
+//! elections and commitment need a majority of the old voters *and* a majority of the new. Once
+//! that entry is committed, C_old cannot decide alone, and the leader appends C_new.
 //!
-//! **Learners (dissertation §4.2.1).** A new server that counts at once, with an empty log, may keep
-//! the cluster from committing anything until it has caught up. So it may first be sent the log
-//! without a vote; it is promoted once it holds what is committed.
+//! **Learners (dissertation §4.2.1).** A new voter with an empty log may block commitment until it
+//! catches up. So it can first receive the log as a non-voting member, and is promoted once it has
+//! all committed entries.
 //!
-//! **A leader that removes itself (§6, dissertation §4.2.2)** leads until C_new is committed, and
-//! does not count itself meanwhile; then it retires. A server that is no voter by its own log must
-//! still stand for election while that change is uncommitted: its log may be the longest, so that
-//! it gives its vote to nobody, and the others may need it. (The scenario `needed-again` shows it:
-//! leave this out, and the cluster stands still.)
+//! **A leader that removes itself (§6, dissertation §4.2.2)** leads until C_new is committed,
+//! without counting itself, and then retires. While that change is uncommitted, a server that is
+//! not a voter according to its own log must still start elections: its log may be the longest, so
+//! it votes for nobody, and the others may need it. (Without this rule the scenario `needed-again`
+//! stalls.)
 //!
-//! **Servers that were removed (§6, dissertation §4.2.3)** are sent nothing any more, so they do not
-//! learn of it, time out, and bother the others with ever greater terms. That is never unsafe. It
-//! is a nuisance: leaders are deposed before they commit anything. So a server that hears of a
-//! leader disregards candidates, and their terms, for as long as no election timer can have fired
-//! ([`Options::loyal`](super::Options)). In exploration that time may end at any moment, so that
-//! it shows the rule to be safe, and shows nothing of its use; its use shows in the storms, which
-//! stall without it and must make progress with it.
+//! **Removed servers (§6, dissertation §4.2.3)** receive no more entries, so they do not learn of
+//! their removal. They time out and disrupt the cluster with increasing terms. This is safe, but it
+//! deposes leaders before they commit anything. So a server disregards candidates and their terms
+//! for the minimum election timeout after it hears from a leader
+//! ([`Options::loyal`](super::Options)). In exploration that period may end at any moment, which
+//! shows that the rule is safe but not that it helps. The simulations show that: they stall without
+//! the rule and must make progress with it.
 //!
-//! **Once the faults are over**, every schedule must come to a leader that can commit and has ended
-//! the change that was begun, whoever began it (`changes-end`). That is asked in small scenarios, and
-//! of three servers in `storm-joint`. It is not asked where two old and two new voters must agree
-//! (`joint-takeover`, `handover`): some runs still wait there after thirty timeouts.
+//! **After faults stop**, every schedule must reach a leader that can commit and has completed any
+//! change in progress, whichever leader began it (`changes-end`). This is checked in the small
+//! scenarios, and with three servers in `storm-joint`. It is not checked where two old and two new
+//! voters must agree (`joint-takeover`, `handover`), because some runs are still waiting after
+//! thirty timeouts.
 //!
 //! Not modelled:
-//! - Rounds in which a leader measures whether a learner keeps up (dissertation §4.2.1), because
-//!   they are about time: a learner may vote once it holds what is committed.
+//! - The rounds in which a leader measures a learner's progress (dissertation §4.2.1), because they
+//!   depend on timing: a learner may be promoted once it has all committed entries.
 //! - How servers are started and stopped: one that is not a member yet runs with an empty log, and
 //!   one that was removed keeps its log and may be taken in again.
-//! - Answers to the operator when a change is committed: it learns that a leader has seen to it,
-//!   and asks for what shall be so, twice if it likes.
+//! - Notifying the operator when a change is committed: it learns only that a leader has accepted
+//!   the request, which is idempotent and may be repeated.
 //! - Whatever else the model `raft` leaves out.
 
 mod bugs;

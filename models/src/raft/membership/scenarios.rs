@@ -1,4 +1,4 @@
-//! The systems that changes of members are checked in.
+//! The scenarios for membership changes.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -25,7 +25,7 @@ const RECOVERS: [&str; 9] = [
     "crash",
 ];
 
-/// The scenario asked for.
+/// Returns the scenario asked for.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = ask.get("nodes");
     let members = match ask.get("members") {
@@ -84,10 +84,10 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// What one client asks, and where.
+/// One client's script: its requests and their destinations.
 type Lane = Vec<(To, Input<Add>)>;
 
-/// A client for each command, and the operator behind them.
+/// Returns a client for each command, followed by the operator.
 fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
     let commands = ask.get("commands") as u8;
     let mut lanes: Vec<Lane> =
@@ -118,7 +118,7 @@ fn changes(ask: &Ask<'_>) -> Result<Vec<Change>, String> {
     Ok(changes)
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::change_committed()];
     match ask.scenario {
@@ -140,8 +140,9 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     goals
 }
 
-/// An operator who never stops, two clients who add up, and every kind of fault but clocks, which
-/// no server reads, and wiped disks, which Raft does not survive.
+/// Simulation settings: an operator that keeps requesting changes, two clients that add, and every
+/// fault except clock faults (no server reads a clock) and disk loss (which Raft does not
+/// tolerate).
 fn storm(ask: &Ask<'_>) -> Storm<Counter> {
     let storm = Storm::default();
     let storm = match (ask.scenario, ask.get("nodes")) {
@@ -173,7 +174,7 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
         })
 }
 
-/// What a client asks as its k-th request: the first client is the operator.
+/// Returns a client's k-th request. The first client is the operator.
 fn wish(client: ClientId, asked: u32, change: fn(u32) -> Change) -> Option<(To, Input<Add>)> {
     let serial = Serial(asked);
     let input = match client {
@@ -183,7 +184,8 @@ fn wish(client: ClientId, asked: u32, change: fn(u32) -> Change) -> Option<(To, 
     Some((To::Any, input))
 }
 
-/// Of five servers some leave, others come back or learn, at paces that bring about many clusters.
+/// Removes five servers and adds them back as voters or learners, at rates that produce many
+/// configurations.
 fn of_five(asked: u32) -> Change {
     let (round, server) = (asked / 3, |step: u32| NodeId((step % 5) as u8));
     match asked % 3 {
@@ -193,7 +195,7 @@ fn of_five(asked: u32) -> Change {
     }
 }
 
-/// Of four servers one leaves and comes back, then the next one.
+/// Of four servers one leaves and restarts, then the next one.
 fn of_four(asked: u32) -> Change {
     let server = NodeId((3 - asked / 2 % 4) as u8);
     match asked % 2 {
