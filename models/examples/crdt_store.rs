@@ -62,7 +62,7 @@ fn in_step(name: &str) -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// Returns the first update of n0 is lost, and the second arrives.
+/// Returns a trace in which n0's first update is lost and its second arrives.
 fn gap() -> Result<Story, String> {
     let scenario = scenario("mail", &[])?;
     let steps = reach(&scenario, "gap", &Limits::default(), &mut Undisturbed)?;

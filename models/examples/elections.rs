@@ -91,7 +91,8 @@ fn call(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// Returns the highest node leads and crashes, and the others eventually know another leader.
+/// Returns a trace in which the highest node leads and crashes, and the others elect another
+/// leader.
 fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     let settings = [("nodes", nodes), ("callers", 1), ("crashes", 1), ("mortal", 1)];
     shortest(name, &settings, |scenario| {

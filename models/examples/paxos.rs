@@ -66,7 +66,7 @@ fn scenario(
     build(&PaxosModel, name, bug, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// Acceptors sends nacks to those whom they refuse; p1 may try twice.
+/// Returns a scenario in which acceptors send nacks and p1 may try twice.
 fn race() -> Result<Scenario<Paxos>, String> {
     Ok(scenario("nacks", None, &[("acceptors", 3)])?
         .waypoint("p1 has proposed v1, and one acceptor has accepted it.", |_, nodes| {

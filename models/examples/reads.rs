@@ -110,7 +110,7 @@ fn ask(input: Input<Add>) -> Step<Counter> {
     Step::new(N0, Act::Input { client: READER, input })
 }
 
-/// n0's messages to both followers, and their answers, which are alike.
+/// Returns n0's messages to both followers, and their identical responses.
 fn round_trips(calls: [Message<Total>; 2], answer: Message<Total>) -> Vec<Step<Counter>> {
     let deliver = |to, from, message| Step::new(to, Act::Deliver { from, message });
     let followers = [NodeId(1), NodeId(2)].into_iter().zip(calls);

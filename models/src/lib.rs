@@ -1,6 +1,6 @@
 //! Distributed protocols as readable, checkable models: Raft, Paxos, locks, SWIM, replicated data
 //! types and others, each with its known bugs. The command line (`splitbrain check raft`) and tests
-//! find them in the [`catalog`] by name:
+//! look them up in the [`catalog`] by name:
 //!
 //! ```
 //! use splitbrain::Undisturbed;

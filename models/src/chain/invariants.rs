@@ -297,8 +297,10 @@ pub(super) fn joined() -> Goal<Chain> {
 
 /// The last member restarted.
 pub(super) fn resumed() -> Goal<Chain> {
-    Goal::event("resumed", "The last remaining server crashes, restarts, and forms the chain \
-                            alone.", |event| {
-        matches!(event, Event::Adopted { resumes: true })
-    })
+    Goal::event(
+        "resumed",
+        "The last remaining server crashes, restarts, and forms the chain \
+                            alone.",
+        |event| matches!(event, Event::Adopted { resumes: true }),
+    )
 }

@@ -362,7 +362,7 @@ impl Master {
         self.tell(out);
     }
 
-    /// Tells the layout.
+    /// Sends the layout.
     fn tell(&self, out: &mut Outbox<Chain>) {
         for member in self.layout.chain.iter().chain(&self.layout.joining) {
             out.send(member.server, Message::Layout(self.layout.clone()));

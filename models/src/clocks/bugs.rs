@@ -1,6 +1,7 @@
 //! The known bugs.
 //!
-//! One that is none: a clock that counts each event twice, Lamport's or vectors (hetu-project/Setu
+//! One apparent bug is harmless: a Lamport or vector clock that counts each event twice
+//! (hetu-project/Setu
 //! #22). It is the parameter `increment`, and listed as equivalent (`Model::equivalents`).
 
 use splitbrain::catalog::BugInfo;

@@ -68,7 +68,7 @@ pub use bugs::Bug;
 pub use model::ClocksModel;
 pub use state::{Clock, Event, EventId, Input, Message, Process, Stamp, State};
 
-/// The protocol of one process.
+/// The protocol that each process runs.
 #[data(Saved)]
 pub struct Clocks {
     /// The kind of clock, or causal broadcast.
@@ -159,9 +159,9 @@ impl Protocol for Clocks {
         };
         if self.has(Bug::ClockForgotten) && process.events > 0 {
             out.mark(Bug::ClockForgotten.name());
-            let State::Process(anew) = self.start(out) else { unreachable!("it is a process") };
+            let State::Process(fresh) = self.start(out) else { unreachable!("it is a process") };
             // The numbers of events are the monitor's, and go on.
-            return State::Process(Process { events: process.events, ..anew });
+            return State::Process(Process { events: process.events, ..fresh });
         }
         crashed.clone()
     }

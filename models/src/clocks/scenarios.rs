@@ -7,7 +7,7 @@ use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 use super::{Bug, Clocks, Input, Kind, invariants};
 
 /// How many processes the simulator lets send to each other.
-const STORMY: u64 = 3;
+const SIMULATED_NODES: u64 = 3;
 
 /// How often a client of the simulator asks.
 const MOST: u32 = 40;
@@ -25,8 +25,13 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
     if kind == Kind::Broadcast && ask.get("crashes") > 0 {
         return Err("members of a broadcast do not fail: set `crashes` to 0".to_string());
     }
-    if kind != Kind::Broadcast && ask.scenario.starts_with("storm-") && ask.get("nodes") != STORMY {
-        return Err(format!("storms of clocks have {STORMY} processes: set `nodes` to {STORMY}"));
+    if kind != Kind::Broadcast
+        && ask.scenario.starts_with("storm-")
+        && ask.get("nodes") != SIMULATED_NODES
+    {
+        return Err(format!(
+            "simulations of clocks have {SIMULATED_NODES} processes: set `nodes` to {SIMULATED_NODES}"
+        ));
     }
     let bug = ask.bug.and_then(Bug::named);
     let nodes = ask.count("nodes").into();
@@ -140,7 +145,7 @@ fn request(clocks: &Clocks, client: ClientId, k: u32) -> Option<(To, Input)> {
     let input = match k {
         MOST.. => return None,
         k if k % 4 == 3 && clocks.kind != Kind::Broadcast => Input::Work,
-        k => sends(clocks.kind, STORMY as u8, client.0, k),
+        k => sends(clocks.kind, SIMULATED_NODES as u8, client.0, k),
     };
     Some((To::Node(NodeId(client.0)), input))
 }

@@ -182,11 +182,9 @@ fn are_in_step(nodes: &Nodes<Replication>) -> Held {
 
 /// Concurrent updates meet.
 pub(super) fn merged_concurrent() -> Goal<Replication> {
-    Goal::node(
-        "concurrent-merged",
-        "A replica has seen two concurrent updates.",
-        |node| node.state.copy.past.is_concurrent(),
-    )
+    Goal::node("concurrent-merged", "A replica has seen two concurrent updates.", |node| {
+        node.state.copy.past.is_concurrent()
+    })
 }
 
 /// All replicas are equal, after concurrent updates.

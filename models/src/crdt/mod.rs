@@ -95,7 +95,7 @@ pub use bugs::Bug;
 pub use model::CrdtModel;
 pub use state::{Copy, State};
 
-/// The protocol of one replica.
+/// The protocol that each replica runs.
 #[data(Saved)]
 pub struct Replication {
     /// The type of the value.

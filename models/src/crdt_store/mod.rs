@@ -14,8 +14,9 @@
 //!   there.
 //!
 //! A digest says which updates a store has seen, as dots: the k-th update of a replica, whatever
-//! its key. Since mail is lost, a replica may have the third update of another without its second,
-//! and its digest must say so: a [`DotContext`] has gaps, where a version vector would have none.
+//! its key. Since messages can be lost, a replica may have the third update of another without its
+//! second, and its digest must say so: a [`DotContext`] has gaps, where a version vector would have
+//! none.
 //!
 //! # What is claimed
 //!
@@ -72,7 +73,7 @@ pub use invariants::all as invariants_of;
 pub use model::CrdtStoreModel;
 pub use state::{Entries, Entry, Key, Store};
 
-/// The protocol of one replica.
+/// The protocol that each replica runs.
 #[data(Saved)]
 pub struct Replica {
     /// The type of what is under each key, from key `a` on.

@@ -57,7 +57,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "mail",
-        about: "1: an update is mailed to all others at once; 0: it is not.",
+        about: "1: an update is sent to all others at once (direct mail); 0: it is not.",
         default: 0,
         range: 0..=1,
     },
@@ -126,7 +126,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep",
-        about: "Two replicas of two keys mail updates and lose them, and ask each other by push-pull.",
+        about: "Two replicas of two keys send updates by lossy direct mail, and run push-pull.",
         engine: Engine::ExploreDeep,
         settings: &[("mail", 1), ("gossips", 2)],
     },
@@ -144,13 +144,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-pull",
-        about: "Three replicas of four keys under every fault, by mail and pull.",
+        about: "Three replicas of four keys under every fault, by direct mail and pull.",
         engine: Engine::Simulate,
         settings: &[("replicas", 3), ("keys", 4), ("mail", 1)],
     },
     ScenarioInfo {
         name: "storm-push-pull",
-        about: "Five replicas of four keys under every fault, by mail and push-pull.",
+        about: "Five replicas of four keys under every fault, by direct mail and push-pull.",
         engine: Engine::Simulate,
         settings: &[("replicas", 5), ("keys", 4), ("mail", 1)],
     },

@@ -10,9 +10,9 @@ pub enum Bug {
     BullyFalseTimeout,
     /// Whoever says that it leads is believed.
     BullyStaleCoordinator,
-    /// A node that was told to stand back waits forever.
+    /// A node that receives `Answer` waits forever.
     BullyOkThenCrash,
-    /// A leader tells whoever calls an election to stand back, and no more.
+    /// A leader answers an election call but does not announce itself again.
     BullyOnlyAnswers,
     /// A participant resends its id for every lower one that it receives.
     RingNoParticipant,
@@ -40,7 +40,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::BullyStaleCoordinator.name(),
         about: "A node believes any `Coordinator`, even that of a lower node which comes after a \
                 higher one has taken over.",
-        source: "by omitting which node halted a node last",
+        source: "by not tracking which node last halted a node",
         invariant: "leaders-agree",
         explored: ("bully-return", &[]),
         // With one caller there are quiescent states, in which disagreement shows.
@@ -87,7 +87,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::RingInitiatorCrash.name(),
         about: "The id of a crashed node keeps being forwarded past it, and circulates forever.",
-        source: "Chang & Roberts 1979, by letting a node crash while its name is in flight",
+        source: "Chang & Roberts 1979, by letting a node crash while its id is in flight",
         invariant: "passes-once",
         explored: ("ring-crash", &[]),
         simulated: ("storm-ring", &[]),

@@ -53,7 +53,7 @@ pub enum Member {
     },
     /// It holds an election, and has not heard from anyone above it. (The paper's *Election*.)
     Electing,
-    /// It was told to stand back or to stop, and waits for a leader.
+    /// It was answered or halted, and waits for a leader.
     Waiting {
         /// The highest that stopped it: it obeys none that is lower. (The paper's *h*.)
         stopped_by: Option<NodeId>,

@@ -263,7 +263,7 @@ pub(super) fn reinstated() -> Goal<Election> {
     )
 }
 
-/// Lots fall alike.
+/// Two random ids tie.
 pub(super) fn draws_again() -> Goal<Election> {
     Goal::event("draws-again", "Two nodes choose the same random id and choose again.", |event| {
         matches!(event, Event::DrawsAgain(_))

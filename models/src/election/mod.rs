@@ -76,7 +76,7 @@ pub use bugs::Bug;
 pub use invariants::Passed;
 pub use model::ElectionModel;
 
-/// The protocol of one node of an election.
+/// The protocol that each node of an election runs.
 #[data(Saved)]
 pub struct Election {
     /// How a leader is elected.

@@ -71,7 +71,7 @@ pub enum Stance {
 pub struct Lot {
     /// The round, from 1.
     pub round: u8,
-    /// What was drawn.
+    /// The random id.
     pub id: u8,
 }
 

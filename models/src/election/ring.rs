@@ -252,8 +252,7 @@ impl Member {
 }
 
 impl Election {
-    /// Returns the other nodes in the order in which a name comes to them that `me` sends round the
-    /// ring.
+    /// Returns the other nodes in ring order, starting after `me`.
     pub(super) fn after(&self, me: NodeId, nodes: usize) -> impl Iterator<Item = NodeId> {
         let at = self.place(me, nodes);
         (1..nodes).map(move |step| self.node_at((at + step) % nodes, nodes))

@@ -145,7 +145,7 @@ fn randomized(scenario: Scenario<Election>, ask: &Ask<'_>) -> Result<Scenario<El
     })
 }
 
-/// Returns the round a node is in, if it draws lots.
+/// Returns a node's round on the anonymous ring.
 fn round(state: &State) -> u8 {
     match state {
         State::Randomized(member) => match member.stance {
@@ -179,7 +179,7 @@ fn lanes(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
     lanes
 }
 
-/// The simulation settings: with faults that the algorithm is made for.
+/// The simulation settings, with the faults that the algorithm tolerates.
 ///
 /// - The bully: pauses and crashes. Loss and partitions would cause timeouts without a crash. The
 ///   simulator respects the scenario's timing assumption, so delays may be arbitrary.

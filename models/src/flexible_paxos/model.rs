@@ -51,12 +51,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 2,
         range: 1..=99,
     },
-    Parameter {
-        name: "nodes",
-        about: "Replicas, for quorums by count.",
-        default: 4,
-        range: 1..=9,
-    },
+    Parameter { name: "nodes", about: "Replicas, for quorums by count.", default: 4, range: 1..=9 },
     Parameter { name: "rows", about: "Rows of the grid.", default: 2, range: 1..=3 },
     Parameter { name: "columns", about: "Columns of the grid.", default: 2, range: 1..=3 },
     Parameter {

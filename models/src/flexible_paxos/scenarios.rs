@@ -58,7 +58,7 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     }
 }
 
-/// Returns the quorums asked for, if those of one phase meet those of the other.
+/// Returns the requested quorums, if those of the two phases intersect.
 fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
     let least = |phase: &str| ask.count(phase);
     let system = |phase: &str| -> Result<QuorumSystem, String> {

@@ -101,12 +101,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=1,
     },
-    Parameter {
-        name: "retries",
-        about: "client retries",
-        default: 0,
-        range: 0..=10,
-    },
+    Parameter { name: "retries", about: "client retries", default: 0, range: 0..=10 },
     Parameter { name: "crashes", about: "nodes that crash", default: 0, range: 0..=10 },
     Parameter { name: "restarts", about: "nodes that restart", default: 0, range: 0..=10 },
     Parameter {

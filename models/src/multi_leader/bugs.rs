@@ -96,7 +96,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::UnionMerge.name(),
-        about: "Stores merge as the union of their versions, and one that was replaced restarts.",
+        about: "Stores merge as the union of their versions, so a replaced version reappears.",
         source: "happy-simulator 0.2.5, whose OR-set merges so",
         invariant: "no-silent-loss",
         explored: ("repair", &[]),

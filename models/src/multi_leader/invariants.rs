@@ -229,23 +229,19 @@ pub(super) fn settled_by_user() -> Goal<MultiLeader> {
 
 /// A user builds on another's write.
 pub(super) fn goes_on() -> Goal<MultiLeader> {
-    Goal::seen(
-        "goes-on",
-        "A user builds on a write made at another leader.",
-        |_, observed| match observed {
+    Goal::seen("goes-on", "A user builds on a write made at another leader.", |_, observed| {
+        match observed {
             Observed::Event { event: Event::Writes { dot, kept, .. }, .. } => {
                 kept.iter().any(|one| one.by != dot.by)
             }
             _ => false,
-        },
-    )
+        }
+    })
 }
 
 /// A conflict is settled by time.
 pub(super) fn loss_told() -> Goal<MultiLeader> {
-    Goal::event("loss-told", "A lost write is reported.", |event| {
-        matches!(event, Event::Loses(_))
-    })
+    Goal::event("loss-told", "A lost write is reported.", |event| matches!(event, Event::Loses(_)))
 }
 
 /// A write comes too early.

@@ -66,7 +66,7 @@ pub use state::{
     Draft, Event, Input, Leader, Message, Timer, Update, Values, Version, is_in, shown, union,
 };
 
-/// The protocol of one leader.
+/// The protocol that each leader runs.
 #[data(Saved)]
 pub struct MultiLeader {
     /// How conflicts are settled.

@@ -44,12 +44,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 1..=100,
     },
-    Parameter {
-        name: "exchanges",
-        about: "Anti-entropy exchanges.",
-        default: 0,
-        range: 0..=9,
-    },
+    Parameter { name: "exchanges", about: "Anti-entropy exchanges.", default: 0, range: 0..=9 },
     Parameter { name: "crashes", about: "Leaders that crash.", default: 0, range: 0..=9 },
     Parameter { name: "restarts", about: "Leaders that restart.", default: 0, range: 0..=9 },
 ];

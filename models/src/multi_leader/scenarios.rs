@@ -7,15 +7,17 @@ use splitbrain::{ClientId, Faults, Firing, Goal, Invariant, NodeId, Scenario, To
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
 
 /// How many leaders the simulator lets write.
-const STORMY: u64 = 3;
+const SIMULATED_NODES: u64 = 3;
 /// How often a user of the simulator writes: what became of every write is kept.
 const SAVES: u32 = 12;
 
 /// Builds the scenario, with the resolution that its name implies.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
     let storm = ask.scenario.starts_with("storm-");
-    if storm && ask.get("leaders") != STORMY {
-        return Err(format!("storms have {STORMY} leaders: set `leaders` to {STORMY}"));
+    if storm && ask.get("leaders") != SIMULATED_NODES {
+        return Err(format!(
+            "simulations have {SIMULATED_NODES} leaders: set `leaders` to {SIMULATED_NODES}"
+        ));
     }
     let resolution = resolution(ask);
     let bug = ask.bug.and_then(Bug::named);
@@ -37,7 +39,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
                 Storm::default()
                     .lasts(20.s(), 20.s())
                     .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-                    .clients(STORMY as u8, request),
+                    .clients(SIMULATED_NODES as u8, request),
             );
     for lane in lanes(ask) {
         scenario = scenario.client(lane);
@@ -83,7 +85,7 @@ fn request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Inpu
     if save >= SAVES {
         return None;
     }
-    let leader = ((u32::from(client.0) + save / 2) % STORMY as u32) as u8;
+    let leader = ((u32::from(client.0) + save / 2) % SIMULATED_NODES as u32) as u8;
     let (editor, key) = (client.0, (save % u32::from(protocol.keys)) as u8);
     let input = match k % 2 {
         0 => Input::Open { editor, key },

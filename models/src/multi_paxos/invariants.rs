@@ -326,14 +326,18 @@ pub(crate) fn taken_over<S: StateMachine>() -> Goal<MultiPaxos<S>> {
 
 /// A gap is filled.
 pub(crate) fn gap_filled<S: StateMachine>() -> Goal<MultiPaxos<S>> {
-    Goal::seen("gap-filled", "A no-op is executed, and so are the slots after it.", |_, observed| {
-        matches!(
-            observed,
-            Observed::Event { event: Event::Executed { slot, .. }, state, .. }
-                if *slot > Slot(1)
-                    && (1..slot.0).any(|of| state.chosen.get(Slot(of)) == Some(&Value::NoOp))
-        )
-    })
+    Goal::seen(
+        "gap-filled",
+        "A no-op is executed, and so are the slots after it.",
+        |_, observed| {
+            matches!(
+                observed,
+                Observed::Event { event: Event::Executed { slot, .. }, state, .. }
+                    if *slot > Slot(1)
+                        && (1..slot.0).any(|of| state.chosen.get(Slot(of)) == Some(&Value::NoOp))
+            )
+        },
+    )
 }
 
 /// A replica learns what it missed.

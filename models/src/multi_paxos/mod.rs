@@ -76,7 +76,7 @@ const ELECTION_MOST: Span = Span::millis(1_200);
 /// The heartbeat interval, well below the minimum election timeout.
 const HEARTBEAT: Span = Span::millis(150);
 
-/// The protocol of one replica of a state machine.
+/// The Multi-Paxos protocol, replicating the state machine `S`.
 #[data(Saved)]
 pub struct MultiPaxos<S> {
     /// The state machine as every replica starts with it.

@@ -64,12 +64,8 @@ pub(crate) const AT: Parameter = Parameter {
     default: 0,
     range: 0..=999_999_999,
 };
-pub(crate) const RETRIES: Parameter = Parameter {
-    name: "retries",
-    about: "Retries by the first client.",
-    default: 0,
-    range: 0..=5,
-};
+pub(crate) const RETRIES: Parameter =
+    Parameter { name: "retries", about: "Retries by the first client.", default: 0, range: 0..=5 };
 pub(crate) const CRASHES: Parameter = Parameter {
     name: "crashes",
     about: "Crashes, and as many restarts.",

@@ -125,7 +125,7 @@ pub(crate) fn accepts(ballot: Ballot, slot: Slot, by: NodeId, client: u8) -> Ste
     Step::new(by, Act::Deliver { from: ballot.proposer, message })
 }
 
-/// Returns the leader hears that an acceptor has accepted.
+/// Returns the step in which the leader receives an acceptor's acknowledgement.
 pub(crate) fn accepted(ballot: Ballot, slot: Slot, by: NodeId) -> Step<Counter> {
     let message = Message::Accepted { ballot, slot };
     Step::new(ballot.proposer, Act::Deliver { from: by, message })

@@ -56,13 +56,13 @@
 //! # What is promised whatever the history
 //!
 //! - φ is finite, never negative, and never falls while nothing is heard.
-//! - **Completeness, in time**: a silence of [`Settings::detection`] or more is suspected. That
-//!   rests on [`Settings::longest_sample`]: without it one long outage is a sample like any other,
-//!   and after it the next one goes unnoticed for as long. And it rests on
+//! - **Completeness, in time**: a silence of [`Settings::detection`] or more is suspected. This
+//!   depends on [`Settings::longest_sample`]: without it one long outage is a sample like any
+//!   other, and after it the next one goes unnoticed for as long. It also depends on
 //!   [`Settings::first_estimate`]: with no sample at all nothing is suspected.
-//! - **Accuracy, at once**: a silence shorter than [`Settings::grace`] is not. That rests on
-//!   [`Settings::least_deviation`]: of heartbeats that all came after the very same interval the
-//! deviation is 0, and the slightest delay would be infinitely surprising.
+//! - **Accuracy, at once**: a silence shorter than [`Settings::grace`] is not. This depends on
+//!   [`Settings::least_deviation`]: with perfectly regular heartbeats the
+//!   deviation is 0, and the slightest delay would be infinitely surprising.
 //!
 //! Beyond that accuracy is a matter of probability.
 

@@ -23,7 +23,7 @@ pub struct Segments<T> {
     /// The number of leading values of the first segment that are not in this list; less than a
     /// segment.
     skipped: usize,
-    /// What is after them, fewer than a segment.
+    /// The values after the full segments; fewer than a segment.
     open: Vec<T>,
 }
 
@@ -61,7 +61,7 @@ impl<T> Segments<T> {
         self.len() == 0
     }
 
-    /// Returns the value at that place, from 0.
+    /// Returns the value at an index, from 0.
     pub fn get(&self, place: usize) -> Option<&T> {
         let place = place + self.skipped;
         match self.full().get(place / SEGMENT) {
@@ -80,10 +80,10 @@ impl<T> Segments<T> {
         self.range(0, self.len())
     }
 
-    /// The values at the places `from..to`, in order.
+    /// Returns the values at the indexes `from..to`, in order.
     ///
     /// # Panics
-    /// When `from` is beyond `to`, or `to` beyond the end.
+    /// Panics if `from` is greater than `to`, or `to` is greater than the length.
     pub fn range(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = &T> + Clone {
         let (from, to) = (from + self.skipped, to + self.skipped);
         let (first, behind) = (from / SEGMENT, to.div_ceil(SEGMENT).min(self.full().len()));
@@ -116,7 +116,7 @@ impl<T> Segments<T> {
         }
     }
 
-    /// Returns the values from that place on which lie together; none beyond the end.
+    /// Returns the contiguous values from an index on; empty past the end.
     fn piece(&self, place: usize) -> &[T] {
         let place = place + self.skipped;
         match self.full().get(place / SEGMENT) {

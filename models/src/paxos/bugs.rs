@@ -150,8 +150,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::SameBallotAgain.name(),
         about: "A proposer without a quorum retries with the same ballot, and acceptors that \
                 already promised it do not respond again.",
-        source: "Lamport 2001, §2.2, and the notes of MIT 6.824 (2015): each try takes a higher \
-                 number, by omitting it",
+        source: "Lamport 2001, §2.2, and the notes of MIT 6.824 (2015), by omitting the rule that \
+                 each attempt takes a higher number",
         invariant: "learned-in-the-end",
         explored: ("race", &[]),
         simulated: ("storm", &[]),

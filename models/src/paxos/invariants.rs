@@ -194,7 +194,7 @@ pub(super) fn learned() -> Goal<Paxos> {
     })
 }
 
-/// A proposer gives up its own value for one that it was told of.
+/// A proposer adopts a reported value instead of its own.
 pub(super) fn adopted() -> Goal<Paxos> {
     Goal::seen(
         "value-adopted",

@@ -374,10 +374,11 @@ impl Paxos {
                 }
             }
             Phase::Proposing { value, .. } if self.bug == Some(Bug::Rephase2) => {
-                if let Some(Vote { value: anew, .. }) = reported.filter(|vote| vote.value != *value)
+                if let Some(Vote { value: later, .. }) =
+                    reported.filter(|vote| vote.value != *value)
                 {
                     out.mark(Bug::Rephase2.name());
-                    self.propose(proposer, anew, true, out);
+                    self.propose(proposer, later, true, out);
                 }
             }
             // A quorum is enough. Whoever promises beyond it changes nothing.

@@ -1,4 +1,4 @@
-//! The events emitted by proposers and acceptors remember, say to each other and.
+//! The state, messages and events of proposers and acceptors.
 
 use std::fmt;
 

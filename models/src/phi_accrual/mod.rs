@@ -71,7 +71,7 @@ const WATCHER: NodeId = NodeId(0);
 /// How long a tick of the watcher's clock is, for timers.
 const TICK: Span = Span::millis(100);
 
-/// The protocol of one node.
+/// The protocol that each node runs.
 #[data(Saved)]
 pub struct Detection {
     /// What the watcher's detectors are set to, in ticks.

@@ -68,12 +68,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {
 
 const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "nodes, one of which watches", default: 2, range: 2..=9 },
-    Parameter {
-        name: "threshold",
-        about: "the suspicion threshold",
-        default: 1,
-        range: 1..=100,
-    },
+    Parameter { name: "threshold", about: "the suspicion threshold", default: 1, range: 1..=100 },
     Parameter { name: "window", about: "intervals remembered", default: 2, range: 1..=1_000 },
     Parameter {
         name: "estimate",

@@ -134,7 +134,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep",
-        about: "Two backups, two suspicions, and a server that restarts as a backup.",
+        about: "Two backups, two suspicions, and a server that rejoins as a backup.",
         engine: Engine::ExploreDeep,
         settings: &[("backups", 2), ("suspicions", 2), ("repeats", 1)],
     },

@@ -307,9 +307,11 @@ pub(super) fn second_leader<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A follower replaces conflicting entries with its leader's.
 pub(super) fn suffix_replaced<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("suffix-replaced", "Entries that conflict with the leader's are overwritten.", |event| {
-        matches!(event, Event::Truncated { .. })
-    })
+    Goal::event(
+        "suffix-replaced",
+        "Entries that conflict with the leader's are overwritten.",
+        |event| matches!(event, Event::Truncated { .. }),
+    )
 }
 
 /// A command that is in the log twice is answered.

@@ -74,12 +74,8 @@ pub(super) const AT: Parameter = Parameter {
     default: 0,
     range: 0..=999_999_999,
 };
-pub(super) const RETRIES: Parameter = Parameter {
-    name: "retries",
-    about: "Retries by the first client.",
-    default: 0,
-    range: 0..=5,
-};
+pub(super) const RETRIES: Parameter =
+    Parameter { name: "retries", about: "Retries by the first client.", default: 0, range: 0..=5 };
 pub(super) const CRASHES: Parameter = Parameter {
     name: "crashes",
     about: "Crashes, and as many restarts.",

@@ -41,7 +41,7 @@ use crate::raft::{Index, Term};
 pub use bugs::Bug;
 pub use scenarios::RaftTextbookModel;
 
-/// The protocol of one server.
+/// The protocol that each server runs.
 #[data(Saved)]
 pub struct RaftTextbook {
     /// Whether a new leader appends an entry with an empty command (§8).

@@ -1,4 +1,4 @@
-//! The scenarios in which it is checked.
+//! The scenarios for the textbook Raft.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};

@@ -120,8 +120,8 @@ impl ReplicatedLock {
         }
     }
 
-    /// Takes up the lock, unless the grant was in flight for too long: then the lease, or what the
-    /// margin leaves of it, is over, and the client's application asks again.
+    /// Accepts a grant, unless its lease, less the margin, expired in transit. In that case the
+    /// application requests the lock again.
     fn take_up(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
         let mut ends = self.belief_ends(since);
         let now = out.now();

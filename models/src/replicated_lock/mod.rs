@@ -54,7 +54,7 @@
 //! - What `raft` and `lock` leave out.
 //! - A queue of waiting clients: a client that finds the lock held may ask again, as with Chubby's
 //!   `TryAcquire`.
-//! - Servers that tell a client who leads: it finds out by asking one after the other.
+//! - Redirects to the leader: a client finds it by trying each server in turn.
 //!
 //! Sources: C. Gray, D. Cheriton, *Leases*, SOSP 1989. M. Burrows, *The Chubby Lock Service for
 //! Loosely-Coupled Distributed Systems*, OSDI 2006. D. Ongaro, *Consensus: Bridging Theory and

@@ -149,12 +149,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=1,
     },
-    Parameter {
-        name: "retries",
-        about: "client retries",
-        default: 0,
-        range: 0..=10,
-    },
+    Parameter { name: "retries", about: "client retries", default: 0, range: 0..=10 },
     Parameter { name: "crashes", about: "servers that crash", default: 0, range: 0..=5 },
     Parameter { name: "restarts", about: "servers that restart", default: 0, range: 0..=5 },
 ];

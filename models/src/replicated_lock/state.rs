@@ -173,7 +173,7 @@ pub enum Timer {
 /// The events emitted by nodes.
 #[data]
 pub enum Event {
-    /// What Raft tells.
+    /// An event of Raft's.
     Raft(raft::Event<LockMachine>),
     /// A client asks the service for the first time; or a leader proposes the end of a stretch.
     Asks(Request<Command>),

@@ -228,8 +228,8 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
         "all-alive-again",
         "A member has refuted a suspicion or rejoined, and all members consider each other alive.",
         |_, nodes| {
-            let anew = nodes.iter().any(|node| node.state.incarnation > Incarnation(1));
-            anew && members(nodes).count() == nodes.len() && are_true(nodes).is_ok()
+            let refuted = nodes.iter().any(|node| node.state.incarnation > Incarnation(1));
+            refuted && members(nodes).count() == nodes.len() && are_true(nodes).is_ok()
         },
     )
 }

@@ -92,7 +92,7 @@ pub use state::{
 /// must be longer than a round trip usually takes, or else everybody suspects everybody (§3.1).
 const WAIT: Span = Span::millis(400);
 
-/// The protocol of one node.
+/// The protocol that each node runs.
 #[data(Saved)]
 pub struct Swim {
     /// How often a member piggybacks each update (λ log n).

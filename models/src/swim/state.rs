@@ -155,7 +155,7 @@ pub enum Input {
 /// The events emitted by a node.
 #[data(Copy)]
 pub enum Event {
-    /// It has eventually know this of a member, by itself or from others.
+    /// The member learned this about another, directly or by gossip.
     News(NodeId, Record),
     /// It has refuted what was said of it.
     Refutes(Incarnation),

@@ -3,7 +3,7 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A known bug in the token.
+/// A known bug in the token ring.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A node that has timed out makes a new token.

@@ -3,7 +3,7 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A known bug in a participant or of the coordinator.
+/// A known bug in a participant or the coordinator.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A participant in doubt that has timed out aborts.

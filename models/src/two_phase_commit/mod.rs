@@ -168,7 +168,7 @@ impl Protocol for TwoPhaseCommit {
                 process.abort(out);
                 out.send(from, Message::Abort);
             }
-            // Who asks will be told when there is a decision, or asks again.
+            // The sender learns the decision when it is made, or asks again.
             (Phase::Collecting | Phase::InDoubt, Message::Ask) => {}
             // What comes twice or too late says nothing new.
             (_, Message::VoteRequest | Message::Yes | Message::No) => {}

@@ -12,7 +12,7 @@ use splitbrain::{ClientId, Disk, Written, data};
 pub struct Lsn(pub u32);
 
 impl Lsn {
-    /// That of the record after it.
+    /// Returns the next LSN.
     pub fn next(self) -> Lsn {
         Lsn(self.0 + 1)
     }

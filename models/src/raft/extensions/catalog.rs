@@ -59,7 +59,12 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=2,
     },
-    Parameter { name: "lease", about: "The length of a lease, in ticks.", default: 2, range: 1..=100 },
+    Parameter {
+        name: "lease",
+        about: "The length of a lease, in ticks.",
+        default: 2,
+        range: 1..=100,
+    },
     Parameter {
         name: "skew",
         about: "The maximum clock drift during a lease that servers assume, in ticks.",
@@ -72,7 +77,12 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=50,
     },
-    Parameter { name: "ticks", about: "The number of ticks that clocks advance.", default: 0, range: 0..=20 },
+    Parameter {
+        name: "ticks",
+        about: "The number of ticks that clocks advance.",
+        default: 0,
+        range: 0..=20,
+    },
     Parameter {
         name: "noop",
         about: "1: a new leader commits an empty entry.",

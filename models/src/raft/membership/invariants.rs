@@ -185,9 +185,11 @@ pub(super) fn elected_without_a_vote<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A change that was never committed is undone.
 pub(super) fn change_rolled_back<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("change-rolled-back", "A membership change is truncated and rolled back.", |event| {
-        matches!(event, Event::RolledBack)
-    })
+    Goal::event(
+        "change-rolled-back",
+        "A membership change is truncated and rolled back.",
+        |event| matches!(event, Event::RolledBack),
+    )
 }
 
 /// A server that the others have removed does not know it, and stands for election.

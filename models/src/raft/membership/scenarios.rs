@@ -195,7 +195,7 @@ fn of_five(asked: u32) -> Change {
     }
 }
 
-/// Of four servers one leaves and restarts, then the next one.
+/// Removes each of four servers in turn and adds it back.
 fn of_four(asked: u32) -> Change {
     let server = NodeId((3 - asked / 2 % 4) as u8);
     match asked % 2 {
