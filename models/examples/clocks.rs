@@ -120,7 +120,7 @@ fn from_the_future() {
         println!("  Its events at 101, 102 and 103 are stamped {later:?}.");
     }
     println!(
-        "\nThe first has lost physical time for good, and so has everybody who hears of it: they \
+        "\nThe first has lost physical time forever, and so has everybody who hears of it: they \
          are\nin order still, but near to nothing. The second has lost a message."
     );
 }

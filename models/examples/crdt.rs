@@ -32,7 +32,7 @@ Both sides update the same value while they are cut off, and merge when they are
 const SYSTEM: &str = "
 WITH A NETWORK
 
-The same as a system: replicas tell each other what they know when a timer fires, over links that
+The same as a system: replicas send each other their state when a timer fires, over links that
 lose, double and reorder. This is a shortest run to a removal that loses against an addition.
 ";
 

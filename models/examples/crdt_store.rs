@@ -28,14 +28,14 @@ it shows to be missing, and a digest of its own.";
 const GAP: &str = "
 WHAT MAIL LEAVES OUT
 
-Updates are mailed at once, here to the only other replica, and mail is lost. n0 updates a, then b;
+Updates are sent at once, here to the only other replica, and may be lost. n0 updates a, then b;
 only the second arrives.
 ";
 
 const GAP_SEEN: &str = "
 n1 has seen n0.2 and not n0.1. When it asks, its digest says just that, and n0 answers with a. A
 version vector, which knows the last update of each replica and no gaps, would say that n0's first
-two were seen, and nobody would ever send the first again: that is the mistake `version-vector-gap`.";
+two were seen, and nobody would ever send the first again: that is the bug `version-vector-gap`.";
 
 fn main() -> Result<(), String> {
     println!("{COST}");

@@ -36,10 +36,10 @@ n1 stands before the gap, so it is n1 that calls the next election, epoch 2, and
 is lower and passes the name on. It comes home, and `Elected` follows.";
 
 const ALIKE_SEEN: &str = "\
-n0 and n1 draw the same. n1 cannot know whose token it sees, but it has come one hop only, so it is
+n0 and n1 pick one id. n1 cannot know whose token it sees, but it has come one hop only, so it is
 not its own: n1 passes it on as not unique. It comes home after three hops, and n0 knows that it
-must draw again. A node that took every token with its own id for its own would lead now, and so
-would n1: that is the mistake `rand-no-round`.";
+must pick again. A node that took every token with its own id for its own would lead now, and so
+would n1: that is the bug `rand-no-round`.";
 
 fn main() -> Result<(), String> {
     println!("{COST}");

@@ -33,7 +33,7 @@ the view service took n1 for dead, which was only slow to say that it was not.
 const FENCED: &str = "\
 WHAT FENCES AN OLD PRIMARY
 
-A synchronous primary cannot make that mistake with updates: its backup is in a newer view and turns
+A synchronous primary cannot do that with updates: its backup is in a newer view and turns
 it away. With queries it could. This is what happens if it answers them without asking:
 ";
 

@@ -16,7 +16,7 @@ A LOCK THAT OUTLIVES ITS LEADER
 Three servers replicate a lock by Raft. alice gets it from n0, with token 1, and sends a write to
 the store the lock protects. The write dawdles; n0 is lost; n1 leads, and finds in its log that the
 lock is alice's, but not until when: that was known to n0's clock alone. So n1 gives her a whole
-lease anew, three ticks of its own clock. She never learns of that; she stopped counting on the lock
+lease again, three ticks of its own clock. She never learns of that; she stopped counting on the lock
 long before, by hers. When bob asks and the three ticks are over, n1 proposes that the stretch has
 ended, n2 agrees, and bob gets token 2. Then alice's write arrives.
 ";
@@ -40,7 +40,7 @@ fn main() -> Result<(), String> {
         println!("{:>3}  {node}: {}", step.number, shortened(&step.label));
         // Raft's own events are of no interest here.
         for told in step.events.iter().filter(|told| !told.starts_with("Raft")) {
-            println!("       {node} tells {told}");
+            println!("       {node} emits {told}");
         }
     }
     println!("\n{}\n{AFTER}", story.to_text());

@@ -13,7 +13,7 @@ use splitbrain_models::swim::{Swim, SwimModel};
 const SUSPICION: &str = "\
 A SUSPICION, AND HOW IT IS REFUTED
 
-n0's ping is lost, and so is its request to n2 to ping n1 for it. It suspects n1, and tells n2 along
+n0's ping is lost, and so is its request to n2 to ping n1 for it. It suspects n1, and informs n2 along
 with its next ping. When it is n1's turn again, n1 hears what it is suspected of.
 ";
 
@@ -35,7 +35,7 @@ What to look at:
 
 - Each side comes to the same view, though only one of its members may have asked: a suspicion
   travels along with pings and acks, and so does a death.
-- No side is right. SWIM tells who can be reached, not who is up; whoever needs one side only to go
+- No side is right. SWIM shows who can be reached, not who is up; whoever needs one side only to go
   on must ask for a majority.
 - After the partition a member that was thought dead is pinged in its turn, hears so in that very
   ping, and refutes it. One ping across is enough for that pair; gossip does the rest.

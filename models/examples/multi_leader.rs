@@ -29,7 +29,7 @@ What to look at:
   says. The words of berlin's own are gone, by the hand of somebody who was shown them.
 - Merged, nothing is ever replaced: the last write has all the words of the earlier ones.
 - Where the last writer wins both have time 2, and berlin is after paris. n0.2 is lost, and whoever
-  notices tells so: it is the last that anybody hears of it.
+  notices reports it: it is the last that anybody hears of it.
 - rome compares vectors, and is sent berlin's versions: one message for five writes. It never asks
   what became of the other four: its vector says that it has seen them.
 
@@ -45,7 +45,7 @@ fn main() -> Result<(), String> {
             let told = step.events.iter().filter(|told| {
                 told.starts_with("Loses") || (told.starts_with("Opens") && told.contains(".2"))
             });
-            told.for_each(|told| println!("  {} tells {told}", story.nodes[step.node]));
+            told.for_each(|told| println!("  {} emits {told}", story.nodes[step.node]));
         }
         for (leader, name) in nodes.iter().zip(&story.nodes) {
             println!("  {name:6} has {} at {}", words(&leader.state), leader.state.seen);

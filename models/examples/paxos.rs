@@ -39,7 +39,7 @@ fn main() -> Result<(), String> {
     println!(
         "knows of p1's ballot is one vote, and there are acceptors that it has not asked. p1,"
     );
-    println!("who was refused, could have given up: its value was on its way without it.");
+    println!("who was refused, could have given up: its value was in flight without it.");
     println!();
 
     println!("AND IF P2 KEPT TO ITS OWN VALUE?");

@@ -28,7 +28,7 @@ What to look at:
 - After that the first is less punctual in its detector's eyes. An interval of two seconds is among
   the 20 now, and in the outage its level is below 8 at 29 s still.
 - The outage leaves no such trace. It was longer than 3 s, and is no sample. Were it one, the crash
-  would be noticed so much later: that is the mistake `outage-in-window`.
+  would be noticed so much later: that is the bug `outage-in-window`.
 - The level rises for as long as nothing is heard. Computed in floating point as the definition is
   written, it would be infinite from 16 on: 1 − F is 0 there.
 ";

@@ -9,14 +9,14 @@ use splitbrain_models::token_ring::TokenRingModel;
 const NONE: &str = "\
 NO TOKEN
 
-With the mistake `dies-with-holder` a node crashes while it has the token, comes back, and waits for
+With the bug `dies-with-holder` a node crashes while it has the token, restarts, and waits for
 it like all others:
 ";
 
 const TWO: &str = "\
 TWO TOKENS
 
-With the mistake `makes-new-token` a node that has waited for long makes one. But the token was not
+With the bug `makes-new-token` a node that has timed out makes one. But the token was not
 lost, only slow:
 ";
 

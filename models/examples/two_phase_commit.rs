@@ -23,8 +23,8 @@ Then it finds its decision in its log, or none and aborts; and whoever asks is t
 const ALONE: &str = "\
 WHO DOES NOT WAIT
 
-With the mistake `aborts-in-doubt` n1 votes yes, hears nothing for long, and aborts. But its vote is
-on its way, and counts:
+With the bug `aborts-in-doubt` n1 votes yes, times out, and aborts. But its vote is
+in flight, and counts:
 ";
 
 fn main() -> Result<(), String> {

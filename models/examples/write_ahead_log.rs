@@ -42,7 +42,7 @@ for more than two, the one that is under way and its own.
 const TORN: &str = "\
 A TORN RECORD THAT IS LEFT WHERE IT IS
 
-The mistake `torn-tail-kept`: a recovery reads up to the torn record, and writes behind it.
+The bug `torn-tail-kept`: a recovery reads up to the torn record, and writes after it.
 ";
 
 const TORN_SEEN: &str = "

@@ -17,7 +17,7 @@ const NAMES: [&str; 12] =
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Chain>, String> {
     let (members, spares) = (ask.get("members") as u8, ask.get("spares") as u8);
     if ask.get("restarts") > ask.get("crashes") {
-        return Err("only who crashed can come back: set `crashes` to `restarts` at least".into());
+        return Err("only a crashed node can restart: set `crashes` to `restarts` at least".into());
     }
     let bug = ask.bug.and_then(Bug::named);
     let protocol = Chain { members, apportioned: ask.get("apportioned") == 1, bug };

@@ -110,7 +110,8 @@ impl UsesStore for Lock {
 
 /// A client acquires the lock.
 pub(super) fn acquired() -> Goal<Lock> {
-    Goal::event("acquired", "A client acquires the lock.", |event| {
+    // The description is part of saved violation reasons, so it must not change.
+    Goal::event("acquired", "A client takes up the lock.", |event| {
         matches!(event, Event::Acquired(_))
     })
 }

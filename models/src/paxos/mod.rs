@@ -374,11 +374,11 @@ impl Paxos {
                 }
             }
             Phase::Proposing { value, .. } if self.bug == Some(Bug::Rephase2) => {
-                if let Some(Vote { value: later, .. }) =
+                if let Some(Vote { value: newer, .. }) =
                     reported.filter(|vote| vote.value != *value)
                 {
                     out.mark(Bug::Rephase2.name());
-                    self.propose(proposer, later, true, out);
+                    self.propose(proposer, newer, true, out);
                 }
             }
             // A quorum is enough. Whoever promises beyond it changes nothing.

@@ -14,7 +14,7 @@ const NAMES: [&str; 10] = ["views", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n
 /// Builds a scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<PrimaryBackup>, String> {
     if ask.get("restarts") > ask.get("crashes") {
-        return Err("only who crashed can come back: set `crashes` to `restarts` at least".into());
+        return Err("only a crashed node can restart: set `crashes` to `restarts` at least".into());
     }
     let bug = ask.bug.and_then(Bug::named);
     let protocol = PrimaryBackup { mode: mode(ask), backups: ask.get("backups") as u8, bug };

@@ -16,11 +16,9 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Swim>, String> {
     }
     let patient = ask.get("patience") > 0;
     if patient && ask.get("crashes") > 0 {
-        return Err(
-            "mail to a node that is down keeps the patient waiting for ever: set `crashes` \
+        return Err("with `patience`, a probe of a crashed node never times out: set `crashes` \
                     or `patience` to 0"
-                .to_string(),
-        );
+            .to_string());
     }
     let more = "set `nodes` higher";
     let turns = nodes_named(ask, "turns", 0..nodes as u8, more)?;

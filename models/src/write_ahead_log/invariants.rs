@@ -156,7 +156,8 @@ pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
 
 /// A write is answered.
 pub(super) fn answered() -> Goal<WriteAheadLog> {
-    Goal::event("answered", "A write is durable and acknowledged.", |event| {
+    // The description is part of saved violation reasons, so it must not change.
+    Goal::event("answered", "A write is durable, and its client is told so.", |event| {
         matches!(event, Event::Answered { answer: Answer::Written(_), .. })
     })
 }
