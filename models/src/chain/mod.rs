@@ -40,8 +40,8 @@
 //!
 //! Not modelled:
 //! - More than one object: a chain orders each object's updates independently.
-//! - What updates do: each adds one and is answered with the total, so that one which is lost,
-//!   taken twice or moved shows in the answers.
+//! - The content of updates: each adds one and returns the total, so a lost, duplicated or
+//!   reordered update shows in the responses.
 //! - A master that fails: the paper has it replicated by consensus.
 //! - Mistaken suspicion: servers are fail-stop (§3), so the master's detector is perfect. It
 //!   reports a server only while that is down.

@@ -7,7 +7,7 @@ use crate::parts::detector::Suspect;
 use crate::parts::in_order::{InOrder, Sequence};
 use crate::parts::layout::{Epoch, Layout, Life};
 
-/// What one node remembers; its role decides.
+/// The state of one node, by role.
 #[data]
 pub enum State {
     /// n0, which says who is in the chain.

@@ -6,9 +6,9 @@
 //! it once it is its sender's next broadcast and everything else that the sender had delivered has
 //! been delivered locally, and buffers it until then. Messages may be reordered and duplicated.
 //!
-//! Not modelled: members that fail and the changes of the group that follow,
-//! because who is left must then agree on what to deliver; lost messages, because links are
-//! reliable in the paper: where one is missing, all that depends on it waits.
+//! Not modelled: member failures and the resulting view changes, because the survivors must then
+//! agree on what to deliver; and message loss, because the paper assumes reliable links. A missing
+//! message blocks everything that depends on it.
 
 use splitbrain::{NodeId, Outbox, data};
 

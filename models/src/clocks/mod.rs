@@ -37,10 +37,10 @@
 //! - Processes that join and leave, whose entries would have to come and go.
 //! - Truncated vectors, and matrix clocks, which track what others know.
 //! - Physical clocks that are set back: a process reads the largest time that its own has shown.
-//! - The number that bounds a hybrid clock's counter, N·(ε + 1) for N processes: it rests on
-//!   physical clocks that go on between any two events of a process, and here they may stand still.
+//! - The bound N·(ε + 1) on a hybrid clock's counter for N processes: it assumes that physical
+//!   clocks advance between any two events of a process, and here they may not.
 //! - Lost stamps: a message that is lost is no event.
-//! - Members of a broadcast that fail, because who is left must agree on what to deliver.
+//! - Failures of broadcast members, because the survivors must agree on what to deliver.
 //! - Broadcasts that are lost, because links are reliable in the paper.
 //!
 //! Sources: L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, CACM

@@ -2,12 +2,12 @@
 //!
 //! It refers only to what is shown and which updates were seen, not to stamps or merging:
 //!
-//! 1. A replica shows the letters of which it has seen the insertion and no erasure.
+//! 1. A replica shows the characters that it has seen inserted and not erased.
 //! 2. A character appears at the position where it was inserted, at the time of insertion.
-//! 3. All that is ever shown anywhere agrees with one order of all letters.
+//! 3. Everything that any replica ever shows is consistent with one total order of characters.
 //!
-//! It does not say *which* order: of two letters that are inserted at one place at the same time
-//! either may be first. So it allows two words that are written there at once to be mixed.
+//! It does not prescribe *which* order: two characters inserted concurrently at one position may
+//! appear in either. So two words written there concurrently may interleave.
 //!
 //! Source: H. Attiya, S. Burckhardt, A. Gotsman, A. Morrison, H. Yang, M. Zawirski, *Specification
 //! and Complexity of Collaborative Text Editing* (PODC 2016), as quoted by M. Kleppmann, V. Gomes,

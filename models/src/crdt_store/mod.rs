@@ -13,10 +13,10 @@
 //!   *push-pull* the answer carries the peer's digest too, and the first sends back what is missing
 //!   there.
 //!
-//! A digest says which updates a store has seen, as dots: the k-th update of a replica, whatever
-//! its key. Since messages can be lost, a replica may have the third update of another without its
-//! second, and its digest must say so: a [`DotContext`] has gaps, where a version vector would have
-//! none.
+//! A digest lists the updates that a store has seen, as dots: the k-th update of a replica,
+//! whatever its key. Since messages can be lost, a replica may have another's third update but not
+//! its second. The digest must record that, so it is a [`DotContext`], which unlike a version
+//! vector can have gaps.
 //!
 //! # What is claimed
 //!
@@ -38,8 +38,8 @@
 //! so a single run of at most ten virtual seconds is checked. Simulations check it after faults
 //! stop.
 //!
-//! An update at a replica that forgets all in a crash may be lost, if nobody has heard of it: it
-//! is gone from every past. Such a replica goes on under a new id.
+//! An update at a replica without a disk is lost in a crash if no other replica has seen it, and
+//! then disappears from every past. Such a replica continues under a new id.
 //!
 //! Not modelled:
 //! - Partial replication and membership: it is about convergence.
@@ -96,7 +96,8 @@ pub enum Gossip {
     Push,
     /// One asks, the other answers with what is missing.
     Pull,
-    /// One asks, the other answers, and is sent what is missing there.
+    /// One sends a digest; the other answers with what is missing and its own digest, and is sent
+    /// what it lacks.
     PushPull,
 }
 
@@ -104,9 +105,9 @@ pub enum Gossip {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// This is what I have seen: send me what I have not.
+    /// The sender's digest, requesting the updates that it lacks.
     Digest(DotContext),
-    /// Take these in; and if I say what I have seen, send me what I have not.
+    /// Entries to merge, and optionally the sender's digest, requesting the updates that it lacks.
     Entries(Entries, Option<DotContext>),
 }
 

@@ -20,7 +20,7 @@ impl fmt::Debug for Key {
     }
 }
 
-/// Keys with what is under them; messages share it with the stores they come from.
+/// Keys with their entries, which messages share with the stores that send them.
 pub type Entries = Table<Key, Arc<Entry>>;
 
 /// What one replica stores.
@@ -34,12 +34,12 @@ pub struct Store {
     pub seen: DotContext,
 }
 
-/// Returns the value of `key`.
+/// A key's value and metadata.
 #[data(Saved)]
 pub struct Entry {
     /// The value.
     pub value: AnyCrdt,
-    /// The updates that went into it.
+    /// The updates that the value reflects.
     pub version: Arc<DotContext>,
     /// The same updates with their effects, for the invariants. Handlers only ask whether there is
     /// anything to add.

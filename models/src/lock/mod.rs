@@ -16,10 +16,10 @@
 //! store rejects tokens older than the newest that it has seen. Chubby's sequencers are such tokens
 //! (Burrows 2006, §2.4). Fencing needs no clocks.
 //!
-//! Why reads, too? If only writes carried the token, the store would learn of a new holder only
-//! when that one writes. A late write of the holder before could come in after the new holder has
-//! read, and the new holder's own write would undo it. Here each client adds 1 to what it has read,
-//! and alice's lease ends while her write is in flight:
+//! Why fence reads too? If only writes carried the token, the store would learn of a new holder
+//! only at its first write. A delayed write from the previous holder could arrive after the new
+//! holder's read, and then be overwritten. Here each client adds 1 to what it has read, and alice's
+//! lease expires while her write is in flight:
 //!
 //! ```text
 //! alice, token 1    reads 0    writes 1 ─────────────┐
@@ -70,7 +70,7 @@ pub struct Lock {
     pub bug: Option<Bug>,
 }
 
-/// The node that is the lock service.
+/// The lock service's node.
 pub const SERVICE: NodeId = NodeId(0);
 
 impl Protocol for Lock {
@@ -205,9 +205,9 @@ impl Protocol for Lock {
         }
     }
 
-    /// The service keeps the last token and the lease, one record that it writes before it grants
-    /// or renews. Its queue is gone; clients that still wait ask again. (With the token alone it
-    /// would have to grant nothing for a whole lease after a restart: Gray & Cheriton 1989.)
+    /// The service keeps the last token and the lease in one record, which it writes before it
+    /// grants or renews. Its queue is lost, so waiting clients retry. (With only the token, it
+    /// would have to grant nothing for a full lease after a restart: Gray & Cheriton 1989.)
     ///
     /// A client keeps its highest token, or a delayed duplicate grant would revive a released
     /// lease. It forgets that it held the lock, because new requests under that token would look

@@ -40,7 +40,7 @@ impl fmt::Display for Fence {
     }
 }
 
-/// What one node remembers; its role decides.
+/// The state of one node, by role.
 #[data]
 pub enum State {
     /// n0.
@@ -58,7 +58,7 @@ pub struct Service {
     pub issued: Token,
     /// Who has the lock. A lease that expired stays here until the lock is passed on.
     pub lease: Option<Lease>,
-    /// Who asked and waits, first come first.
+    /// The waiting clients, in order of arrival.
     pub waiting: Vec<NodeId>,
 }
 
@@ -105,8 +105,8 @@ pub enum Stance {
         asked: u8,
         /// The last of them, while it is not answered.
         open: Option<Request>,
-        /// The write that made the value it works on: the one it read last, or its own since.
-        /// `None`: it knows of no value yet.
+        /// The write that produced the value that the client builds on: the one it last read, or
+        /// its own later one. `None` if it knows no value yet.
         value: Option<Fence>,
     },
 }
@@ -126,7 +126,7 @@ pub enum Request {
 pub struct Store {
     /// The write it took last.
     pub newest: Fence,
-    /// The highest token that it was ever shown, by a write or by a read.
+    /// The highest token seen in any write or read.
     pub heard: Token,
 }
 
@@ -167,7 +167,7 @@ pub enum Message {
     Read(Fence),
     /// Store to client: that write is taken.
     Written(Fence),
-    /// Store to client: that request is too old.
+    /// Store to client: the request was rejected as stale.
     Refused(Fence),
     /// Store to client: the answer to a read.
     Value {

@@ -115,10 +115,10 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
 
 /// What the lock is for: a value that clients read, change and write back without losing a change.
 ///
-/// So a write takes effect only where the value still is the one that its client changed: it is a
-/// compare-and-swap. Tokens and leases have no part in this meaning. Where clients count, and write
-/// what they have read plus one, the value is the number of writes that were taken: of all that
-/// were confirmed, and of some whose answer is still open.
+/// A write takes effect only if the value is still the one that its client read: it is a
+/// compare-and-swap. This specification does not mention tokens or leases. If clients write what
+/// they read plus one, the value is the number of accepted writes: all confirmed ones, and some
+/// with an unknown outcome.
 #[data(Copy, Default)]
 struct SharedValue {
     /// The write that made it.

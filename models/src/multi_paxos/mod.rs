@@ -11,10 +11,10 @@
 //! ballot, and what a quorum of acceptors accepts in one ballot is chosen. Slots are chosen
 //! independently, so 2 may be before 1; they are *executed* in order and without gaps.
 //!
-//! **A stable leader (PMS §3).** Phase 1 does not mention values, so it is done for all slots at
-//! once: a candidate asks every acceptor to *promise* to take part in no lower ballot, and to say
-//! what it has accepted. With a quorum of promises it leads, and needs phase 2 alone for each
-//! command, until somebody with a higher ballot preempts it.
+//! **A stable leader (PMS §3).** Phase 1 does not mention values, so it runs for all slots at once:
+//! a candidate asks every acceptor to *promise* to reject lower ballots and to report what it has
+//! accepted. With a quorum of promises it becomes leader, and needs only phase 2 for each command
+//! until a higher ballot preempts it.
 //!
 //! **Taking over.** A new leader does not know what was chosen. But every chosen value was accepted
 //! by a quorum, so some promise reports it. For each slot, the leader proposes the value with the

@@ -320,7 +320,8 @@ impl DotContext {
         self.close_gaps();
     }
 
-    /// All dots, those without a gap first, each in order of replica and number.
+    /// Returns all dots: the contiguous ones first, then the rest, each sorted by replica and
+    /// number.
     pub fn dots(&self) -> impl Iterator<Item = Dot> {
         let all = self
             .upto

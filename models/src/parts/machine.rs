@@ -24,7 +24,7 @@ impl<S> StateMachine for S where
 {
 }
 
-/// The number a client gives a command, from 0. A retry carries the number of the first try.
+/// The serial number of a client's command, from 0. A retry reuses the original number.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Serial(pub u32);
@@ -67,7 +67,7 @@ pub enum Seen<O> {
     New,
     /// A retry of the client's last command, with the original response.
     Again(O),
-    /// The client has since asked for something later, so it waits for no answer.
+    /// The client has sent a later command, so it no longer waits for this one.
     Old,
 }
 
@@ -142,8 +142,8 @@ impl<S: StateMachine> Replies<S> {
     }
 }
 
-/// A counter that answers each addition with the new total: a command that is lost, applied twice
-/// or moved to another place shows in the answers.
+/// A counter that returns the new total for each addition, so a lost, duplicated or reordered
+/// command shows in the responses.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Total(pub u32);

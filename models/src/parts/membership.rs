@@ -73,12 +73,12 @@ pub struct Record {
 }
 
 impl Record {
-    /// A member that is well, in that incarnation.
+    /// Creates the record of a live member in `incarnation`.
     pub fn alive(incarnation: Incarnation) -> Record {
         Record { status: Status::Alive, incarnation }
     }
 
-    /// The same incarnation with another status.
+    /// Returns a record of the same incarnation with another status.
     pub fn but(self, status: Status) -> Record {
         Record { status, ..self }
     }

@@ -69,7 +69,7 @@ impl<K: Ord, V> Table<K, V> {
         }
     }
 
-    /// Returns the value of `key`.
+    /// A key's value and metadata.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.place(key).ok().map(|at| &self.0[at].1)
     }

@@ -5,8 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, data};
 
-/// How many events, updates or writes of each node have been seen; of a node without an entry, none
-/// (Parker et al., *Detection of Mutual Inconsistency in Distributed Systems*, 1983).
+/// The number of events, updates or writes seen from each node; a missing entry means none (Parker
+/// et al., *Detection of Mutual Inconsistency in Distributed Systems*, 1983).
 ///
 /// Vectors are partially ordered: one is [before](Causality::Before) another if no entry of it is
 /// larger and some entry is smaller. Two distinct vectors are concurrent if neither is before the
@@ -33,8 +33,8 @@ use splitbrain::{NodeId, data};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct VersionVector {
-    /// By node, each once, and never 0: equal vectors are equal values, and there is one way to
-    /// write "none". The derived order is that of the text, and says nothing of causality.
+    /// One nonzero entry per node, sorted, so that equal vectors are equal values. The derived
+    /// order is lexicographic and unrelated to causality.
     seen: Vec<(NodeId, u32)>,
 }
 

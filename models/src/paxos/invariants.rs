@@ -19,9 +19,9 @@ pub(super) fn all(phases: &Phases) -> Vec<Invariant<Paxos>> {
     ]
 }
 
-/// Who has voted for what, and what was chosen by it. Nobody in the system knows that.
+/// The monitor's record of votes and of what they have chosen, which no single node knows.
 ///
-/// It keeps what can still make a difference: votes for a value that is chosen already cannot.
+/// Votes for an already chosen value are not kept, because they cannot change anything.
 #[data]
 pub struct Votes {
     quorums: QuorumSystem,
@@ -60,14 +60,15 @@ impl Votes {
         }
     }
 
-    /// Returns the values chosen so far. Anything but none or one is an error, but not here.
+    /// Returns the values chosen so far. More than one violates agreement, which is checked
+    /// elsewhere.
     pub fn chosen(&self) -> &[Value] {
         &self.chosen
     }
 }
 
-/// "Only a value that has been proposed may be chosen" (§2.1). It is looked at where an acceptor
-/// accepts it, since nothing keeps it from being chosen then.
+/// "Only a value that has been proposed may be chosen" (§2.1). It is checked on acceptance, because
+/// nothing prevents an accepted value from being chosen.
 fn validity() -> Invariant<Paxos> {
     Invariant::history(
         "validity",

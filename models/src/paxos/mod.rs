@@ -11,16 +11,16 @@
 //! numbered, by **ballots** that no two proposers share, and the rest of the protocol ensures that
 //! all proposals above one that was chosen have its value.
 //!
-//! **Phase 1.** A proposer takes a ballot above all it has used, and asks the acceptors to
-//! *prepare*. An acceptor that has seen no higher one *promises*: it will take part in no ballot
-//! below, and it says which proposal is the highest that it has accepted, if any.
+//! **Phase 1.** A proposer picks a ballot above all that it has used, and sends the acceptors a
+//! *prepare* request. An acceptor that has seen no higher ballot *promises* to reject all lower
+//! ones, and reports the highest proposal that it has accepted, if any.
 //!
-//! **Phase 2.** With the promises of a quorum the proposer issues a proposal. If any of them
-//! reported an accepted one, it must *adopt* the value of the highest; else it is free to propose
-//! its own. An acceptor *accepts* it unless it has promised a higher ballot since. To accept is to
-//! promise, too, so that what it accepts last is the highest. The paper does not ask for that:
-//! there an acceptor may accept a lower proposal later, and remembers the highest nevertheless
-//! (§2.2). Either will do. An acceptor that does neither forgets what may have been chosen.
+//! **Phase 2.** With promises from a quorum, the proposer issues a proposal. If any promise
+//! reported an accepted proposal, it must *adopt* the value of the highest; otherwise it may
+//! propose its own. An acceptor *accepts* the proposal unless it has since promised a higher
+//! ballot. Here accepting also counts as promising, so the last accepted proposal is the highest.
+//! In the paper an acceptor may accept a lower proposal later, but remembers the highest (§2.2).
+//! Either rule is enough. An acceptor with neither forgets a value that may have been chosen.
 //!
 //! Why this is safe: if v was chosen in ballot b, and a proposer completes phase 1 of a later one,
 //! then some acceptor belongs to both quorums. It accepted v in b before it promised, because
@@ -236,7 +236,7 @@ impl Protocol for Paxos {
 
 /// What an acceptor does.
 impl Paxos {
-    /// Phase 1b: promises to take part in no lower ballot, if it has not promised a higher one.
+    /// Phase 1b: promises to reject lower ballots, unless a higher one was promised.
     fn promise(
         &self,
         acceptor: &mut Acceptor,
@@ -263,9 +263,8 @@ impl Paxos {
         out.send(proposer, Message::Promise { ballot, accepted });
     }
 
-    /// Phase 2b: accepts the proposal, unless it has promised a higher ballot. To accept is to take
-    /// part in this ballot, and so to take part in none below it any more. Without that it would
-    /// have to compare, and keep the higher of two proposals.
+    /// Phase 2b: accepts the proposal unless a higher ballot was promised. Accepting also promises
+    /// this ballot; otherwise the acceptor would have to compare proposals and keep the higher.
     fn accept(
         &self,
         acceptor: &mut Acceptor,
@@ -293,7 +292,7 @@ impl Paxos {
         out.send(proposer, Message::Accepted { ballot });
     }
 
-    /// Says that a higher ballot was promised, for the proposer's sake alone (§2.2).
+    /// Sends a nack, which only helps the proposer's progress (§2.2).
     fn refuse(
         &self,
         acceptor: &Acceptor,

@@ -57,7 +57,7 @@ pub enum State {
 /// What an acceptor remembers, in stable storage (§2.5).
 #[data(Copy, Default)]
 pub struct Acceptor {
-    /// The highest ballot it was asked about: it takes part in none below.
+    /// The highest ballot seen. The acceptor rejects lower ones.
     pub promised: Ballot,
     /// The highest proposal that it has accepted: the last one, for it accepts none below its
     /// promise.
@@ -149,7 +149,7 @@ pub enum Timer {
     Retry,
 }
 
-/// A client asks for this value to be chosen, and will take whichever is.
+/// A client's request to propose this value. The client accepts whichever value is chosen.
 #[data(Copy, Saved)]
 #[serde(transparent)]
 pub struct Propose(pub Value);

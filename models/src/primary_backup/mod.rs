@@ -28,11 +28,11 @@
 //!
 //! Not modelled:
 //! - A view service that fails: in the lab it never does, elsewhere it is replicated by consensus.
-//! - One primary at any moment, as Budhiraja et al. define it: a server that was replaced takes
-//!   itself for the primary until it hears of the new view. If it waits for no backup, it even
-//!   answers updates, which are lost.
-//! - What updates do: each adds one and is answered with the total, so that one which is lost,
-//!   taken twice or moved shows in the answers.
+//! - At most one primary at any moment, as Budhiraja et al. define it: a replaced server believes
+//!   that it is the primary until it learns of the new view. In asynchronous mode it even
+//!   acknowledges updates, which are lost.
+//! - The content of updates: each adds one and returns the total, so a lost, duplicated or
+//!   reordered update shows in the responses.
 //! - Lost disks: a server without its history is a new one under another name.
 //! - Semi-synchronous replication that waits for any one backup, and for none after a timeout: the
 //!   successor would have to be chosen by its data.

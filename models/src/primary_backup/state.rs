@@ -6,7 +6,7 @@ use crate::parts::counted::Request;
 use crate::parts::in_order::{InOrder, Sequence};
 use crate::parts::view::View;
 
-/// What one node remembers; its role decides.
+/// The state of one node, by role.
 #[data]
 pub enum State {
     /// n0.

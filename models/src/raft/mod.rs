@@ -40,8 +40,8 @@
 //! - Leaders that step down because no majority answers them (dissertation §6.2), unless
 //!   `check-quorum` is 1: `raft_extensions` shows them. Otherwise a leader that can send but not
 //!   receive stays leader and commits nothing.
-//! - Connections: whichever leader applies a command answers its client. It is the answer that the
-//!   client would get from that leader if it asked again.
+//! - Connections: whichever leader applies a command answers its client, with the response that a
+//!   retry at that leader would get.
 //! - Vote rejections within a term: a server that denies a candidate of its own term sends nothing,
 //!   as if the response were lost.
 //! - Session expiry (dissertation §6.3): there are few clients, and they are never forgotten.

@@ -141,7 +141,7 @@ pub enum Message {
     },
 }
 
-/// What only a leader takes.
+/// Inputs that only a leader accepts.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Input {
@@ -151,7 +151,7 @@ pub enum Input {
     Replicate(Part),
 }
 
-/// What an append is to have. The leader chooses what is not said.
+/// The contents of an AppendEntries. The leader chooses whatever is unspecified.
 ///
 /// The handler panics if this exceeds what the leader has, so that such a log does not conform.
 #[data(Copy, Default, Saved)]

@@ -5,8 +5,8 @@ use splitbrain::{ClientId, data};
 
 use crate::lock::Token;
 
-/// The lock. It knows no time: a clock read while a command is applied would read something else
-/// at every replica. Time comes in as a command, [`Command::Expire`], that the leader proposes.
+/// The lock's state machine. It reads no clock, because each replica would read a different time.
+/// Time enters as a command, [`Command::Expire`], which the leader proposes.
 #[data(Copy, Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct LockMachine {
@@ -18,7 +18,7 @@ pub struct LockMachine {
     pub lease: Option<Lease>,
 }
 
-/// A lease, as all replicas agree on it: for whom, and how often renewed, but not until when.
+/// The replicated part of a lease: its holder and renewals, but not its expiry time.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Lease {
@@ -36,7 +36,7 @@ pub struct Lease {
 #[serde(transparent)]
 pub struct Stretch(pub u32);
 
-/// What the lock is asked.
+/// A command to the lock.
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {

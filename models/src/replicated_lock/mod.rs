@@ -35,10 +35,10 @@
 //! tokens do, as in [`lock`](crate::lock), and the tokens rise over fail-overs, for they are
 //! counted in the log.
 //!
-//! Reads carry tokens as writes do. If they did not, the store would learn of a new holder only
-//! when that one writes, and take a late write after the new holder has read. The new holder's own
-//! write would then undo it. Here each client adds 1 to what it has read, and alice's lease ends
-//! while her write is in flight:
+//! Reads carry tokens too. Otherwise the store would learn of a new holder only at its first write,
+//! and could accept a delayed write after the new holder's read, which would then be overwritten.
+//! Here each client adds 1 to what it has read, and alice's lease expires while her write is in
+//! flight:
 //!
 //! ```text
 //! alice, token 1    reads 0    writes 1 ─────────────┐

@@ -8,7 +8,7 @@ use crate::lock::{self, Fence, Store, Token};
 use crate::parts::machine::{Request, Serial};
 use crate::raft;
 
-/// What one node remembers; its role decides.
+/// The state of one node, by role.
 #[data]
 pub enum State {
     /// n0, n1, and so on.
@@ -98,7 +98,7 @@ pub struct Asked {
     pub since: u64,
 }
 
-/// The lock in a client's hands.
+/// A client's state while it holds the lock.
 #[data(Copy)]
 pub struct Holding {
     /// The first tick of its own clock at which it no longer believes that it holds the lock.
@@ -107,8 +107,8 @@ pub struct Holding {
     pub requests: u8,
     /// The last of them, while it is not answered.
     pub open: Option<lock::Request>,
-    /// The write that made the value it works on: the one it read last, or its own since. `None`:
-    /// it knows of no value yet.
+    /// The write that produced the value that the client builds on: the one it last read, or its
+    /// own later one. `None` if it knows no value yet.
     pub value: Option<Fence>,
 }
 
@@ -149,7 +149,7 @@ pub enum Message {
     Read(Fence),
     /// Store to client: that write is taken.
     Written(Fence),
-    /// Store to client: that request is too old.
+    /// Store to client: the request was rejected as stale.
     Refused(Fence),
     /// Store to client: the answer to a read.
     Value {

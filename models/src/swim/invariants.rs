@@ -47,7 +47,7 @@ pub(super) fn death_undone_by_next() -> Invariant<Swim> {
     )
 }
 
-/// Checks whether what is known of a member undoes a death that was heard of, and may.
+/// Checks that a record overrides a known death only with a higher incarnation.
 fn undone(deaths: &mut Monotonic<View, Incarnation>, view: View, known: Option<Record>) -> Held {
     let (Some(&death), Some(known)) = (deaths.last(&view), known) else { return Ok(()) };
     if known.incarnation > death {

@@ -5,10 +5,10 @@
 //! member asks one other in each of its *protocol periods*, whatever the size of the group, and
 //! what it learns travels along with those messages.
 //!
-//! **Detecting failures** (§3.1). A member pings another. If no ack comes in time, it asks others
-//! to ping that one for it: a *ping-req*, and they pass the ack on. So it takes more than one bad
-//! link or lost message to be thought of as failed. Targets are taken in turn (§4.3, *round-robin
-//! probe target selection*), so that nobody is left out for long.
+//! **Failure detection** (§3.1). A member pings another. If no ack arrives in time, it sends a
+//! *ping-req* that asks others to ping the target and relay the ack. So one bad link or lost
+//! message is not enough to cause suspicion. Targets are probed in round-robin order (§4.3), so
+//! that none is skipped for long.
 //!
 //! **Suspicion** (§4.2). A target that answers neither directly nor indirectly is first
 //! *suspected*, for a fixed number of the suspecting member's periods. When it learns of this, it
@@ -38,9 +38,8 @@
 //!
 //! # What is claimed
 //!
-//! **Safety, in every order of events.** A death once heard of is undone only by a higher
-//! incarnation; what a node knows of a member is never replaced by something older; nobody but the
-//! member itself raises its incarnation.
+//! **Safety, on every schedule.** A known death is overridden only by a higher incarnation, a
+//! record is never replaced by an older one, and only a member itself increments its incarnation.
 //!
 //! **Accuracy** is not a safety property: if timers may fire at any time, a slow ack looks like a
 //! missing one, and a live member is soon declared dead. It needs a timing assumption, which every
@@ -66,8 +65,8 @@
 //! - A limit on piggybacked updates per message, which small groups do not reach.
 //! - Discovery: the addresses of all who may ever join are known.
 //! - A crash of all members at once, after which nobody could welcome anybody.
-//! - Exchange of whole lists now and then (memberlist's push-pull): without it two who join at the
-//!   same time may stay strangers if all the gossip about one is lost.
+//! - Periodic full-state exchange (memberlist's push-pull): without it, two nodes that join at the
+//!   same time may never learn of each other if all gossip about one is lost.
 //! - Removing the dead from the list after a while.
 
 mod bugs;

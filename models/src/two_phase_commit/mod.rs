@@ -15,10 +15,10 @@
 //! After a crash a node goes on from its log. If there is neither a yes nor a decision in it, it
 //! aborts.
 //!
-//! **Blocking.** If the coordinator stays down and all others are in doubt, nobody can tell what it
-//! has decided, and they must wait for it, with all that the transaction has locked. `blocking`
-//! shows that moment, after three steps, and `crash` with `--restarts 0` how they ask each other
-//! forever. Paxos Commit does not block while a majority of acceptors is up, since these remember
+//! **Blocking.** If the coordinator stays down and all participants are in doubt, none can learn
+//! the decision, and they must wait while holding the transaction's locks. The scenario `blocking`
+//! reaches that state in three steps, and `crash` with `--restarts 0` shows them asking each other
+//! forever. Paxos Commit does not block while a majority of acceptors is up, because they remember
 //! the votes (Gray & Lamport 2006, §4).
 //!
 //! Bernstein et al. give five conditions for atomic commitment. The first three are the first three

@@ -5,9 +5,9 @@
 //! **log**, and the store is changed once the record is durable (Gray & Reuter 1993). There are
 //! three rules.
 //!
-//! - **Log first.** A write is *applied* to the store, and its client is *answered*, when its
-//!   record is durable and not before. Then whatever is read and whatever was answered is in the
-//!   log, and no crash can undo it. Writes are applied in the order of the log.
+//! - **Log first.** A write is *applied* to the store and *acknowledged* only once its record is
+//!   durable. So everything that was read or acknowledged is in the log, and no crash can undo it.
+//!   Writes are applied in log order.
 //! - **Group commit.** A written record may still be in the cache of the operating system or the
 //!   disk until a *sync* (`fsync`) makes it durable. Syncs are slow regardless of size, so writes
 //!   share them (DeWitt et al. 1984). A sync covers what was written when it *began*; later writes
@@ -17,10 +17,10 @@
 //!   The log ends there. A torn record was never acknowledged. It is truncated before anything is
 //!   appended, or the next recovery would stop there too.
 //!
-//! A **checkpoint** keeps recovery short. An image of the store is written to another file, with
-//! the number (LSN) of the last record in it. Once *that* is synced, the log up to there is
-//! needless and cut off. A crash in between leaves an image and the records that made it; a record
-//! that is in the image is not applied again (Mohan et al. 1992, on the LSN of a page).
+//! A **checkpoint** keeps recovery short. An image of the store is written to another file with the
+//! log sequence number (LSN) of its last record. Once *that* is synced, the log up to that record
+//! is truncated. A crash in between leaves both the image and its records, which are not applied
+//! again (Mohan et al. 1992, on the LSN of a page).
 //!
 //! An unacknowledged write may be lost or recovered, and its client cannot know which. Once
 //! recovered it must stay, so recovery syncs the log before it serves anyone: after a process

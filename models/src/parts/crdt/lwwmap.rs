@@ -62,7 +62,7 @@ impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
         delta
     }
 
-    /// Returns the value of `key`.
+    /// A key's value and metadata.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.written.get(key).and_then(|(_, value)| value.as_ref())
     }
