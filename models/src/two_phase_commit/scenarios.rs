@@ -68,8 +68,8 @@ const PARAMETERS: &[Parameter] = &[
         default: 1,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "crashes", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "restarts", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "node crashes", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "node restarts", default: 0, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
