@@ -36,10 +36,10 @@ n1 stands before the gap, so it is n1 that calls the next election, epoch 2, and
 is lower and passes the name on. It comes home, and `Elected` follows.";
 
 const ALIKE_SEEN: &str = "\
-n0 and n1 draw the same. n1 cannot know whose token it sees, but it has come one hop only, so it is
+n0 and n1 pick one id. n1 cannot know whose token it sees, but it has come one hop only, so it is
 not its own: n1 passes it on as not unique. It comes home after three hops, and n0 knows that it
-must draw again. A node that took every token with its own id for its own would lead now, and so
-would n1: that is the mistake `rand-no-round`.";
+must pick again. A node that took every token with its own id for its own would lead now, and so
+would n1: that is the bug `rand-no-round`.";
 
 fn main() -> Result<(), String> {
     println!("{COST}");
@@ -66,7 +66,7 @@ fn chapter(title: &str, story: &Story, seen: &str) {
     println!("\n{}\n{seen}", story.to_text());
 }
 
-/// A shortest way through a scenario of the catalog, by these waypoints.
+/// A shortest path through a scenario of the catalog, by these waypoints.
 fn shortest(
     name: &str,
     settings: &[(&str, u64)],
@@ -80,7 +80,7 @@ fn shortest(
     Ok(tell(&scenario, &steps, None))
 }
 
-/// n0 calls an election, and all come to know who leads.
+/// n0 calls an election, and all eventually know who leads.
 fn call(name: &str, nodes: u64) -> Result<Story, String> {
     shortest(name, &[("nodes", nodes), ("callers", 1), ("crashes", 0)], |scenario| {
         scenario
@@ -91,7 +91,8 @@ fn call(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// The highest node leads and crashes, and the others come to know another leader.
+/// Returns a trace in which the highest node leads and crashes, and the others elect another
+/// leader.
 fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     let settings = [("nodes", nodes), ("callers", 1), ("crashes", 1), ("mortal", 1)];
     shortest(name, &settings, |scenario| {
@@ -102,7 +103,7 @@ fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// Two nodes draw the same lot, and one finds out.
+/// Two nodes choose the same random id, and one detects it.
 fn alike() -> Result<Story, String> {
     shortest("randomized", &[("callers", 2)], |scenario| {
         scenario
@@ -121,7 +122,7 @@ fn lot(nodes: &Nodes<Election>, at: usize) -> Option<Lot> {
     }
 }
 
-/// Whether one of the nodes is up and leads, and so many of the first ones know it.
+/// Returns whether a live node leads and the required number of the first nodes know it.
 fn agreed(nodes: &Nodes<Election>, many: usize) -> bool {
     let standing = |at: usize| nodes[at].state.standing(NodeId::at(at));
     let leads = |at: &usize| nodes[*at].up && matches!(standing(*at), Standing::Leads(_));

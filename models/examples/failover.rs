@@ -33,7 +33,7 @@ the view service took n1 for dead, which was only slow to say that it was not.
 const FENCED: &str = "\
 WHAT FENCES AN OLD PRIMARY
 
-A synchronous primary cannot make that mistake with updates: its backup is in a newer view and turns
+A synchronous primary cannot do that with updates: its backup is in a newer view and turns
 it away. With queries it could. This is what happens if it answers them without asking:
 ";
 
@@ -67,8 +67,8 @@ fn scenario(
     build(&PrimaryBackupModel, name, bug, &settings).map_err(|misfit| misfit.to_string())
 }
 
-/// How many microseconds an update takes. The same seed makes the same run, which ends where its
-/// goal is reached: once where the update is asked, once where it is answered.
+/// Returns how many microseconds an update takes. The same seed makes the same run, which ends
+/// where its goal is reached: once where the update is asked, once where it is answered.
 fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     let plan = Plan {
         stormy: Span::ZERO,

@@ -1,5 +1,5 @@
-//! A lock that is passed on across the loss of the leader that granted it, and why its fence is
-//! needed all the same. `cargo run --example lock`
+//! A lock that survives the crash of the leader that granted it, and why it still needs fencing.
+//! `cargo run --example lock`
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ A LOCK THAT OUTLIVES ITS LEADER
 Three servers replicate a lock by Raft. alice gets it from n0, with token 1, and sends a write to
 the store the lock protects. The write dawdles; n0 is lost; n1 leads, and finds in its log that the
 lock is alice's, but not until when: that was known to n0's clock alone. So n1 gives her a whole
-lease anew, three ticks of its own clock. She never learns of that; she stopped counting on the lock
+lease again, three ticks of its own clock. She never learns of that; she stopped counting on the lock
 long before, by hers. When bob asks and the three ticks are over, n1 proposes that the stretch has
 ended, n2 agrees, and bob gets token 2. Then alice's write arrives.
 ";
@@ -38,9 +38,9 @@ fn main() -> Result<(), String> {
     for step in &story.steps {
         let node = &story.nodes[step.node];
         println!("{:>3}  {node}: {}", step.number, shortened(&step.label));
-        // What Raft tells is of no interest here.
+        // Raft's own events are of no interest here.
         for told in step.events.iter().filter(|told| !told.starts_with("Raft")) {
-            println!("       {node} tells {told}");
+            println!("       {node} emits {told}");
         }
     }
     println!("\n{}\n{AFTER}", story.to_text());
@@ -55,7 +55,7 @@ fn shortened(text: &str) -> String {
     }
 }
 
-/// A shortest way by which all this happens.
+/// A shortest path by which all this happens.
 fn passed_on() -> Result<Story, String> {
     let built = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
         .map_err(|misfit| misfit.to_string())?;
@@ -72,7 +72,7 @@ fn passed_on() -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// The client at a node.
+/// Returns the client at a node.
 fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
     match &nodes[at].state {
         State::Client(client) => client,
@@ -88,7 +88,7 @@ fn bob(nodes: &Nodes<ReplicatedLock>) -> &Client {
     client(nodes, 4)
 }
 
-/// The token of the write that the store took last.
+/// Returns the token of the write that the store took last.
 fn stored(nodes: &Nodes<ReplicatedLock>) -> Token {
     match &nodes[5].state {
         State::Store(store) => store.newest.token,

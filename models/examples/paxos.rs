@@ -1,5 +1,5 @@
-//! Two proposers race for one value: a refusal, a value that is adopted, and what becomes of it
-//! where it is not. `cargo run --example paxos`
+//! Two proposers race: a nack, an adopted value, and what goes wrong without adoption. `cargo run
+//! --example paxos`
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ fn main() -> Result<(), String> {
     println!(
         "knows of p1's ballot is one vote, and there are acceptors that it has not asked. p1,"
     );
-    println!("who was refused, could have given up: its value was on its way without it.");
+    println!("who was refused, could have given up: its value was in flight without it.");
     println!();
 
     println!("AND IF P2 KEPT TO ITS OWN VALUE?");
@@ -66,7 +66,7 @@ fn scenario(
     build(&PaxosModel, name, bug, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// Acceptors tell whom they refuse; p1 may try twice.
+/// Returns a scenario in which acceptors send nacks and p1 may try twice.
 fn race() -> Result<Scenario<Paxos>, String> {
     Ok(scenario("nacks", None, &[("acceptors", 3)])?
         .waypoint("p1 has proposed v1, and one acceptor has accepted it.", |_, nodes| {

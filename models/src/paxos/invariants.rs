@@ -1,5 +1,4 @@
-//! What must hold of Paxos (the three requirements of §2.1, and what they rest on), and what must
-//! be reachable.
+//! The invariants and goals of Paxos (the three requirements of §2.1, and what they rest on).
 
 use splitbrain::invariants::{Agreement, Validity};
 use splitbrain::{Broken, Calm, Goal, Invariant, NodeId, Observed, broken, data};
@@ -20,9 +19,9 @@ pub(super) fn all(phases: &Phases) -> Vec<Invariant<Paxos>> {
     ]
 }
 
-/// Who has voted for what, and what was chosen by it. Nobody in the system knows that.
+/// The monitor's record of votes and of what they have chosen, which no single node knows.
 ///
-/// It keeps what can still make a difference: votes for a value that is chosen already cannot.
+/// Votes for an already chosen value are not kept, because they cannot change anything.
 #[data]
 pub struct Votes {
     quorums: QuorumSystem,
@@ -61,18 +60,19 @@ impl Votes {
         }
     }
 
-    /// The values chosen so far. Anything but none or one is an error, but not here.
+    /// Returns the values chosen so far. More than one violates agreement, which is checked
+    /// elsewhere.
     pub fn chosen(&self) -> &[Value] {
         &self.chosen
     }
 }
 
-/// "Only a value that has been proposed may be chosen" (§2.1). It is looked at where an acceptor
-/// accepts it, since nothing keeps it from being chosen then.
+/// "Only a value that has been proposed may be chosen" (§2.1). It is checked on acceptance, because
+/// nothing prevents an accepted value from being chosen.
 fn validity() -> Invariant<Paxos> {
     Invariant::history(
         "validity",
-        "Only what a client has asked to propose is accepted, and so may be chosen.",
+        "Only a value that a client submitted is accepted, and so only such a value can be chosen.",
         Validity::<Value>::new(),
         |asked, observed| match observed {
             Observed::Input { input: Propose(value), .. } => {
@@ -140,7 +140,7 @@ fn learned_is_chosen(votes: Votes) -> Invariant<Paxos> {
 fn learners_agree() -> Invariant<Paxos> {
     Invariant::history(
         "learners-agree",
-        "All that is ever learned is one value.",
+        "All learners learn the same value.",
         Agreement::<(), Value>::new(),
         |learned, observed| match observed {
             Observed::Event { node, event: Event::Learned(value), .. } => {
@@ -168,12 +168,12 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
     )
 }
 
-/// Nobody tries for ever.
+/// Nobody tries forever.
 pub(super) fn learned_in_the_end() -> Invariant<Paxos> {
     Invariant::recovers_despite_loss(
         "learned-in-the-end",
-        "Without further faults each proposer that was asked comes to learn what is chosen, unless it has \
-         crashed since.",
+        "Without further faults each proposer that was asked eventually learns what is chosen, \
+         unless it has crashed since.",
         Calm::default(),
         |_, nodes| {
             for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
@@ -195,7 +195,7 @@ pub(super) fn learned() -> Goal<Paxos> {
     })
 }
 
-/// A proposer gives up its own value for one that it was told of.
+/// A proposer adopts a reported value instead of its own.
 pub(super) fn adopted() -> Goal<Paxos> {
     Goal::seen(
         "value-adopted",
@@ -222,11 +222,11 @@ pub(super) fn nack_heeded() -> Goal<Paxos> {
     )
 }
 
-/// An acceptor comes back with what it has accepted.
+/// An acceptor restarts with what it has accepted.
 pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "vote-survives-restart",
-        "An acceptor that has accepted a value restarts, and knows.",
+        "An acceptor restarts and remembers the value that it accepted.",
         |_, observed| {
             matches!(
                 observed,
@@ -237,11 +237,11 @@ pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     )
 }
 
-/// A proposer comes back with the number that it must not use again.
+/// A proposer restarts with the number that it must not use again.
 pub(super) fn ballot_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "ballot-survives-restart",
-        "A proposer that has begun a ballot restarts, and knows.",
+        "A proposer restarts and remembers its ballot.",
         |_, observed| {
             matches!(
                 observed,

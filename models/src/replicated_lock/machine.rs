@@ -5,8 +5,8 @@ use splitbrain::{ClientId, data};
 
 use crate::lock::Token;
 
-/// The lock. It knows no time: a clock read while a command is applied would read something else
-/// at every replica. Time comes in as a command, [`Command::Expire`], that the leader proposes.
+/// The lock's state machine. It reads no clock, because each replica would read a different time.
+/// Time enters as a command, [`Command::Expire`], which the leader proposes.
 #[data(Copy, Default, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct LockMachine {
@@ -18,7 +18,7 @@ pub struct LockMachine {
     pub lease: Option<Lease>,
 }
 
-/// A lease, as all replicas agree on it: for whom, and how often renewed, but not until when.
+/// The replicated part of a lease: its holder and renewals, but not its expiry time.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Lease {
@@ -30,14 +30,13 @@ pub struct Lease {
     pub stretch: Stretch,
 }
 
-/// The time from a grant or a renewal to the end of the lease or the next renewal, by its number
-/// among all there ever were. It is a stretch that runs out, not a lease: what is said of one
-/// stretch is not said of the next.
+/// The number of a lease period: the time from a grant or renewal to the next renewal or the
+/// lease's end. An expiry names a period instead of a lease, so it cannot affect the next period.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Stretch(pub u32);
 
-/// What the lock is asked.
+/// A command to the lock.
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
@@ -57,8 +56,8 @@ pub enum Command {
 pub enum Answer {
     /// The lock is the client's, under this token.
     Granted(Token),
-    /// The lock is somebody's. It may be the client's own: a client that crashed and forgot cannot
-    /// be told from a late copy, so it gets neither what it has again nor loses it.
+    /// The lock is held, possibly by the requesting client. A restarted client cannot be
+    /// distinguished from a delayed duplicate, so the grant is neither repeated nor revoked.
     Busy,
     /// It is done.
     Done,

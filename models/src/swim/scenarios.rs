@@ -16,11 +16,9 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Swim>, String> {
     }
     let patient = ask.get("patience") > 0;
     if patient && ask.get("crashes") > 0 {
-        return Err(
-            "mail to a node that is down keeps the patient waiting for ever: set `crashes` \
+        return Err("with `patience`, a probe of a crashed node never times out: set `crashes` \
                     or `patience` to 0"
-                .to_string(),
-        );
+            .to_string());
     }
     let more = "set `nodes` higher";
     let turns = nodes_named(ask, "turns", 0..nodes as u8, more)?;
@@ -72,7 +70,7 @@ fn inputs(ask: &Ask<'_>) -> Vec<(To, Input)> {
     turns.take(ask.get("inputs") as usize).map(|input| (last, input)).collect()
 }
 
-/// What each scenario must be seen to reach.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Swim>> {
     let (refuted, again) = (invariants::refutation_heard, invariants::all_alive_again);
     match ask.scenario {
@@ -90,7 +88,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Swim>> {
     }
 }
 
-/// How the simulator runs it, with faults for which the scenario is made.
+/// The simulation settings, with faults for which the scenario is made.
 fn storm(ask: &Ask<'_>) -> Storm<Swim> {
     let none = FaultKinds { pauses: true, duplication: true, ..FaultKinds::NONE };
     let kinds = match ask.scenario {
