@@ -1,48 +1,50 @@
-//! How many states a search may come to, guessed from how its levels grow and shrink.
+//! Estimates the final number of states from the growth of a search's levels.
 //!
-//! The levels of a breadth-first search look like a bell: each is larger than the one before by a
-//! ratio that declines, steadily from the middle of the slope on, and passes one at the top. Carried
-//! on as a straight line the ratio reaches nothing too soon; carried on as a geometric sequence it
-//! never quite does. The truth lies between the two, so the guess is their geometric mean. On searches of
-//! 0.1 to 72 million states it was 82 to 135 % of the truth once half of the states were known.
+//! The level sizes of a breadth-first search form a bell curve. The ratio of successive sizes
+//! declines steadily from the middle of the slope, and passes 1 at the peak. Linear extrapolation
+//! of the ratio reaches zero too soon, and geometric extrapolation never does, so the estimate is
+//! the geometric mean of the two. On searches of 0.1 to 72 million states it was 82 to 135 % of the
+//! true count once half of the states were known.
 //!
-//! It is for progress lines only and nothing rests on it. It uses square roots, but no library
-//! function that could differ from machine to machine.
+//! The estimate is only for progress output, and no verdict depends on it. It uses square roots,
+//! but no library function whose result could differ between machines.
 
 /// How many ratios must have declined in a row.
 const STEADY: usize = 5;
 
-/// Before a level is less than that many times the one before, the top is too far for a guess.
+/// While the ratio of successive levels is at least this, the peak is too far away for an estimate.
 const NEAR: f64 = 2.0;
 
-/// The last decline is at least this share of the five's mean: one that fades is no way to the top.
+/// The last decline must be at least this fraction of the mean decline. A decline that fades does
+/// not lead to a peak.
 const FADING: f64 = 0.5;
 
-/// Fewer states are found before a guess could be read.
+/// A search of fewer states ends before anyone could read an estimate.
 const WORTH_IT: usize = 50_000;
 
-/// How many times one guess may be the one before.
+/// The largest factor by which successive estimates may differ.
 const AGREED: f64 = 2.0;
 
-/// The most levels a guess goes on for; by then it has long come to an end.
+/// The most levels to extrapolate.
 const FAR: usize = 1_000;
 
-/// How many states a search may find in all: a rough guess, or nothing before there is ground for
-/// one.
+/// Estimates the total number of states of a search, or returns `None` if there is too little data.
 ///
-/// `ends[d]` says how many states there are up to depth `d`, for each depth that is complete;
-/// `deepest` is the depth beyond which nothing is followed. A guess needs five ratios of successive
-/// levels that decline steadily, the last of them below two, and must be within twice or half of the
-/// one that stood a level earlier. Below fifty thousand states nothing is said.
+/// `ends[d]` is the number of states up to depth `d`, for each completed depth. `deepest` is the
+/// depth bound, if any.
+///
+/// An estimate needs at least 50,000 states, and five steadily declining ratios of successive level
+/// sizes, the last of them below 2. It must also be within a factor of 2 of the estimate for the
+/// previous level.
 pub fn estimate(ends: &[usize], deepest: Option<u32>) -> Option<u64> {
     let before = guess(ends.split_last()?.1, deepest)?;
     let now = guess(ends, deepest)?;
     (now <= before * AGREED && before <= now * AGREED).then_some(now as u64)
 }
 
-/// The guess from these levels alone.
+/// Returns the estimate from these levels, without comparing it with the previous one.
 fn guess(ends: &[usize], deepest: Option<u32>) -> Option<f64> {
-    // So many ratios need one level more, and the size of the first of those the end before it.
+    // `STEADY` ratios need one more level, and the size of the first level needs the end before it.
     let known = ends.len().checked_sub(STEADY + 2)?;
     let there = *ends.last().filter(|end| **end >= WORTH_IT)? as f64;
     let sizes: Vec<f64> =
@@ -59,14 +61,15 @@ fn guess(ends: &[usize], deepest: Option<u32>) -> Option<f64> {
     if !steady || last >= NEAR {
         return None;
     }
-    // The fourth root, for there are four declines between five ratios.
+    // The fourth root, because five ratios have four declines between them.
     let factor = (last / first).sqrt().sqrt();
     let straight = carried_on(sizes[STEADY], last, levels, |ratio| ratio - step);
     let bent = carried_on(sizes[STEADY], last, levels, |ratio| ratio * factor);
     Some(((there + straight) * (there + bent)).sqrt())
 }
 
-/// The states of at most so many levels behind one of that size, with ratios that go on like this.
+/// Sums up to `levels` extrapolated levels after one of `size` states. `next` gives each ratio from
+/// the previous one.
 fn carried_on(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
     let (mut size, mut ratio, mut sum) = (size, ratio, 0.0);
     for _ in 0..levels {
@@ -84,8 +87,8 @@ fn carried_on(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -
 mod tests {
     use super::*;
 
-    /// A whole search: what is in it, its levels, and the guesses in percent of its states when a
-    /// quarter, half and three quarters of them are known.
+    /// A complete search: its name, its level sizes, and the estimates in percent of the true count
+    /// when a quarter, half and three quarters of the states are known.
     type Searched = (&'static str, &'static [usize], [Option<u64>; 3]);
 
     const SEARCHED: &[Searched] = &[
@@ -153,7 +156,7 @@ mod tests {
         ),
     ];
 
-    /// How many states there are up to each depth.
+    /// Returns the number of states up to each depth.
     fn ends(levels: &[usize]) -> Vec<usize> {
         let sum = |sum: &mut usize, level: &usize| {
             *sum += level;

@@ -1,5 +1,5 @@
-//! What every search notes in the same way: what it found and counted, how it ended, and what it may
-//! say of that.
+//! What all searches share: their findings and counters, the waypoint driver, and the evidence for
+//! the verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,33 +24,35 @@ use crate::words::many;
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
-    /// A search that begins where these steps lead.
+    /// Creates a search that begins in the state after `way`.
     ///
     /// # Errors
-    /// Why another search has to look.
+    /// Returns the reason why another search must be used.
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         way: &[AnyStep],
     ) -> Result<Self, String>;
-    /// Searches to the waypoint with that number, or to the end.
+    /// Searches until the waypoint with index `to`, or to the end.
     ///
     /// # Errors
-    /// Why another search has to look.
+    /// Returns the reason why another search must be used.
     fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String>;
-    /// The steps from where the search began to a state.
+    /// Returns the steps from the start of the search to a state.
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
-    /// How many states there are.
+    /// Returns the number of states.
     fn states(&self) -> usize;
-    /// Shows a first world for each different tuple of nodes, and of mail, if that counts.
+    /// Visits the first state for each distinct tuple of nodes or, if `with_mail` is set, of nodes
+    /// and messages in flight.
     ///
     /// # Errors
-    /// Why the worlds are not known any more, or what `show` says.
+    /// Fails if the states are no longer available, or if `show` fails.
     fn worlds(&self, with_mail: bool, show: &mut Show<'_>) -> Result<(), String>;
-    /// Whether it recovers by all names from what the search stored once, if it stored anything so.
+    /// Proves that the result of a recovery search also holds for the states that symmetry
+    /// reduction left out.
     ///
     /// # Errors
-    /// Why that is not known.
+    /// Returns the reason why the proof failed.
     fn recovers_alike(&self, _: &mut Recovery<'_>) -> Result<(), String> {
         Ok(())
     }
@@ -58,24 +60,25 @@ pub(super) trait Search<'a>: Sized {
     fn discarded(&self, _: &mut NumberedParts<'_>) -> Vec<u32> {
         Vec::new()
     }
-    /// What it found, and how it searched; and what was covered, where that is wanted and known.
+    /// Ends the search, and returns its findings and statistics. The findings include coverage if
+    /// it is wanted and available.
     fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, Searched);
 }
 
-/// Where a state was reached from, in a search by values.
+/// The predecessor of a state, in a search that stores states by value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Parent {
-    /// The state it was reached from, by its number.
+    /// The number of the predecessor.
     pub(super) state: u32,
-    /// Which of that state's successors it is.
+    /// The index of the state among the predecessor's successors.
     pub(super) successor: u32,
 }
 
 impl Parent {
-    /// Of a state that a search begins with.
+    /// The parent of an initial state.
     pub(super) const NONE: Parent = Parent { state: u32::MAX, successor: 0 };
 
-    /// The steps from where a search began to a state: its first state, and each step behind it.
+    /// Returns the initial state from which `state` was reached, and the steps from there.
     pub(super) fn path(parents: &[Parent], state: usize) -> (usize, Vec<Parent>) {
         let (mut at, mut path) = (state, Vec::new());
         while parents[at].state != Parent::NONE.state {
@@ -87,14 +90,14 @@ impl Parent {
     }
 }
 
-/// How many states such a search expands between two looks of the observer.
+/// The number of states that a search by value expands between two calls of the observer.
 const LOOK_EVERY: usize = 1_024;
 
 /// Why a search ended.
 pub(super) enum Ended {
     /// Every state was expanded.
     Exhausted,
-    /// As many violations were found as were asked for.
+    /// The requested violations were found.
     Found,
     /// A limit or the observer ended it, before the state with this number was expanded.
     Stopped(String, usize),
@@ -104,29 +107,29 @@ pub(super) enum Ended {
     Missed(&'static str),
 }
 
-/// What a search has found and counted; a step is whatever the search writes down for one.
+/// The findings and counters of a search. `S` is its representation of a step.
 pub(super) struct Findings<S> {
     /// The number of the first state of each depth.
     pub(super) levels: Vec<usize>,
     pub(super) transitions: u64,
-    /// The violations with the steps to them from where the search began.
+    /// The violations, each with the steps from the start of the search.
     pub(super) found: Vec<(Violation, Vec<S>)>,
     pub(super) cut: BTreeSet<Bound>,
     pub(super) goals: Vec<(&'static str, Option<u32>)>,
     pub(super) marks: BTreeMap<&'static str, u64>,
     pub(super) quiet: u64,
-    /// Whether nothing was on its way any more where something had been.
+    /// Whether a step ever made the system quiescent.
     pub(super) came_to_rest: bool,
-    /// The monitors that noted nothing, by their places among the history invariants.
+    /// The monitors that never changed, by index among the history invariants.
     pub(super) unmoved: Vec<usize>,
-    /// How many states there are at each depth, where several are stored as one.
+    /// With symmetry reduction: the unreduced number of states at each depth.
     pub(super) by_all_names: Vec<usize>,
-    /// What was covered, if that was asked for and the search knows it.
+    /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
 }
 
 impl<S> Findings<S> {
-    /// Nothing found or counted yet.
+    /// Creates empty findings.
     pub(super) fn new(scenario: &AnyScenario) -> Findings<S> {
         Findings {
             levels: vec![0],
@@ -143,7 +146,7 @@ impl<S> Findings<S> {
         }
     }
 
-    /// The same with steps written down in another way.
+    /// Converts the steps to another representation.
     pub(super) fn map_steps<T>(self, convert: impl Fn(Vec<S>) -> Vec<T>) -> Findings<T> {
         let found = self.found.into_iter();
         Findings {
@@ -161,7 +164,7 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Notes what does not hold where the search begins, with how it starts there.
+    /// Records the violations in an initial state. `start` holds the initial choices.
     pub(super) fn begin_with(&mut self, violations: Vec<Violation>, start: &[S])
     where
         S: Clone,
@@ -173,7 +176,7 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Notes the goals something seen has reached, and the lines that ran.
+    /// Records the goals that an observation reached, and the marks that were hit.
     pub(super) fn note(&mut self, depth: u32, shown: &Shown) {
         for &goal in &shown.goals {
             self.goals[goal].1.get_or_insert(depth);
@@ -183,7 +186,7 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Notes the goals that show in the nodes of a new state, and returns the panics of others.
+    /// Records the goals on nodes that a new state reaches, and returns the panics of goals.
     pub(super) fn look_for_goals(
         &mut self,
         scenario: &AnyScenario,
@@ -205,8 +208,8 @@ impl<S> Findings<S> {
         panics
     }
 
-    /// The sentence of the limit that ends a search by values, if one does: before the state `at` of so
-    /// many is expanded.
+    /// Returns the reason to end a search by value before it expands state `at` of `states`, if a
+    /// limit is reached.
     pub(super) fn limit(
         &self,
         scenario: &AnyScenario,
@@ -235,7 +238,7 @@ impl<S> Findings<S> {
         })
     }
 
-    /// Whether as much was found as was asked for.
+    /// Returns whether the requested violations have been found.
     pub(super) fn done(&self, limits: &Limits) -> bool {
         match &limits.only {
             Some(only) => self.found.iter().any(|(violation, _)| violation.invariant == *only),
@@ -243,17 +246,17 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Whether no violation of that invariant is known yet.
+    /// Returns whether this is the first violation of its invariant.
     pub(super) fn is_news(&self, violation: &Violation) -> bool {
         self.found.iter().all(|(known, _)| known.invariant != violation.invariant)
     }
 
-    /// How many steps lead to the state with that number.
+    /// Returns the depth of a state.
     pub(super) fn depth_of(&self, state: usize) -> u32 {
         (self.levels.partition_point(|&first| first <= state) - 1) as u32
     }
 
-    /// The number of states at each depth.
+    /// Returns the number of states at each depth.
     fn per_level(&self, states: usize) -> Vec<usize> {
         if !self.by_all_names.is_empty() {
             return self.by_all_names.clone();
@@ -264,8 +267,8 @@ impl<S> Findings<S> {
 }
 
 impl Findings<AnyStep> {
-    /// Puts the steps to each violation into their steadiest order; those of the way to where the search
-    /// began stay.
+    /// Reorders each counterexample to switch between nodes as rarely as possible. The steps in
+    /// `way` keep their order.
     fn put_in_order(&mut self, scenario: &AnyScenario, way: &[AnyStep]) {
         for (violation, trace) in &mut self.found {
             let whole = [way, trace].concat();
@@ -277,10 +280,11 @@ impl Findings<AnyStep> {
     }
 }
 
-/// Explores a scenario behind its prefix, by way of its waypoints.
+/// Explores a scenario after its prefix and its waypoints.
 ///
 /// # Errors
-/// Why another search has to look; or what makes no sense in the scenario, and the others say so, too.
+/// Returns the reason why another search must be used, or why the scenario is invalid. Every search
+/// reports the latter.
 pub(super) fn by_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
@@ -297,10 +301,11 @@ pub(super) fn by_waypoints<'a, S: Search<'a>>(
     Ok(report(scenario, limits, (search, recovered), &ended, way, waypoints))
 }
 
-/// A shortest way by a scenario's waypoints, its prefix included; or why the next was not reached.
+/// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
+/// says why the next waypoint was not reached.
 ///
 /// # Errors
-/// As of [`by_waypoints`].
+/// The same as for [`by_waypoints`].
 pub(super) fn way<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
@@ -317,13 +322,13 @@ pub(super) fn way<'a, S: Search<'a>>(
     })
 }
 
-/// How far a search by waypoints came.
+/// The progress of a search through waypoints.
 struct Legs<S> {
-    /// The steps gone, from the first world on.
+    /// The steps from the initial state.
     way: Vec<AnyStep>,
-    /// The waypoints gone by, with the length of the way to each from the one before.
+    /// The waypoints reached, each with its distance from the previous one.
     waypoints: Vec<(&'static str, usize)>,
-    /// The search that did not come to the next one, and how it ended.
+    /// The search that missed the next waypoint, and how it ended.
     missed: Option<(S, Ended)>,
 }
 
@@ -363,7 +368,7 @@ fn report<'a, S: Search<'a>>(
     waypoints: Vec<(&'static str, usize)>,
 ) -> Exploration {
     let states = search.states();
-    // Who bounds the number of states knows that there are more.
+    // A caller who limits the number of states expects the search to be cut off.
     let unexpected = matches!(ended, Ended::Stopped(..)) && limits.states.is_none();
     let (mut findings, searched) = search.closed(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
@@ -392,7 +397,7 @@ fn report<'a, S: Search<'a>>(
         evidence.covered =
             format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
     }
-    // A search that ended early may have come to it yet.
+    // A search that ended early might have tested these later.
     let untested = match ended {
         Ended::Exhausted if findings.found.is_empty() => {
             untested(scenario, &findings.unmoved, findings.came_to_rest)
@@ -434,8 +439,8 @@ fn report<'a, S: Search<'a>>(
     }
 }
 
-/// The lines that run in the continuation that does not settle or recover, where that is what was found: it
-/// is behind the trace, so none of its steps was counted.
+/// Returns the marks that are hit in the continuation of a `settles` or `recovers` violation. The
+/// continuation comes after the trace, so the search did not count its steps.
 fn lines_behind(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
     match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
@@ -511,13 +516,12 @@ fn evidence(
     evidence
 }
 
-/// What has to be said with any verdict that rests on fingerprints of so many bits.
+/// Describes the risk of a missed state, which every verdict that uses fingerprints must state.
 ///
-/// As long as no two states had the same fingerprint, the search was exact. While it stored k
-/// states, the next different one was taken for one of them with a chance of k in 2^bits, were
-/// fingerprints drawn by lot. So the chance that it happened before more than `states` were stored
-/// is at most the sum over k from 1 to `states`, over 2^bits. (It is the birthday bound of one state
-/// more: the one that would have been missed.)
+/// The search is exact until two states have the same fingerprint. With `k` states stored and
+/// random fingerprints, the next new state collides with probability `k / 2^bits`. The probability
+/// of any collision is therefore at most the sum of that for `k` from 1 to `states`. This is the
+/// birthday bound for one more state: the one that would have been missed.
 fn odds(states: usize, bits: u32) -> String {
     let pairs = states as f64 * (states as f64 + 1.0) / 2.0;
     let one_in = 2_f64.powi(bits as i32) / pairs;
@@ -537,7 +541,7 @@ fn odds(states: usize, bits: u32) -> String {
     }
 }
 
-/// What should have been seen and was not.
+/// Returns what the search should have reached but did not.
 fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
     let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();

@@ -1,7 +1,8 @@
 //! Ending a search that does not return to its observer in time.
 //!
-//! A search consults its observer between batches of states, where it can stop with all its findings. If
-//! slow handlers or monitors hold up a batch for the whole grace period, the search is abandoned.
+//! A search consults its observer between batches of states, where it can stop with all its
+//! findings. If slow handlers or monitors hold up a batch for the whole grace period, the search is
+//! abandoned.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,7 +14,8 @@ use crate::observer::{DiskUse, GRACE, Observer, Progress};
 use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
-/// Runs a search. If the observer's interrupt ends it, the result has the counts that it last reported.
+/// Runs a search. If the observer's interrupt ends it, the result has the counts that it last
+/// reported.
 pub(super) fn or_interrupted(
     observer: &mut dyn Observer,
     search: impl FnOnce(&mut dyn Observer) -> Result<Exploration, String>,
@@ -22,7 +24,7 @@ pub(super) fn or_interrupted(
     let (states, transitions, recovering) = (0, 0, false);
     let mut last =
         LastProgress { observer, stopping: Arc::clone(&stopping), states, transitions, recovering };
-    // A search that has been told to stop is writing its report, which is worth waiting for.
+    // A search that was asked to stop is writing its report, which is worth waiting for.
     let interrupt =
         Interrupt::when(move || (!stopping.load(Ordering::Relaxed)).then(|| overdue.reason())?);
     interrupt.run(|| search(&mut last)).unwrap_or_else(|why| {
@@ -41,7 +43,7 @@ struct LastProgress<'a> {
     stopping: Arc<AtomicBool>,
     states: usize,
     transitions: u64,
-    /// Whether the next look belongs to the recovery search.
+    /// Whether the next progress report belongs to the recovery search.
     recovering: bool,
 }
 

@@ -1,17 +1,13 @@
-//! Exhaustive exploration: every schedule of a small cluster, breadth first.
+//! Exhaustive model checking: a breadth-first search of every schedule of a small cluster.
 //!
-//! - `packed` is the fast search, which [`explore`] is: worlds as bit-packed integers of interned
-//!   parts, handlers called once for each state and message.
-//! - [`reference`](mod@reference) is the plain search over [`World`](crate::World): readable, and
-//!   what the other is held to.
-//! - `recovery` is the search behind these: whether the system recovers from all that they reached.
-//! - `transition_search` is the search of plain transition systems, over states alone.
-//! - `interrupted` ends a search that is stuck in slow handlers or monitors.
-//! - `ways` goes on behind a violation, to others of the same invariant.
-//! - `order` puts the steps of what was found into the order that is easiest to follow.
-//! - [`coverage`] is what an exploration covered: by kind of message, timer, input and fault; and what
-//!   makes the space large.
-//! - `oracle` makes any scenario a `stateright::Model` (feature `stateright`).
+//! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
+//! - [`reach`](fn@reach) finds a shortest run to a goal, and [`way`] one through waypoints.
+//! - [`ways`](fn@ways) finds distinct counterexamples to one invariant.
+//! - [`reference`](mod@reference) is the simple search over [`World`](crate::World), with which
+//!   tests compare the others.
+//! - [`coverage`] reports which messages, timers, inputs and faults occurred, and what makes the
+//!   state space large.
+//! - `oracle` turns any scenario into a `stateright::Model` (feature `stateright`).
 
 pub mod coverage;
 mod estimate;
@@ -51,18 +47,22 @@ pub use estimate::estimate;
 pub use packed::large::identity::has_checkpoint;
 pub use peers::Peers;
 
-/// Explores a scenario: every order of everything that can happen within its bounds.
+/// Checks a scenario on every schedule within its bounds.
 ///
-/// The traces it finds are the shortest there are, for each invariant. It is exact: two states are
-/// the same only if their keys are equal. It sees what
-/// [`reference::explore`] sees, much faster. Only where
-/// [`Limits::fingerprint`] asks for it by name, and keys are wider than that, are states told apart
-/// by fingerprints; then the verdict says what the odds are.
+/// The counterexample for each invariant is a shortest one. The search covers the same behaviour as
+/// [`reference::explore`], much faster.
+///
+/// States are compared exactly, unless [`Limits::fingerprint`] is set and states are wider than a
+/// fingerprint. The verdict then gives the probability that a state was missed.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, its prefix cannot happen, it has no invariant of the
-/// name that is asked for, the plain search is asked for fingerprints, or a checkpoint or another worker
-/// belongs to another search.
+/// Returns an error message if:
+///
+/// - the scenario is invalid, or its prefix cannot happen;
+/// - [`Limits::only`] names an invariant that the scenario does not have;
+/// - [`Limits::plain`] is combined with fingerprints;
+/// - a checkpoint or another worker belongs to a different search.
+#[doc(alias = "model_check", alias = "bfs")]
 pub fn explore<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
@@ -98,7 +98,7 @@ fn by_best_search(
     search(system, limits, observer)
 }
 
-/// The packed search, which says so if it could not ask whether nodes are alike.
+/// Runs the packed search, and records an omission if the declared symmetry was not proved.
 fn by_numbers(
     system: &AnyScenario,
     limits: &Limits,
@@ -119,12 +119,14 @@ fn by_numbers(
     Ok(explored)
 }
 
-/// A shortest way by a scenario's waypoints, its prefix included: a run that shows what one wants to
-/// show, to be told by [`explain::tell`](crate::explain::tell). Each leg is a shortest path from the
-/// waypoint before; the whole need not be.
+/// Returns a run through a scenario's waypoints, including its prefix. Use it to construct an
+/// example for [`explain::tell`](crate::explain::tell) to render.
+///
+/// The path from each waypoint to the next is a shortest one, but the whole run need not be.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, or why the next waypoint was not reached.
+/// Returns an error message if the scenario is invalid or a waypoint is not reached.
+#[doc(alias = "path")]
 pub fn way<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
@@ -133,13 +135,15 @@ pub fn way<P: Protocol>(
     Ok(typed_steps(&packed::way(&scenario.system(), limits, observer)?))
 }
 
-/// A shortest run of a scenario that reaches a goal of it: what `splitbrain reach` shows. It begins
-/// with the scenario's prefix, or with as much of it as reaches the goal. Invariants are not looked
-/// at.
+/// Returns a shortest run that reaches the named goal, as `splitbrain reach` does.
+///
+/// The run begins with the scenario's prefix, or with the part of it that reaches the goal.
+/// Invariants are not checked.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, has no such goal, or does not reach it within its
-/// bounds and these limits.
+/// Returns an error message if the scenario is invalid, has no such goal, or does not reach it
+/// within its bounds and `limits`.
+#[doc(alias = "witness")]
 pub fn reach<P: Protocol>(
     scenario: &Scenario<P>,
     goal: &str,
@@ -149,15 +153,17 @@ pub fn reach<P: Protocol>(
     Ok(typed_steps(&reach::reach(&scenario.system(), goal, &limits.for_a_side_search(), observer)?))
 }
 
-/// Different ways to break an invariant, up to so many, each by a shortest trace. Two differ where the reasons
-/// differ in more than numbers and names of nodes, or where something else happens: another kind of message,
-/// timer, action, input or fault. A way is left out if a shorter one breaks the invariant for the same reason by some of
-/// the same kinds of step.
+/// Returns up to `most` distinct counterexamples to an invariant, each with a shortest trace.
 ///
-/// It searches plainly, over whole worlds ([`reference`](mod@reference)), and ends where its limits do.
+/// Two counterexamples are distinct if their reasons differ in more than numbers and node names, or
+/// if they contain different kinds of message, timer, action, input or fault. One is left out if a
+/// shorter one has the same reason and a subset of its kinds of step.
+///
+/// The search stores whole states, like [`reference`](mod@reference), and stops at `limits`.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, or has no such invariant.
+/// Returns an error message if the scenario is invalid or has no such invariant.
+#[doc(alias = "counterexamples")]
 pub fn ways<P: Protocol>(
     scenario: &Scenario<P>,
     invariant: &str,
@@ -169,88 +175,98 @@ pub fn ways<P: Protocol>(
     Ok(found.into_iter().map(|found| found.map_steps(typed_steps)).collect())
 }
 
-/// How far an exploration goes, beyond the scenario's own bounds.
+/// The options and resource limits of an exploration, in addition to the scenario's own bounds.
 #[derive(Clone, Debug, Default)]
 pub struct Limits {
-    /// The most states it may store; no limit if `None`.
+    /// The maximum number of states to store. `None` means no limit.
     pub states: Option<usize>,
-    /// Go on after the first violation, until every invariant that can break has broken or the
-    /// space is exhausted.
+    /// Whether to continue after the first violation, until the state space is exhausted.
     pub all_invariants: bool,
-    /// Ends at a violation of this invariant only; others are noted and passed.
+    /// Stops only at a violation of this invariant. Other violations are recorded, and the search
+    /// continues.
     pub only: Option<String>,
-    /// In reports, up to so many different [`ways`] to break each invariant that breaks; one by default.
+    /// The maximum number of [distinct counterexamples](fn@ways) in a report for each violated
+    /// invariant. The default, 0, gives one.
     pub ways: usize,
-    /// Searches plainly, over whole worlds: [`reference`](mod@reference).
+    /// Whether to use the [`reference`](mod@reference) search, which stores whole states.
+    #[doc(alias = "reference")]
     pub plain: bool,
-    /// Keeps mail that a model says is dead, and searches the full space.
+    /// Whether to keep the messages that [`Protocol::ignores`] declares obsolete, and search the
+    /// unreduced state space.
     pub full: bool,
-    /// How many threads search; one if 0. They change nothing but the time.
+    /// The number of threads; 0 means one. It affects only the running time.
     pub threads: usize,
-    /// The most bytes that the search itself may take for states and tables; no limit if `None`. The plain
-    /// search does not count them.
+    /// The memory limit for states and tables, in bytes. `None` means no limit. The reference
+    /// search ignores it.
+    #[doc(alias = "memory")]
     pub bytes: Option<usize>,
-    /// The folder to which states go when they outgrow [`bytes`](Limits::bytes). The search goes on more
-    /// slowly then, and leaves no file behind. Without a folder it ends there.
+    /// The directory to which states spill when they exceed [`bytes`](Limits::bytes). The search
+    /// then continues more slowly, and leaves no files. Without a directory, it stops at the memory
+    /// limit.
     pub spill: Option<PathBuf>,
-    /// The folder for checkpoints. If it holds one, the search goes on from there. The observer says
-    /// [when](Observer::wants_checkpoint) one is written; a last one is written when the search ends.
+    /// The directory for checkpoints. If it contains one, the search resumes from it. The observer
+    /// decides [when](Observer::wants_checkpoint) to write one, and a last one is written when the
+    /// search ends.
     pub checkpoint: Option<PathBuf>,
-    /// The other workers of this search. Each runs the same program, and explores the same scenario.
-    /// Worker 0 keeps the checkpoints and gets the whole result; the others get only the verdict.
+    /// The other workers of a distributed search. Each must run the same program on the same
+    /// scenario. Worker 0 keeps the checkpoints and gets the full result; the others get only the
+    /// verdict.
     pub peers: Option<Arc<dyn Peers>>,
-    /// Tells what was covered when it ends: [`Exploration::coverage`].
+    /// Whether to fill in [`Exploration::coverage`].
     pub coverage: bool,
-    /// Tells states apart by fingerprints of that width once their exact keys are wider, which takes
-    /// less memory; the verdict then says what the odds are that a state was missed. Exact if
-    /// `None`.
+    /// Stores fingerprints instead of states once states are wider than a fingerprint. This saves
+    /// memory but may miss states, and the verdict gives the probability of that. `None` compares
+    /// states exactly.
     pub fingerprint: Option<Fingerprint>,
-    /// States that differ only in the names of nodes are told apart in a search of up to so many; a larger one
-    /// looks for nodes that are [interchangeable](Symmetry), and stores such states once. `None` is some
-    /// number that serves well, `usize::MAX` always tells them apart.
+    /// The number of states at which [symmetry reduction](Symmetry) starts. `None` selects a
+    /// default, and `usize::MAX` disables the reduction.
+    #[doc(alias = "no_symmetry")]
     pub by_name: Option<usize>,
-    /// The names of nodes that must be [symmetric](Symmetry). A run in which two of them behave differently
-    /// is a violation. If there is neither such a run nor a proof, the result is inconclusive.
+    /// The names of nodes that must be [symmetric](Symmetry). A run in which two of them behave
+    /// differently is a violation. If there is neither such a run nor a proof, the result is
+    /// inconclusive.
+    #[doc(alias = "symmetric")]
     pub alike: Vec<String>,
-    /// The nodes and the clients that take each other's places and change nothing by it; found out if there are
-    /// none.
+    /// The permutations of nodes and clients that generate the symmetry group. If empty, they are
+    /// detected.
     #[doc(hidden)]
     pub interchangeable: Vec<[Vec<u8>; 2]>,
-    /// Keys are at least as wide as that, so that tests of small spaces see wide ones.
+    /// The minimum width of a key, so that tests can exercise wide keys on small state spaces.
     #[doc(hidden)]
     pub at_least_bits: u32,
-    /// About so many states fit in memory, so that tests of small spaces see the disk.
+    /// The approximate number of states that fit in memory, so that tests can exercise spilling on
+    /// small state spaces.
     #[doc(hidden)]
     pub in_memory: Option<usize>,
 }
 
 impl Limits {
-    /// Whether only the packed search can do what they ask.
+    /// Returns whether these options need the packed search.
     fn needs_keys(&self) -> bool {
         self.checkpoint.is_some() || self.peers.is_some()
     }
 
-    /// The same without checkpoints and other workers: those belong to the main search.
+    /// Returns these options without checkpoints and peers, which belong to the main search.
     fn for_a_side_search(&self) -> Limits {
         Limits { checkpoint: None, peers: None, ..self.clone() }
     }
 }
 
-/// How wide the fingerprint of a state is.
+/// The width of a state's fingerprint. See [`Limits::fingerprint`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Fingerprint(u32);
 
 impl Fingerprint {
-    /// 64 bits: with ten million states, the odds that one is missed are about 1 in 370,000; with a
-    /// billion about 1 in 37.
+    /// 64 bits. The probability of missing a state is about 1 in 370,000 with ten million states,
+    /// and about 1 in 37 with a billion.
     pub const BITS_64: Fingerprint = Fingerprint(64);
-    /// 128 bits: with a billion states, the odds are about 1 in 10^20.
+    /// 128 bits. The probability of missing a state is about 1 in 10^20 with a billion states.
     pub const BITS_128: Fingerprint = Fingerprint(128);
 
-    /// A fingerprint of so many bits.
+    /// Returns the fingerprint with the given number of bits.
     ///
     /// # Errors
-    /// A sentence when there is none of that width.
+    /// Returns an error message unless `bits` is 64 or 128.
     pub fn of(bits: u32) -> Result<Fingerprint, String> {
         match bits {
             64 => Ok(Fingerprint::BITS_64),
@@ -259,132 +275,140 @@ impl Fingerprint {
         }
     }
 
-    /// A fingerprint so narrow that it misses states, to see what becomes of that.
+    /// Returns a fingerprint that may be narrow enough to miss states, for tests.
     ///
     /// # Panics
-    /// When it is not 1 to 128 bits wide.
+    /// Panics unless `bits` is between 1 and 128.
     #[doc(hidden)]
     pub fn narrow(bits: u32) -> Fingerprint {
         assert!((1..=128).contains(&bits), "1 to 128 bits");
         Fingerprint(bits)
     }
 
-    /// How many bits it has.
+    /// Returns the number of bits.
     pub fn bits(self) -> u32 {
         self.0
     }
 }
 
-/// A violation that was found, by a shortest trace to it.
+/// A violation, with a shortest trace that leads to it.
+#[doc(alias = "counterexample")]
 #[derive(Clone, Debug)]
 pub struct Found<P: Protocol = AnyProtocol> {
-    /// The invariant.
+    /// The name of the violated invariant.
     pub invariant: String,
-    /// Why it does not hold.
+    /// Why the invariant does not hold.
     pub reason: String,
-    /// The steps that lead there, from the first world on.
+    /// The steps from the initial state to the violation.
     pub trace: Vec<Step<P>>,
 }
 
-/// What an exploration found and covered.
+/// The result of an exploration.
 #[derive(Clone, Debug)]
 pub struct Exploration<P: Protocol = AnyProtocol> {
     /// The verdict that follows from [`evidence`](Self::evidence).
     pub verdict: Verdict,
     /// What the search found, covered and left out.
     pub evidence: Evidence,
-    /// The violations, each by a shortest trace, in the order found.
+    /// The violations in the order found, each with a shortest trace.
     pub found: Vec<Found<P>>,
-    /// Different states.
+    /// The number of distinct states.
     pub states: usize,
-    /// Steps taken from them, to new states and known ones.
+    /// The number of transitions, including those to known states.
     pub transitions: u64,
-    /// States at each depth, from 0.
+    /// The number of states at each depth, starting at 0.
     pub levels: Vec<usize>,
     /// Whether every reachable state within the bounds was expanded.
     pub exhausted: bool,
-    /// Where it was ended early: the depth up to which every schedule was checked.
+    /// If the search stopped early: the depth up to which every schedule was checked.
     pub completed: Option<u32>,
-    /// Bounds that forbade something possible.
+    /// The bounds that excluded at least one enabled step.
     pub cut: BTreeSet<Bound>,
-    /// Each goal in the scenario's order, with the least depth at which it was reached.
+    /// Each goal in the scenario's order, with the least depth at which it was reached, if it was.
     pub goals: Vec<(&'static str, Option<u32>)>,
-    /// How often each marked line ran: in steps that count, and in the continuation that does not settle.
+    /// How often each mark was hit, in counted transitions and in the continuation of a `settles`
+    /// or `recovers` violation.
     pub marks: BTreeMap<&'static str, u64>,
-    /// Worlds in which no live node had mail waiting, but for what it deferred.
+    /// The number of quiescent states: those in which no message can be delivered.
+    #[doc(alias = "quiescent")]
     pub quiet: u64,
-    /// Each invariant that asks whether the system [recovers](crate::Invariant::recovers), and holds, with the
-    /// most timeouts until all is well.
+    /// Each [`recovers`](crate::Invariant::recovers) invariant that holds, with the largest number
+    /// of timeouts that recovery takes.
     pub recovers: Vec<(&'static str, u32)>,
-    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases covered.
+    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases
+    /// covered.
     pub recovery: Vec<String>,
-    /// What may not have been put to the test, in words: invariants that seem to have had nothing to
-    /// look at.
+    /// Warnings about what may not have been tested, such as invariants that may hold vacuously.
     pub untested: Vec<String>,
-    /// The waypoints gone by, with the length of the way to each from the one before.
+    /// The waypoints reached, each with the number of steps from the previous one.
     pub waypoints: Vec<(&'static str, usize)>,
-    /// Steps between the first world and where the search began: prefix and waypoints.
+    /// The number of steps from the initial state, through the prefix and the waypoints, to the
+    /// start of the search.
     pub begun_at: usize,
-    /// How it was searched.
+    /// Statistics about the search.
     pub searched: Searched,
-    /// What was covered, if it was asked for ([`Limits::coverage`]). The plain search keeps no books
-    /// of that, and says nothing.
+    /// The coverage report, if [`Limits::coverage`] is set. The reference search produces none.
     pub coverage: Option<Coverage>,
 }
 
-/// How an exploration searched: by which engine, and what it took.
+/// Statistics about an exploration: its engine, memory and reductions.
+#[doc(alias = "statistics")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Searched {
-    /// Whether it was the packed search; else the plain one, or the one of transition systems.
+    /// Whether the packed search was used, rather than the reference search or the search for
+    /// transition systems.
     pub packed: bool,
-    /// Why the plain search stood in for the packed one.
+    /// Why the reference search was used in place of the packed one, if it was.
     pub fallback: Option<String>,
-    /// Bits of a packed state.
+    /// The size of a packed state in bits.
     pub key_bits: u32,
-    /// How many bits the fingerprints have by which states were told apart; exactly if `None`.
+    /// The width of the fingerprints in bits, or `None` if states were compared exactly.
     pub fingerprint: Option<u32>,
-    /// Different slots: one node with its mail.
+    /// The number of distinct slots. A slot is a node's local state with the messages in flight to
+    /// it.
     pub slots: usize,
-    /// Calls of handlers that were remembered; each was made twice and compared.
+    /// The number of cached handler calls. Each was made twice to check for determinism.
     pub handler_calls: u64,
-    /// Bytes that the states, the index over them and the tables took at the end.
+    /// The final size of the states, their index and the tables, in bytes.
     pub bytes: usize,
-    /// What became of mail that the model says is dead.
+    /// How obsolete messages were handled.
     pub dead_mail: DeadMail,
-    /// Whether states that differ only in the names of nodes were stored once.
+    /// Whether symmetry reduction was applied.
     pub symmetry: Symmetry,
-    /// Whether the states outgrew memory, and went to disk.
+    /// Whether the states spilled to disk.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_disk: bool,
-    /// Why a checkpoint was refused; [`explore`] makes an error of it.
+    /// Why a checkpoint was refused. [`explore`] returns this as an error.
     #[doc(hidden)]
     #[serde(skip)]
     pub refused: Option<String>,
 }
 
-/// Whether states that differ in nothing but the names of nodes were stored once. They are counted all the same.
+/// The outcome of symmetry reduction, which stores only one of the states that differ just in the
+/// names of nodes. Reported state counts still include all of them.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Symmetry {
-    /// The search was small, or was to tell them apart.
+    /// It was not tried, because the search was small or the reduction was disabled.
     #[default]
     Unsought,
-    /// Nothing is interchangeable, or the search needs all names.
+    /// No nodes are symmetric, or the search cannot use symmetry.
     None {
-        /// Why.
+        /// The reason.
         why: String,
     },
-    /// They were, and it was proved in each step that the names make no difference.
+    /// It was applied, and the symmetry was proved for every step.
     Found {
-        /// The nodes that are interchangeable, together; and so the clients.
+        /// The sets of symmetric nodes, followed by the sets of symmetric clients.
         interchangeable: Vec<Vec<String>>,
-        /// How many states were stored.
+        /// The number of states that were stored.
         states: usize,
     },
 }
 
 impl Symmetry {
-    /// ` (57447 but for the names of n0, n1, n2)`, behind all states; or nothing.
+    /// Returns the text that follows the state count, such as
+    /// ` (57447 up to symmetry of n0, n1, n2)`. It is empty without a reduction.
     fn in_words(&self) -> String {
         let Symmetry::Found { interchangeable, states } = self else { return String::new() };
         let names: Vec<String> = interchangeable.iter().map(|these| these.join(", ")).collect();
@@ -392,34 +416,37 @@ impl Symmetry {
     }
 }
 
-/// What became of mail that changes nothing any more ([`Protocol::ignores`]).
+/// How a search handled obsolete messages: those that [`Protocol::ignores`] declares to have no
+/// further effect.
+#[doc(alias = "obsolete_messages", alias = "ObsoleteMessages")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DeadMail {
-    /// There was none.
+    /// There were none.
     #[default]
     None,
-    /// It was kept, for this reason.
+    /// They were kept.
     Kept {
-        /// Why.
+        /// The reason.
         why: String,
     },
-    /// It was forgotten, and it was proved that it was dead.
+    /// They were discarded, and proved to have no effect.
     Forgotten {
-        /// How many different letters were.
+        /// The number of distinct messages discarded.
         letters: usize,
-        /// How many facts the proof looked at.
+        /// The number of checks in the proof.
         checks: u64,
     },
-    /// The claim is false; what was searched, was searched in full.
+    /// The protocol's claim that a message is obsolete is false. A result that holds or is violated
+    /// comes from a search that kept all messages.
     Refuted {
-        /// Where it is false.
+        /// A description of where the claim fails.
         why: String,
     },
 }
 
 impl Searched {
-    /// By the plain search.
+    /// Returns the statistics of the reference search.
     fn plainly() -> Searched {
         Searched::default()
     }
@@ -463,12 +490,12 @@ impl<P: Protocol> Exploration<P> {
         }
     }
 
-    /// The greatest depth that has states.
+    /// Returns the greatest depth at which a state was found.
     pub fn depth(&self) -> u32 {
         (self.levels.len().max(1) - 1) as u32
     }
 
-    /// The same, with its steps in the words of another protocol.
+    /// Converts the steps to those of another protocol type.
     pub(crate) fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Exploration<Q> {
         Exploration {
             verdict: self.verdict,

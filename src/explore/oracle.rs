@@ -1,11 +1,12 @@
-//! Any scenario as a `stateright::Model`: an independent search over the same meaning.
+//! Turns any scenario into a `stateright::Model`, for an independent search of the same semantics.
 //!
-//! The state handed over is the [`Situation`] itself with its derived `Hash`. That encoding is
-//! injective: every list and string in it is hashed with its length, every variant with its
-//! discriminant (stateright 0.31's own `HashableHashSet` and `HashableHashMap` leave lengths out,
-//! and lose states by it). Where a catalog's models are counted, values give it 64 bits each in place
-//! of all that they are. Compare verdicts and counts: its breadth-first search overwrites a
-//! discovery within a block, so that its paths are not the shortest when a model has several
+//! The model's state is the [`Situation`] with its derived `Hash`. That encoding is injective,
+//! because every list and string is hashed with its length and every variant with its discriminant.
+//! (Stateright 0.31's `HashableHashSet` and `HashableHashMap` omit lengths, and lose states as a
+//! result.) For the type-erased models of a catalog, each value contributes only a 64-bit hash.
+//!
+//! Compare verdicts and counts, not traces. Stateright's breadth-first search overwrites a
+//! discovery within a block, so its paths may not be the shortest when a model has several
 //! properties.
 
 use std::collections::BTreeSet;
@@ -22,21 +23,21 @@ use crate::system::replay;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
 
-/// A scenario, seen by stateright.
+/// A scenario as a `stateright::Model`.
 #[derive(Clone, Debug)]
 pub struct Oracle<P: Protocol> {
     scenario: Scenario<P>,
-    /// Whether an invariant broke in a state that a step led to. Where the depth is bounded, stateright
-    /// counts the deepest states, and never looks at them.
+    /// Whether an invariant was violated in a successor state. With a depth bound, Stateright
+    /// counts the deepest states but does not check them.
     broken: Option<Arc<AtomicBool>>,
 }
 
 impl<P: Protocol> Oracle<P> {
-    /// The scenario as a `stateright::Model`. Waypoints are passed over: they are a way of
-    /// searching, not part of the system.
+    /// Wraps a scenario. Waypoints are ignored, because they guide a search and are not part of the
+    /// system.
     ///
     /// # Errors
-    /// A sentence when the scenario makes no sense, or its prefix cannot happen.
+    /// Returns an error message if the scenario is invalid or its prefix cannot happen.
     pub fn new(scenario: Scenario<P>) -> Result<Oracle<P>, String> {
         scenario.validate()?;
         replay::prefix(&scenario.system())?;
@@ -49,8 +50,9 @@ impl<P: Protocol> Model for Oracle<P> {
     type State = Situation<P>;
     type Action = Step<P>;
 
-    /// Those within the boundary. Stateright leaves out the others itself, but it remembers the place of
-    /// a path's first state in that shorter list, and looks it up in this one.
+    /// Returns the initial states within the state constraint. Stateright filters out the others
+    /// too, but then uses an index into the filtered list to look up a path's first state in this
+    /// one.
     fn init_states(&self) -> Vec<Self::State> {
         let way = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
         let starts = Start::of_search(&self.scenario, way).into_iter().map(|start| start.here);
@@ -75,7 +77,7 @@ impl<P: Protocol> Model for Oracle<P> {
             Property::always("every invariant holds", |model: &Self, state: &Situation<P>| {
                 state.violations(&model.scenario, None).is_empty()
             }),
-            // A discovery of every property ends stateright's search; this one has none.
+            // Stateright stops once every property has a discovery. This one never has.
             Property::sometimes("the space is exhausted", |_, _| false),
         ]
     }
@@ -96,21 +98,21 @@ impl<P: Protocol> Model for Oracle<P> {
     }
 }
 
-/// What stateright counts in a scenario.
+/// The result of Stateright's search of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Counted {
-    /// Unique states.
+    /// The number of distinct states.
     pub states: usize,
-    /// Steps from them, to new states and known ones.
+    /// The number of transitions, including those to known states.
     pub transitions: usize,
-    /// Whether every invariant holds in all of them.
+    /// Whether every invariant holds in every state.
     pub holds: bool,
 }
 
-/// Lets stateright search the whole scenario, breadth first.
+/// Searches a scenario with Stateright's breadth-first checker.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense.
+/// Returns an error message if the scenario is invalid.
 pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<Counted, String> {
     let depth = scenario.depth;
     let oracle = Oracle::new(scenario)?;
@@ -118,24 +120,24 @@ pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<Counted, String> {
     let first = oracle.init_states().len();
     let mut builder = oracle.checker();
     if let Some(depth) = depth {
-        // Its depth counts states on a path, ours steps.
+        // Stateright's depth counts the states on a path; ours counts the steps.
         builder = builder.target_max_depth(depth as usize + 1);
     }
     let checker = builder.spawn_bfs().join();
     Ok(Counted {
         states: checker.unique_state_count(),
-        // It counts the first states as generated, too.
+        // Stateright counts the initial states as generated too.
         transitions: checker.state_count() - first,
         holds: checker.discovery("every invariant holds").is_none()
             && !broken.is_some_and(|broken| broken.load(Ordering::Relaxed)),
     })
 }
 
-/// A scenario as stateright's Explorer shows it, which asks neither for the greatest depth nor for the
-/// boundary: here no step leads beyond them.
+/// A scenario for Stateright's Explorer, which ignores the depth bound and the state constraint.
+/// This model enforces both.
 struct Bounded<P: Protocol>(Oracle<P>);
 
-/// A situation, and how many steps may follow, if the scenario bounds that.
+/// A state, with the number of steps that the depth bound still allows.
 #[derive(Clone, PartialEq, Hash)]
 struct BoundedSituation<P: Protocol> {
     situation: Situation<P>,
@@ -182,7 +184,7 @@ impl<P: Protocol> Model for Bounded<P> {
                     place.situation.violations(&model.0.scenario, None).is_empty()
                 },
             ),
-            // As above: the search goes on behind a violation.
+            // As above, this keeps the search going after a violation.
             Property::sometimes("the space is exhausted", |_, _| false),
         ]
     }
@@ -192,11 +194,11 @@ impl<P: Protocol> Model for Bounded<P> {
     }
 }
 
-/// Opens stateright's web Explorer on a scenario, within its bounds; it returns only when the server
-/// ends. Where its depth is bounded, a state counts once for each depth at which it is reached.
+/// Serves Stateright's web Explorer for a scenario, within its bounds, and blocks until the server
+/// ends. With a depth bound, a state counts once for each depth at which it is reached.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense.
+/// Returns an error message if the scenario is invalid.
 pub fn serve<P: Protocol>(
     scenario: Scenario<P>,
     address: std::net::SocketAddr,

@@ -1,8 +1,8 @@
-//! The steadiest order of the steps of a trace: the one that is easiest to follow.
+//! Reorders a trace to switch between nodes as rarely as possible, which makes it easier to read.
 //!
-//! Steps at different nodes often may come in either order. A reader follows a trace best that stays at one
-//! node as long as it can. So all orders are looked at in which the steps of each node keep their order,
-//! all of them can happen within the bounds, and the same invariant breaks.
+//! Steps at different nodes often commute. This module considers every interleaving that keeps the
+//! order of each node's steps, stays within the bounds, and violates the same invariant. The one
+//! with the fewest switches is called the *steadiest*.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,25 +13,27 @@ use crate::system::replay::{Replay, go_on, replay};
 use crate::system::situation::Situation;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
-/// The most situations that are looked at, all of them. Where a long trace has more, only a few of the steadiest
-/// are followed from there on.
+/// The number of states up to which the search is exhaustive. After that, it keeps only the `FEW`
+/// steadiest in each layer.
 const MOST: usize = 20_000;
 const FEW: usize = 100;
 
 /// Longer traces keep their order, because the work grows with the square of the length.
 const LONGEST: usize = 2_000;
 
-/// How often the node changes on a way, and the nodes of its steps in order. The least is the steadiest; of
-/// equally steady ones, the one whose nodes come first.
+/// The number of node switches on a path, and the node of each step. The least value is the
+/// steadiest; ties go to lower node ids.
 type Steadiness = (usize, Vec<NodeId>);
 
-/// How many steps of each node have been taken, and what the monitors remember. All else in a situation
-/// follows from the first.
+/// The number of steps taken by each node, and the monitors. The former determines the rest of the
+/// state.
 type StepsOfNodes = (Vec<usize>, Arc<Vec<Watch<AnyProtocol>>>);
 
-/// The steadiest order of a trace that breaks an invariant, and why it does not hold there: for the same reason
-/// as before, if an order as steady has that. The first steps, `fixed` in number, stay where they are. There is
-/// none where no order was found that breaks it and is as steady.
+/// Returns the steadiest order of a counterexample, with its violation. Among equally steady
+/// orders, prefers one with the same reason as `like`.
+///
+/// The first `fixed` steps stay in place. Returns `None` if no violating order was found that is at
+/// least as steady as `trace`.
 pub(crate) fn steadiest(
     scenario: &AnyScenario,
     trace: &[AnyStep],
@@ -59,12 +61,12 @@ pub(crate) fn steadiest(
     }
 }
 
-/// How often the node changes.
+/// Returns the number of node switches.
 fn changes<P: Protocol>(steps: &[step::Step<P>]) -> usize {
     steps.windows(2).filter(|pair| pair[0].node != pair[1].node).count()
 }
 
-/// The scenario with that invariant alone.
+/// Returns the scenario with only the named invariant.
 fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
     let mut scenario = scenario.clone();
     scenario.invariants.retain(|one| one.name == invariant);
@@ -74,8 +76,8 @@ fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
     scenario
 }
 
-/// Goes on from all situations that so many steps lead to, to those behind one more: of the ways to each,
-/// only the steadiest that ends at each node can be the beginning of the steadiest of all.
+/// Searches the interleavings layer by layer. For each state and last node, only the steadiest path
+/// can begin the steadiest order, so the others are dropped.
 fn steadiest_way(
     scenario: &AnyScenario,
     own: &[Vec<AnyStep>],
@@ -128,7 +130,7 @@ fn steadiest_way(
     best.map(|(.., nodes)| nodes)
 }
 
-/// The way on to a step of that node.
+/// Extends a path by a step of `node`.
 fn longer((changes, nodes): &Steadiness, node: NodeId) -> Steadiness {
     let changes = changes + usize::from(nodes.last().is_some_and(|last| *last != node));
     (changes, nodes.iter().copied().chain([node]).collect())
@@ -145,7 +147,7 @@ mod tests {
     use crate::scenario::budget::Faults;
     use crate::system::replay::{Replay, replay};
 
-    /// Every order in which the steps of each node keep theirs.
+    /// Returns every interleaving that keeps the order of each node's steps.
     fn orders(own: &[Vec<Step<Naive>>]) -> Vec<Vec<Step<Naive>>> {
         let mut all = if own.iter().all(Vec::is_empty) { vec![Vec::new()] } else { Vec::new() };
         for (node, steps) in own.iter().enumerate() {

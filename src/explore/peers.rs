@@ -1,26 +1,29 @@
-//! What joins the workers of one search.
+//! The transport between the workers of a distributed search.
 
 use std::fmt::Debug;
 use std::io;
 use std::panic::RefUnwindSafe;
 
-/// What joins the workers of one search ([`Limits::peers`](super::Limits::peers)): threads, or
-/// processes on several machines. The messages of one worker to another arrive whole and in order.
+/// The transport between the workers of a distributed search
+/// ([`Limits::peers`](super::Limits::peers)).
+///
+/// Workers may be threads, or processes on several machines. Messages from one worker to another
+/// must arrive complete and in order.
 pub trait Peers: Debug + Send + Sync + RefUnwindSafe {
-    /// The number of this worker. Worker 0 leads the search.
+    /// Returns the number of this worker. Worker 0 leads the search.
     fn me(&self) -> usize;
 
-    /// How many workers there are, this one included.
+    /// Returns the number of workers, including this one.
     fn workers(&self) -> usize;
 
-    /// Sends a message to another worker, and does not wait for it. Once a worker is lost, it sends
-    /// nothing more to anybody.
+    /// Sends a message to another worker without blocking. Once any worker is lost, nothing more is
+    /// sent.
     fn send(&self, to: usize, message: Vec<u8>);
 
-    /// Waits for the next message of another worker.
+    /// Waits for the next message from another worker.
     ///
     /// # Errors
-    /// A worker is lost.
+    /// Fails if a worker is lost.
     fn receive(&self, from: usize) -> io::Result<Vec<u8>>;
 }
 
@@ -35,12 +38,12 @@ pub(super) fn exchange(peers: &dyn Peers, mut messages: Vec<Vec<u8>>) -> io::Res
     Ok(messages)
 }
 
-/// The same, with one message for all.
+/// Like [`exchange`], with the same message for every worker.
 pub(super) fn gather(peers: &dyn Peers, message: Vec<u8>) -> io::Result<Vec<Vec<u8>>> {
     exchange(peers, vec![message; peers.workers()])
 }
 
-/// The numbers of all workers but this one.
+/// Returns the numbers of the other workers.
 pub(super) fn others(peers: &dyn Peers) -> impl Iterator<Item = usize> {
     (0..peers.workers()).filter(|worker| *worker != peers.me())
 }

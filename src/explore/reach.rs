@@ -1,4 +1,4 @@
-//! A shortest run that reaches a goal: the search for it is the search for a violation of "not yet".
+//! Finds a shortest run to a goal, by searching for a violation of "the goal is not reached".
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -14,7 +14,7 @@ use crate::scenario::invariant::{Goal, Monitor, Observed, OfObserved, Scope, Sig
 use crate::system::replay::{Replay, replay};
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
 
-/// A shortest run that reaches a goal; see [`reach`](super::reach).
+/// Returns a shortest run that reaches a goal; see [`reach`](fn@super::reach).
 pub(super) fn reach(
     scenario: &AnyScenario,
     goal: &str,
@@ -27,7 +27,7 @@ pub(super) fn reach(
     };
     let invariants = vec![not_yet(&scenario.protocol, goal)];
     let mut sought = AnyScenario { invariants, goals: Vec::new(), ..scenario.clone() };
-    // Runs may have to come to the same goal.
+    // The progress goal may be the same goal.
     sought.storm.progress = None;
     if let Some((_, given)) = &sought.prefix
         && let Replay::Breaks { steps, violation } = replay(&sought, given, Some(goal.name))
@@ -42,7 +42,7 @@ pub(super) fn reach(
         .ok_or_else(|| format!("it was not reached ({})", explored.verdict))
 }
 
-/// The invariant that a goal is not reached.
+/// Returns the invariant that a goal is not reached.
 fn not_yet(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
     let (name, sentence) = (goal.name, goal.sentence);
     let scope = match &goal.sign {
@@ -61,7 +61,7 @@ fn not_yet(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
     AnyInvariant { name, sentence, scope, still: None }
 }
 
-/// Watches for what a goal shows in. It never changes, so it costs no states.
+/// A monitor that fails when a goal is observed. It is stateless, so it adds no states.
 struct NotYet {
     protocol: AnyProtocol,
     reached: Arc<OfObserved<AnyProtocol, bool>>,

@@ -1,4 +1,5 @@
-//! The search behind the search: whether the system recovers from everything that was reached.
+//! The search that follows the main search, and checks that the system recovers from every reached
+//! state.
 
 use crate::explore::Limits;
 use crate::explore::findings::{Ended, Search};
@@ -11,23 +12,24 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
 use crate::words::many;
 
-/// What was found out of the invariants that ask whether it recovers.
+/// The results for the recovery invariants.
 #[derive(Default)]
 pub(super) struct Recovered {
-    /// Those that are broken, each with the steps to where calm begins.
+    /// The violated invariants, each with the steps up to the state in which faults stop.
     pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
-    /// The others, each with the most timeouts until all is well.
+    /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
-    /// What was shown of each `recovers` and `settles` invariant that holds, and under which assumptions.
+    /// What was shown of each `recovers` and `settles` invariant that holds, and under which
+    /// assumptions.
     pub(super) shown: Vec<String>,
-    /// Why some have no answer.
+    /// Why the remaining invariants are undecided.
     pub(super) unknown: Vec<Omission>,
 }
 
-/// Asks all of them, or as many as were asked for, once every state behind these steps is known.
+/// Checks the requested recovery invariants, if the search after `way` was exhaustive.
 ///
 /// # Errors
-/// Names matter, in a search that took nodes for interchangeable.
+/// Fails if the main search used a symmetry that does not hold after faults stop.
 pub(super) fn recovered<'a>(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -99,9 +101,11 @@ pub(super) fn recovered<'a>(
                 };
                 let mut found = witness(start);
                 if found.is_none() {
-                    // The trace may lead to the stored state with other names, which may matter now.
+                    // The trace may lead to a permutation of the stored state, which may behave
+                    // differently now.
                     search.recovers_alike(&mut recovery)?;
-                    // Or the shortest run takes more timeouts after faults stop than a replay follows.
+                    // Or the shortest run takes more timeouts after faults stop than a replay
+                    // allows.
                     found = recovery.nearest_origin().filter(|it| *it != start).and_then(witness);
                 }
                 if found.is_none() {
@@ -119,7 +123,8 @@ pub(super) fn recovered<'a>(
     Ok(recovered)
 }
 
-/// What ends that search: as many states as may be, or the observer.
+/// Returns the callback that ends a recovery search at the state limit or at the observer's
+/// request.
 fn limit<'l>(
     invariant: &'l str,
     states: usize,

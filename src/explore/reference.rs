@@ -1,7 +1,7 @@
-//! The plain search: breadth first over whole situations, compared by value.
+//! The reference search: breadth first over whole states, compared by value.
 //!
-//! One insertion-ordered set is both the visited set and the queue. A state remembers the state it
-//! was first reached from, and a trace is rebuilt by taking the same successors again.
+//! One insertion-ordered set is both the visited set and the queue. Each state records the state
+//! from which it was first reached, and a trace is rebuilt by generating the same successors again.
 
 use std::collections::BTreeSet;
 
@@ -25,14 +25,13 @@ use crate::system::starts::Start;
 use crate::system::untested::Unmoved;
 use crate::system::untyped::{AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 
-/// Explores a scenario with the plain search: every order of everything that can happen within its
-/// bounds, over whole situations.
+/// Checks a scenario on every schedule within its bounds, without any reduction.
 ///
-/// The traces it finds are the shortest there are, for each invariant. It is exact: two states are
-/// the same only if they are equal.
+/// The counterexample for each invariant is a shortest one. States are stored whole and compared
+/// exactly.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, or its prefix cannot happen.
+/// Returns an error message if the scenario is invalid or its prefix cannot happen.
 pub fn explore<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
@@ -41,10 +40,10 @@ pub fn explore<P: Protocol>(
     Ok(by_waypoints::<Plain<'_>>(&scenario.system(), limits, observer)?.map_steps(typed_steps))
 }
 
-/// A shortest way by a scenario's waypoints, found plainly; see [`way`](super::way).
+/// Like [`way`](super::way), but uses the reference search.
 ///
 /// # Errors
-/// A sentence when the scenario makes no sense, or why the next waypoint was not reached.
+/// Returns an error message if the scenario is invalid or a waypoint is not reached.
 pub fn way<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
@@ -59,10 +58,10 @@ struct Plain<'a> {
     limits: &'a Limits,
     states: IndexSet<Situation, FxBuildHasher>,
     parents: Vec<Parent>,
-    /// How nodes chose to start in each of the first states.
+    /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
     unmoved: Unmoved<AnyProtocol>,
-    /// What handlers say the second time.
+    /// The outbox for the second call of a handler.
     again: AnyOutbox,
     findings: Findings<AnyStep>,
 }
@@ -127,7 +126,7 @@ impl<'a> Search<'a> for Plain<'a> {
         Ok(if self.findings.done(self.limits) { Ended::Found } else { Ended::Exhausted })
     }
 
-    /// By taking the same successors again.
+    /// Rebuilds the trace by generating the same successors again.
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
         let (first, path) = Parent::path(&self.parents, state);
         let mut out = self.scenario.outbox();
@@ -170,7 +169,7 @@ impl<'a> Search<'a> for Plain<'a> {
 }
 
 impl Plain<'_> {
-    /// Takes every step that can happen in a state.
+    /// Takes every enabled step of a state.
     fn expand(&mut self, at: usize, out: &mut AnyOutbox) {
         let scenario = self.scenario;
         let depth = self.findings.depth_of(at);
@@ -200,7 +199,7 @@ impl Plain<'_> {
         }
     }
 
-    /// Arrives at a successor: checks it, and stores it if it is new and within the boundary.
+    /// Checks a successor, and stores it if it is new and within the state constraint.
     fn check_and_store(
         &mut self,
         from: usize,
@@ -256,7 +255,7 @@ impl Plain<'_> {
         }
     }
 
-    /// Runs the handler of a step a second time: what differs then. It is no function.
+    /// Calls the handler of a step again, and describes any difference in its result.
     fn answers_otherwise(
         &mut self,
         here: &Situation,
@@ -270,7 +269,7 @@ impl Plain<'_> {
         again.choices.chooser = Chooser::Script(step.choices.clone());
         let panicked = node.make_mut().happen(&self.scenario.protocol, me, what, again).err();
         let second = Answer::of(&node, panicked.as_ref(), again);
-        // What the step showed to a goal is another matter.
+        // A panic in a goal is not part of the handler's result.
         let panicked = next.panicked.as_ref().map(|(_, panicked)| panicked);
         let panicked = panicked.filter(|panicked| panicked.is_of_handler());
         let first = Answer::of(&next.world.nodes[me.index()], panicked, said);

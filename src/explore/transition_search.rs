@@ -1,9 +1,10 @@
-//! The search of plain transition systems: breadth first, over states alone.
+//! The breadth-first search for plain transition systems.
 //!
-//! Such a system has one node without mail, and what can happen there follows from its state. Nothing is
-//! gained by remembering an answer, for no state is asked twice. So this search asks a state once for all
-//! its steps, and keeps of each state nothing else. It finds the same states in the same order as the
-//! others. What needs more than states is left to them: see [`suits`].
+//! Such a system has one node and no messages, and its state determines the enabled actions. No
+//! state is expanded twice, so caching results would gain nothing: this search generates all
+//! successors of a state in one call, and stores only the states. It finds the same states in the
+//! same order as the other searches. Scenarios that need more than states are left to those; see
+//! [`suits`].
 
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
@@ -23,7 +24,8 @@ use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
 
-/// Whether all that a search has to know of this scenario is in its states.
+/// Returns whether this search can check the scenario: everything that matters is in the system's
+/// state.
 pub(super) fn suits(scenario: &AnyScenario, limits: &Limits) -> bool {
     let by_state = |scope: &Scope<AnyProtocol>| match scope {
         Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) => true,
@@ -44,7 +46,7 @@ fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
     scenario.protocol.as_transitions()
 }
 
-/// The search that calls each handler by itself then tells where.
+/// The reason to fall back to a search that calls each handler separately, and can name the step.
 const IMPURE: &str = "`next` answers differently when it is asked again";
 
 pub(super) struct TransitionStates<'a> {
@@ -53,13 +55,13 @@ pub(super) struct TransitionStates<'a> {
     system: &'a dyn Steps<AnyProtocol>,
     space: Box<dyn StateSpace + 'a>,
     parents: Vec<Parent>,
-    /// How it starts in each of the first states.
+    /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
-    /// How many first states lie beyond the boundary: all or none. They are searched, and a step that
-    /// leads back to them is cut off.
+    /// The number of initial states outside the state constraint: all or none. They are expanded,
+    /// but a step that leads back to one is cut off.
     outside: usize,
-    /// The state that is being checked. Only its typed node is kept up to date, for invariants, goals
-    /// and boundaries see no other.
+    /// The state that is being checked. Only its typed node is kept up to date, because invariants,
+    /// goals and state constraints read nothing else.
     here: Situation,
     findings: Findings<AnyStep>,
 }
@@ -144,7 +146,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
 }
 
 impl TransitionStates<'_> {
-    /// The sentence of the limit that ends the search before a state is expanded, if one does.
+    /// Returns the reason to end the search before it expands state `at`, if a limit is reached.
     fn limit(&self, at: usize, observer: &mut dyn Observer) -> Option<String> {
         if self.space.is_full() {
             return Some("out of numbers for states".to_string());
@@ -160,7 +162,7 @@ impl TransitionStates<'_> {
         self.space.bytes(more_states) + size_of_val(&*self.parents)
     }
 
-    /// Takes every step that can happen in a state, if another search need not look.
+    /// Takes every enabled step of a state. Fails if another search must be used.
     fn expand(&mut self, at: usize) -> Result<(), String> {
         let depth = self.findings.depth_of(at);
         let successors = asked(|| self.space.expand(at)).map_err(|panic| panic.0)?.ok_or(IMPURE)?;
@@ -181,7 +183,7 @@ impl TransitionStates<'_> {
         Ok(())
     }
 
-    /// Arrives at a new successor: checks it, and stores it if it is within the boundary.
+    /// Checks a new successor, and stores it if it is within the state constraint.
     fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let successor = parent.successor as usize;
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
@@ -202,7 +204,7 @@ impl TransitionStates<'_> {
         self.note_stored(parent, depth)
     }
 
-    /// Counts the state that was just stored, and looks for goals in it.
+    /// Counts the state that was just stored, and checks the goals in it.
     fn note_stored(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let number = self.states();
         self.findings.quiet += 1;
@@ -223,7 +225,7 @@ impl TransitionStates<'_> {
         state
     }
 
-    /// The steps to a state, unless one of them leads elsewhere now.
+    /// Returns the steps to a state. Fails if one of them now leads to a different state.
     fn checked_trace(&self, state: usize) -> Result<Vec<AnyStep>, String> {
         let (first, path) = Parent::path(&self.parents, state);
         let targets = path.iter().skip(1).map(|next| next.state as usize).chain([state]);
@@ -231,7 +233,7 @@ impl TransitionStates<'_> {
         self.starts[first].iter().cloned().map(Ok).chain(steps).collect()
     }
 
-    /// Takes a step again, in a space of its own, to learn its action.
+    /// Repeats a step in a separate state space to find its action.
     fn step(&self, parent: Parent, to: &AnyState) -> Result<AnyStep, String> {
         let successor = parent.successor as usize;
         let again = || {
@@ -247,7 +249,7 @@ impl TransitionStates<'_> {
         Ok(asked(again).ok().flatten().ok_or(IMPURE)?)
     }
 
-    /// What the states differ by, as much as a search that was ended has to tell.
+    /// Reports the fields in which the states differ, to explain why a search did not finish.
     fn differ_by(&self) -> Coverage {
         let mut table = Table::default();
         for state in (0..self.states().min(MOST)).map(|number| self.state(number)) {

@@ -1,5 +1,5 @@
-//! Different ways to break an invariant. A search ends at the first; this one passes it by and goes on, over
-//! whole situations.
+//! Finds distinct counterexamples to one invariant, with a search over whole states that continues
+//! after a violation.
 
 use std::collections::BTreeSet;
 
@@ -18,13 +18,13 @@ use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
-/// What makes a way one of a kind: the reason without its values, and what happens on it.
+/// What distinguishes counterexamples: the reason without its values, and the kinds of step.
 struct WayKind {
     reason: String,
     steps: BTreeSet<String>,
 }
 
-/// The ways found so far, each of a kind of its own.
+/// The distinct counterexamples found so far.
 struct Ways<'a> {
     scenario: &'a AnyScenario,
     invariant: &'a str,
@@ -32,15 +32,16 @@ struct Ways<'a> {
     found: Vec<Found>,
 }
 
-/// The states on the way, each with the number of the one before and the step from there.
+/// The visited states, each with its predecessor and the step from there, or else its initial
+/// steps.
 #[derive(Default)]
 struct Passed {
     states: IndexSet<Situation, FxBuildHasher>,
     before: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
 }
 
-/// Adds other ways to break what an exploration has found broken, each behind the first. A note says where they were
-/// not looked for, or not to the end.
+/// Adds further counterexamples after each violation of an exploration. Adds a warning where they
+/// were not searched for, or the search was incomplete.
 pub(crate) fn add_ways(
     scenario: &AnyScenario,
     explored: &mut Exploration,
@@ -50,7 +51,7 @@ pub(crate) fn add_ways(
     for first in std::mem::take(&mut explored.found) {
         let name = first.invariant.clone();
         let mut held = scenario.invariants.iter().filter(|held| held.name == name);
-        // What is found by going on from a state, or by asking a handler twice, is not found by a look at states.
+        // Checking single states finds neither recovery violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC && held.all(|held| held.looks_at() != "recovers");
         if explored.begun_at > 0 || !is_seen {
             explored.untested.push(format!("other ways to break `{name}` were not looked for"));
@@ -67,7 +68,8 @@ pub(crate) fn add_ways(
     Ok(())
 }
 
-/// See [`ways`](super::ways()). One may be known; what ended the search comes with them, if anything did.
+/// See [`ways`](super::ways()). `known` is a counterexample that was already found. Also returns
+/// the reason if the search stopped early.
 pub(super) fn ways(
     scenario: &AnyScenario,
     (invariant, known): (&str, Option<Found>),
@@ -153,7 +155,8 @@ impl Passed {
 }
 
 impl Ways<'_> {
-    /// Notes a way, unless a known one breaks the invariant for such a reason by some of what happens here.
+    /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
+    /// kinds of step.
     fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> = trace.iter().map(|step| self.kind_of(step)).collect();
         let kind = WayKind { reason: kind_of(reason, self.scenario), steps };
@@ -166,7 +169,7 @@ impl Ways<'_> {
         }
     }
 
-    /// What happens, without where and with which values: `deliver Vote`.
+    /// Returns the kind of a step, without its node and values, such as `deliver Vote`.
     fn kind_of(&self, step: &AnyStep) -> String {
         let (kind, value) = match &step.act {
             AnyAct::Deliver { message, .. } => ("deliver", clear(message)),

@@ -1,5 +1,5 @@
-//! What a handler answers, to be held beside what it answers the second time: by that one is found which
-//! is no function.
+//! The result of a handler call. Comparing the results of two identical calls detects a
+//! nondeterministic handler.
 
 use crate::changes::changes;
 use crate::protocol::NodeId;
@@ -8,7 +8,8 @@ use crate::protocol::time::Delay;
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyState, AnyStep, Value};
 
-/// One answer: the state it left, and what it said.
+/// The new state and the output of one handler call. Its field names appear in saved violation
+/// reasons.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
     state: AnyState,
@@ -20,7 +21,7 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// The answer of a handler that was just called.
+    /// Captures the result of the handler that was just called.
     pub(crate) fn of(node: &AnyNode, panicked: Option<&Panicked>, out: &AnyOutbox) -> Answer {
         Answer {
             state: node.state.clone(),
@@ -32,24 +33,25 @@ impl Answer {
         }
     }
 
-    /// What differs, field by field: the first answer, an arrow, and the second.
+    /// Describes the fields that differ, each as the first value, an arrow and the second value.
     pub(crate) fn beside(&self, second: &Answer) -> String {
         changes(self, second).join("; ")
     }
 }
 
-/// What stands before the step whose handler it is.
+/// The text that precedes the step in the reason of a nondeterminism violation.
 const HANDLER: &str = "the handler of `";
 
 impl Violation {
-    /// The violation of a handler that answered differently the second time, and in what.
+    /// Returns the violation for a handler whose second result `differs` from its first.
     pub(crate) fn of_purity(step: &AnyStep, differs: &str) -> Violation {
         let reason = format!("{HANDLER}{step}` answered differently the second time: {differs}");
         Violation { invariant: DETERMINISTIC.to_string(), reason }
     }
 }
 
-/// The same reason, with what was found of its handler since; nothing if it blames none.
+/// Replaces the part of `reason` that describes a nondeterministic handler with `found`. Returns
+/// `None` if the reason has no such part.
 pub(crate) fn blaming(reason: &str, found: &str) -> Option<String> {
     let (before, _) = reason.split_once(HANDLER)?;
     Some(format!("{before}{found}"))

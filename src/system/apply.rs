@@ -1,6 +1,7 @@
-//! One global state: nodes and mail; and what a step does to it.
+//! The semantics of a step: when it is enabled, and how it changes nodes and messages in flight.
 //!
-//! `World` is the readable reference of what a step means. Every faster path is held to it.
+//! These methods of `World` are the reference implementation. Tests compare every faster engine
+//! with them.
 
 use std::sync::Arc;
 
@@ -15,8 +16,10 @@ use crate::scenario::Scenario;
 use crate::words::many;
 
 impl<P: Protocol> World<P> {
-    /// The first world: every node has started, in order, and taken those alternatives where it had a
-    /// choice. `seen` is told of each node's outbox.
+    /// Returns an initial global state by starting every node in order.
+    ///
+    /// `taken` gives the choices that each node makes as it starts. `seen` is called with each
+    /// started node and its outbox.
     pub(crate) fn first(
         scenario: &Scenario<P>,
         taken: impl Fn(NodeId) -> Vec<u32>,
@@ -38,7 +41,11 @@ impl<P: Protocol> World<P> {
         Ok(world)
     }
 
-    /// Whether the step can happen here at all, whatever it costs; if not, why.
+    /// Checks whether `step` is enabled in this state, ignoring fault budgets.
+    ///
+    /// # Errors
+    /// Returns the reason why the step cannot happen.
+    #[doc(alias = "enabled")]
     pub fn possible(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), String> {
         let me = step.node;
         let Some(node) = self.nodes.get(me.index()) else {
@@ -68,7 +75,8 @@ impl<P: Protocol> World<P> {
             Act::Duplicate { from, message } => in_mail(*from, message).map(drop),
             Act::Timeout(timer) => {
                 when(node.up && node.has_set(timer), || {
-                    // A timer whose meaning depends on the state says nothing by its name alone.
+                    // If the timer's meaning depends on the state, its name alone is not
+                    // informative.
                     let by_state = node.up && scenario.protocol.action(timer).is_none();
                     match by_state.then(|| scenario.protocol.action_at(&node.state, timer)) {
                         Some(Some(action)) => format!("{timer:?} is not set at {me}: {action}"),
@@ -104,7 +112,8 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// The sentence of the assumption that holds that timer back at that node now, if one does.
+    /// Returns the description of the timing assumption that keeps `timer` from firing at node
+    /// `me`, if there is one.
     pub(crate) fn holds_back(
         &self,
         scenario: &Scenario<P>,
@@ -125,8 +134,8 @@ impl<P: Protocol> World<P> {
             .map(|rule| scenario.patience[rule].sentence)
     }
 
-    /// Whether a node's clock may move on: the scenario's bound on how far clocks are apart is an
-    /// assumption on the system, not a budget.
+    /// Returns whether a node's clock may advance. The bound on clock skew is an assumption about
+    /// the system, not a budget.
     pub(crate) fn may_tick(&self, scenario: &Scenario<P>, me: NodeId) -> bool {
         let Some(now) = self.nodes[me.index()].clock else { return false };
         let others = self.nodes.iter().enumerate().filter(|(at, _)| *at != me.index());
@@ -134,7 +143,7 @@ impl<P: Protocol> World<P> {
         slowest.is_none_or(|slowest| now < slowest.saturating_add(scenario.clocks.apart))
     }
 
-    /// Lets a possible step happen. What its handler said is left in the outbox.
+    /// Applies an enabled step. The handler's output is left in `out`.
     pub(crate) fn apply(
         &mut self,
         scenario: &Scenario<P>,
@@ -166,7 +175,7 @@ impl<P: Protocol> World<P> {
         Ok(())
     }
 
-    /// Puts what a handler sent into the mailboxes, in its order.
+    /// Puts the messages that a handler sent into their receivers' mailboxes, in order.
     fn post(&mut self, scenario: &Scenario<P>, me: NodeId, out: &Outbox<P>) {
         for (to, message) in &out.sends {
             let mail = &mut self.mail[to.index()];
@@ -174,12 +183,14 @@ impl<P: Protocol> World<P> {
         }
     }
 
-    /// Whether no live node has mail waiting, be it [deferred](Protocol::defers) or not.
+    /// Returns whether the system is quiescent: no message is in flight to a node that is up.
+    /// [Deferred](Protocol::defers) messages count as in flight.
+    #[doc(alias = "quiescent", alias = "is_quiescent")]
     pub fn is_quiet(&self) -> bool {
         self.nodes.iter().zip(&self.mail).all(|(node, mail)| !node.up || mail.is_empty())
     }
 
-    /// Whether no message can be delivered: live nodes have no mail but what they defer.
+    /// Returns whether no message can be delivered: every message to a node that is up is deferred.
     pub(crate) fn is_at_rest(&self, scenario: &Scenario<P>) -> bool {
         scenario.node_ids().zip(self.nodes.iter().zip(&self.mail)).all(|(me, (node, mail))| {
             let takes = |letter: &Letter<P::Message>| {
@@ -190,7 +201,7 @@ impl<P: Protocol> World<P> {
     }
 }
 
-/// An answer with its reason, which is put into words only where it is needed.
+/// Turns a condition into a result, building the error message only on failure.
 fn when(holds: bool, otherwise: impl FnOnce() -> String) -> Result<(), String> {
     if holds { Ok(()) } else { Err(otherwise()) }
 }

@@ -1,4 +1,5 @@
-//! The invariants as a run asks them: those that may have something to say, in the quickest way.
+//! Invariant checking in simulation. Each step evaluates only the invariants that it can affect,
+//! incrementally where possible.
 
 use splitbrain_invariants::Held;
 
@@ -11,27 +12,27 @@ use crate::scenario::invariant::{Invariant, Scope, Watch, held};
 use crate::system::settle::settles;
 use crate::system::situation::Look;
 
-/// The invariants of a scenario, by when they are asked.
+/// The invariants of a scenario, grouped by when they are checked.
 pub(crate) struct Checks<'a, P: Protocol> {
-    /// After every step.
+    /// Checked after every step.
     always: Vec<Check<'a, P>>,
-    /// Where no live node has mail waiting that it takes.
+    /// Checked when no message can be delivered.
     quiet: Vec<&'a Invariant<P>>,
-    /// Where the protocol must settle.
+    /// Checked in states from which the protocol must converge.
     settling: Vec<&'a Invariant<P>>,
 }
 
-/// One that is asked after every step.
+/// An invariant that is checked after every step.
 struct Check<'a, P: Protocol> {
     invariant: &'a Invariant<P>,
-    /// The quicker way to see that it holds, if it has one.
+    /// Its incremental check, if it has one.
     quicker: Option<Box<dyn Quicker<P>>>,
-    /// How often that way has said that it does.
+    /// How often the incremental check has passed.
     yeses: u32,
 }
 
 impl<'a, P: Protocol> Checks<'a, P> {
-    /// Those of a run that begins.
+    /// Creates the checks for a new run.
     pub(crate) fn begin(scenario: &'a Scenario<P>) -> Checks<'a, P> {
         let mut checks = Checks { always: Vec::new(), quiet: Vec::new(), settling: Vec::new() };
         for invariant in &scenario.invariants {
@@ -44,14 +45,15 @@ impl<'a, P: Protocol> Checks<'a, P> {
                 Scope::Settles(..) => checks.settling.push(invariant),
                 // The run checks it when its faults stop.
                 Scope::Recovers(..) => {}
-                // Their monitors were shown what happened.
+                // Monitors check these as they observe the steps.
                 Scope::History(_) => {}
             }
         }
         checks
     }
 
-    /// Whether all hold in a world, which they did in the one before. Whoever calls this catches panics.
+    /// Returns whether all invariants hold, given that they held in the previous state. The caller
+    /// catches panics.
     #[inline]
     pub(crate) fn still_hold(
         &mut self,
@@ -75,7 +77,8 @@ impl<P: Protocol> Check<'_, P> {
             && quicker.holds(&scenario.protocol, &world.nodes, changed)
         {
             *yeses = yeses.wrapping_add(1);
-            // Often enough to find out who says yes without looking, and too seldom to take long.
+            // Cross-check often enough to expose a wrong incremental check, and rarely enough to be
+            // cheap.
             let is_tried = yeses.is_power_of_two() || yeses.is_multiple_of(1_024);
             if is_tried && !holds(invariant, scenario, world, look.changed) {
                 mistaken(&format!("`{}` holds still, it says, and does not", invariant.name));
@@ -96,8 +99,8 @@ fn holds<P: Protocol>(
     says(invariant, scenario, world, changed).is_ok()
 }
 
-/// What an invariant says of a world, `changed` being the node that changed last, or all nodes if
-/// `None`. Invariants of the history and of recovery are checked elsewhere.
+/// Evaluates an invariant in a global state. `changed` is the node that changed last, or `None` for
+/// all nodes. History and recovery invariants are checked elsewhere.
 pub(crate) fn asked_now<P: Protocol>(
     invariant: &Invariant<P>,
     scenario: &Scenario<P>,

@@ -1,13 +1,14 @@
-//! A system at work: what a step does to it, who is told, and where its protocol stands.
+//! The semantics of a system, shared by all engines.
 //!
-//! - `apply` is the readable meaning of a step on a world; `situation` adds what was spent and what
-//!   monitors remember, and is the state that exploration tells apart; `starts` is where it begins;
-//! - `monitors` are told of steps; `checks` asks invariants; `settle` asks whether a protocol comes to
-//!   rest by itself, and `calm` whether it does so on every schedule;
-//! - `answer` is what a handler answered, and what it answers when it is asked again;
-//! - `untested` says which invariants had nothing to look at;
-//! - `replay` follows lists of steps;
-//! - `untyped` is the seam between protocols and engines.
+//! - `apply` defines what a step does to nodes and messages. `situation` adds budget usage and
+//!   monitors, giving the state that exploration compares. `starts` lists the initial states.
+//! - `monitors` passes steps to monitors and goals, and `checks` evaluates invariants.
+//! - `settle` checks convergence on one fault-free run, and `calm` checks recovery on every
+//!   schedule after faults stop.
+//! - `answer` compares the results of two calls of a handler.
+//! - `untested` reports invariants that may hold vacuously.
+//! - `replay` replays traces.
+//! - `untyped` erases the protocol's type, so that the engines are compiled once.
 
 pub(crate) mod answer;
 pub(crate) mod apply;

@@ -1,30 +1,30 @@
-//! Who sees what happens at the nodes: the monitors of the history invariants, and the goals.
+//! Passes steps and events to the monitors of history invariants, and to goals.
 
 use crate::protocol::node::{Node, Panicked, asked};
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::invariant::{Goal, Observed, Sign, Watch, held};
 
-/// What a step showed besides the situation it led to.
+/// What was observed during a step, apart from the resulting state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shown {
-    /// The goals reached by something seen, by index.
+    /// The indices of the goals that an observation reached.
     pub(crate) goals: Vec<usize>,
-    /// The lines its handler marked.
+    /// The marks that the handler hit.
     pub(crate) marks: Vec<&'static str>,
-    /// The first goal that panicked when it looked.
+    /// The first panic of a goal.
     pub(crate) panicked: Option<Panicked>,
-    /// Who is seeing something: a monitor, or behind them all a goal.
+    /// The index of the monitor or goal that is running. Goals are numbered after the monitors.
     pub(crate) sees: Option<usize>,
 }
 
-/// The monitors and goals of one run or one situation.
+/// The monitors and goals of one run or one state.
 pub(crate) struct Audience<'a, P: Protocol> {
     protocol: &'a P,
     goals: &'a [Goal<P>],
     watches: &'a mut [Watch<P>],
     shown: &'a mut Shown,
-    /// By its index, whether a goal need not be looked for; beyond the end it is.
+    /// By index: whether a goal can be skipped. Goals beyond the end are not skipped.
     reached: &'a [bool],
     /// Whether panics are caught here.
     catches: bool,
@@ -40,13 +40,13 @@ impl<'a, P: Protocol> Audience<'a, P> {
         Audience { protocol, goals, watches, shown, reached: &[], catches: true }
     }
 
-    /// One of a run, that looks for no goal that was reached before. Whoever makes the run catches
-    /// panics, once for all steps, and tells them to [`blame`](Audience::blame).
+    /// Configures it for a simulated run, which skips the goals in `reached`. The caller catches
+    /// panics once for all steps, and passes them to [`blame`](Audience::blame).
     pub(crate) fn having_reached(self, reached: &'a [bool]) -> Self {
         Audience { reached, catches: false, ..self }
     }
 
-    /// Sees a step that has just happened: the step itself, then what its handler told, in order.
+    /// Observes a step that has just happened, and then the events that its handler emitted.
     pub(crate) fn attend(&mut self, step: &Step<P>, node: &Node<P>, out: &Outbox<P>) {
         let (me, state) = (step.node, &node.state);
         match &step.act {
@@ -65,7 +65,7 @@ impl<'a, P: Protocol> Audience<'a, P> {
         self.hear(me, node, out);
     }
 
-    /// Hears what a handler told, in order.
+    /// Observes the events that a handler emitted, in order.
     #[inline]
     pub(crate) fn hear(&mut self, me: NodeId, node: &Node<P>, out: &Outbox<P>) {
         for event in &out.events {
@@ -73,7 +73,7 @@ impl<'a, P: Protocol> Audience<'a, P> {
         }
     }
 
-    /// Sees one thing.
+    /// Passes one observation to all monitors and goals.
     #[inline]
     pub(crate) fn see(&mut self, observed: &Observed<'_, P>) {
         if !self.catches {
@@ -85,7 +85,7 @@ impl<'a, P: Protocol> Audience<'a, P> {
         }
     }
 
-    /// Lets those from that one on see it, the monitors before the goals.
+    /// Passes an observation to the monitors and then the goals, starting at index `first`.
     #[inline]
     fn see_from(&mut self, first: usize, observed: &Observed<'_, P>) {
         let monitors = self.watches.len();
@@ -107,7 +107,8 @@ impl<'a, P: Protocol> Audience<'a, P> {
         self.shown.sees = None;
     }
 
-    /// Notes the panic of who was seeing something: a monitor is broken by it. Returns who it was.
+    /// Attributes a panic to the monitor or goal that was running, and returns its index. A panic
+    /// in a monitor violates its invariant.
     pub(crate) fn blame(&mut self, panicked: &Panicked) -> usize {
         let who = self.shown.sees.take().expect("someone was seeing something");
         match self.watches.get_mut(who) {

@@ -1,4 +1,4 @@
-//! Lists of steps: replaying them on `World`, strictly.
+//! Replays traces on the reference semantics, and generates random walks.
 
 use std::collections::BTreeSet;
 
@@ -18,37 +18,40 @@ use crate::system::untyped::{
 };
 use crate::words::many;
 
-/// What became of a trace when it was replayed.
+/// The result of replaying a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Replay<P: Protocol = AnyProtocol> {
-    /// An invariant does not hold behind the first `steps` steps.
+    /// An invariant is violated after the first `steps` steps.
     Breaks {
-        /// How many steps it took.
+        /// The number of steps up to the violation.
         steps: usize,
         /// The invariant and the reason.
         violation: Violation,
     },
-    /// Every step happened, and the invariant held all the way.
+    /// Every step was taken, and the invariant held throughout.
     RanToEnd,
-    /// A step could not happen: the system went another way.
+    /// A step was not enabled, so the system diverged from the trace.
     WentAnotherWay(Box<Detour<P>>),
 }
 
-/// Where a replay could not follow its trace.
+/// The point at which a replay diverged from its trace.
+#[doc(alias = "divergence")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Detour<P: Protocol = AnyProtocol> {
-    /// The step that could not happen, by its place in the trace, from 0.
+    /// The zero-based index of the step that could not happen.
     pub at: usize,
     /// The step.
     pub step: Step<P>,
     /// Why it could not happen.
     pub why: String,
-    /// What could have happened there instead.
+    /// The steps that were enabled instead.
     pub enabled: Vec<Step<P>>,
 }
 
-/// Replays a trace step by step, each exactly as it says, until the invariant of that name breaks;
-/// any invariant, if none is named. Budgets are not asked: a trace may do all that is possible.
+/// Replays a trace exactly, until the named invariant is violated. If `invariant` is `None`, any
+/// violation ends the replay.
+///
+/// Fault budgets are ignored: a trace may contain any enabled step.
 pub fn replay<P: Protocol>(
     scenario: &Scenario<P>,
     steps: &[Step<P>],
@@ -57,7 +60,7 @@ pub fn replay<P: Protocol>(
     replay_watching(&scenario.system(), &untyped_steps(steps), invariant, &mut |_, _| {}).typed()
 }
 
-/// As [`replay`], showing each situation on the way with the step that led to it.
+/// Like [`replay`], but calls `watch` with each state and the step that led to it.
 pub(crate) fn replay_watching(
     scenario: &AnyScenario,
     steps: &[AnyStep],
@@ -82,7 +85,7 @@ pub(crate) fn replay_watching(
         return Replay::Breaks { steps: begun, violation };
     }
     for (at, step) in steps.iter().enumerate().skip(begun) {
-        // Whether a handler is a function shows only when it is asked twice.
+        // Nondeterminism shows only when a handler is called twice.
         let before = (invariant == Some(DETERMINISTIC)).then(|| here.clone());
         if let Err(why) = go_on(scenario, &mut here, step, &mut out) {
             let before = follow_all(scenario, &steps[..at]).unwrap_or(here);
@@ -108,20 +111,21 @@ pub(crate) fn replay_watching(
             return Replay::Breaks { steps: at + 1, violation };
         }
     }
-    // Where calm begins is where a trace ends.
+    // Faults stop at the end of the trace.
     match here.lost(scenario, invariant) {
         Some((violation, _)) => Replay::Breaks { steps: steps.len(), violation },
         None => Replay::RanToEnd,
     }
 }
 
-/// What the handler of a step answered that led here.
+/// Returns the result of the handler call that led to `here`.
 fn answered(here: &Situation, step: &AnyStep, out: &AnyOutbox) -> Answer {
     let panicked = here.panicked.as_ref().map(|(_, panicked)| panicked);
     Answer::of(&here.world.nodes[step.node.index()], panicked, out)
 }
 
-/// Takes a step exactly as it says, or says why it cannot happen here; then `here` is as it was.
+/// Takes a step exactly as recorded. If it cannot happen, returns the reason and leaves `here`
+/// unchanged.
 pub(crate) fn follow<P: Protocol>(
     scenario: &Scenario<P>,
     here: &mut Situation<P>,
@@ -134,7 +138,7 @@ pub(crate) fn follow<P: Protocol>(
     Ok(())
 }
 
-/// As [`follow`], where nobody wants to know how it was before.
+/// Like [`follow`], but may leave `here` changed on failure.
 pub(crate) fn go_on<P: Protocol>(
     scenario: &Scenario<P>,
     here: &mut Situation<P>,
@@ -153,7 +157,8 @@ pub(crate) fn go_on<P: Protocol>(
     Ok(())
 }
 
-/// What is possible in a situation, paid for or not, of the kinds of fault that the scenario has.
+/// Returns the enabled steps, ignoring budgets. Faults are limited to the kinds that the scenario
+/// allows.
 pub(crate) fn possible_acts(scenario: &AnyScenario, here: &Situation) -> Vec<AnyStep> {
     let mut unbounded = scenario.clone();
     let any = |allowed: u16| if allowed > 0 { Faults::ANY } else { 0 };
@@ -172,7 +177,7 @@ pub(crate) fn possible_acts(scenario: &AnyScenario, here: &Situation) -> Vec<Any
     here.acts(&unbounded, &mut BTreeSet::new())
 }
 
-/// The steps of the scenario's prefix, checked to be possible.
+/// Returns the steps of the scenario's prefix, after checking that they can happen.
 pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
     let Some((name, steps)) = &scenario.prefix else { return Ok(Vec::new()) };
     match replay(scenario, steps, None) {
@@ -192,7 +197,10 @@ pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
     }
 }
 
-/// Where a trace leads, if every step of it can happen.
+/// Applies all steps of a trace, and returns the final state.
+///
+/// # Errors
+/// Returns the reason why a step cannot happen.
 pub fn follow_all<P: Protocol>(
     scenario: &Scenario<P>,
     steps: &[Step<P>],
@@ -204,7 +212,8 @@ pub fn follow_all<P: Protocol>(
     Ok(here)
 }
 
-/// The scenario without its invariants and goals: what they remember of a long run is much.
+/// Returns the scenario without invariants and goals, whose monitors take much memory in a long
+/// run.
 pub(crate) fn unwatched<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
     let mut bare = scenario.clone();
     bare.invariants.clear();
@@ -212,8 +221,11 @@ pub(crate) fn unwatched<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
     bare
 }
 
-/// A random walk: up to that many steps behind one of its starts, each drawn evenly from what is possible and paid for.
-/// The streams of `seed` and `run` decide; it ends early where nothing can happen.
+/// Generates a random walk of up to `most` steps from one of the initial states.
+///
+/// Each step is sampled uniformly from the enabled steps that the budgets allow. `seed` and `run`
+/// determine the result. The walk ends early if no step is enabled.
+#[doc(alias = "random_walk")]
 pub fn walk<P: Protocol>(
     scenario: &Scenario<P>,
     (seed, run): (u64, u64),
@@ -242,8 +254,8 @@ fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<A
     steps
 }
 
-/// A step drawn evenly from what is possible here and paid for, and where it leads; nothing where
-/// nothing can happen.
+/// Samples a step uniformly from the enabled steps that the budgets allow, and returns it with the
+/// next state. Returns `None` if there is no such step.
 pub(crate) fn drawn_step(
     scenario: &AnyScenario,
     here: &Situation,

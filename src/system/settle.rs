@@ -1,18 +1,18 @@
-//! `settles`: from what was reached, one fault-free, timed, fair continuation must come to a moment at
-//! which all is well. Whether it stays well is not asked.
+//! The check behind `settles`: from each reached state, one fault-free, timed, fair continuation
+//! must reach a state in which the invariant holds. It need not keep holding.
 //!
-//! Safety says nothing of protocols that stop. Liveness under fairness is beyond the explorer. In
-//! between lies this: from every reached tuple of nodes, *one* run without further faults is made,
-//! as the simulator would make it: messages take [`LATENCY`], a timer runs for a time drawn from the
-//! delay it was set for, choices are drawn, each node from a stream of its own. So what is said is
-//! "from every reached world this run converges", and never "eventually".
+//! A protocol that hangs violates no safety property, and `recovers` has to search every schedule.
+//! This check lies between the two. From every reached tuple of nodes it simulates *one* run
+//! without further faults: messages take [`LATENCY`], and each node samples its timer delays and
+//! choices from its own random stream. A pass therefore means "this run converges from every
+//! reached state", not "every run eventually converges".
 //!
-//! - What is on its way at first is lost, where losing is free. Where it is not (on first-in,
-//!   first-out links, or where a timer's patience or the network's counts on messages), only worlds
-//!   at rest are looked at, in which nothing is on its way.
-//! - Nodes that are down run again if the scenario has restarts at all, or else stay down.
-//! - Liars and clients are silent. The reports of a perfect detector (`Offered::About`) on nodes that are
-//!   down do come, since a detector owes them.
+//! - The messages in flight at the start are lost if the scenario may lose any message
+//!   (`Scenario::loses_freely`). Otherwise, as on FIFO links or with timing assumptions that depend
+//!   on messages, only states without messages in flight are checked.
+//! - Nodes that are down restart if the scenario has restarts, and otherwise stay down.
+//! - Byzantine nodes and clients are silent. A perfect failure detector (`Offered::About`) still
+//!   reports the nodes that are down.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -36,17 +36,17 @@ use crate::system::untyped::{
     untyped_nodes,
 };
 
-/// How long a message takes in a continuation.
+/// The latency of a message in a continuation.
 const LATENCY: Span = Span::millis(10);
-/// How long a perfect detector takes.
+/// The delay of a perfect failure detector.
 const DETECTION: Span = Span::millis(100);
-/// The most things that happen in one; a protocol that chatters for ever does not settle.
+/// The step limit of a continuation. A protocol that sends messages for ever does not converge.
 const MOST: usize = 20_000;
-/// The seed of all continuations: what a verdict says must not depend on the day.
+/// The seed of all continuations, fixed so that verdicts are reproducible.
 const SEED: u64 = 0x5e77;
 
-/// Whether the continuation from these nodes comes to a moment, within that time, at which all is
-/// well; else what was wrong in the end.
+/// Checks that the continuation from `nodes` satisfies `well` within the given time. The error
+/// describes the last state.
 pub(crate) fn settles<P: Protocol>(
     scenario: &Scenario<P>,
     nodes: &Nodes<P>,
@@ -58,7 +58,7 @@ pub(crate) fn settles<P: Protocol>(
     Continuation::from(&scenario.system(), &nodes).settles(within, wrong, &*untyped_look(well))
 }
 
-/// The lines that run in the continuation from these nodes, in the order in which they do.
+/// Returns the marks that the continuation from `nodes` hits, in order.
 pub(crate) fn lines_while_settling(
     scenario: &AnyScenario,
     nodes: &AnyNodes,
@@ -66,7 +66,7 @@ pub(crate) fn lines_while_settling(
     well: &OfNodes<AnyProtocol, Held>,
 ) -> Vec<&'static str> {
     let mut run = Continuation::from(scenario, nodes);
-    // What it says is known already, a panic included.
+    // The result is already known, even if it is a panic.
     let _ = asked(|| match well(&scenario.protocol, nodes) {
         Err(wrong) => run.settles(within, wrong, well),
         Ok(()) => Ok(()),
@@ -74,7 +74,7 @@ pub(crate) fn lines_while_settling(
     run.marks
 }
 
-/// What is due.
+/// A scheduled event.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum SettleEvent {
     Arrive { from: NodeId, message: Value },
@@ -83,15 +83,15 @@ enum SettleEvent {
     Restart,
 }
 
-/// When, in microseconds; which of all that was put on the agenda; where; and what.
+/// The time in microseconds, a sequence number, the node and the event.
 type SettleEntry = Reverse<(u64, u64, NodeId, SettleEvent)>;
 
 struct Continuation<'a> {
     scenario: &'a AnyScenario,
     nodes: Vec<Shared<AnyNode>>,
-    /// The clocks as they were at first.
+    /// The clocks at the start of the continuation.
     clocks: Vec<Option<u64>>,
-    /// For each node, its timers with the numbers of their latest settings.
+    /// For each node: its timers, each with the sequence number of the entry that fires it.
     settings: Vec<Vec<(Value, u64)>>,
     /// The random numbers of each node; `None` until it needs one.
     streams: Vec<Option<Box<ChaCha8Rng>>>,
@@ -100,7 +100,7 @@ struct Continuation<'a> {
     numbers: u64,
     now: u64,
     out: AnyOutbox,
-    /// The lines that ran.
+    /// The marks that were hit.
     marks: Vec<&'static str>,
 }
 
@@ -132,7 +132,7 @@ impl<'a> Continuation<'a> {
         run
     }
 
-    /// Goes on until all is well, or no further.
+    /// Runs until `well` holds or a limit is reached.
     fn settles(
         &mut self,
         within: Span,
@@ -157,7 +157,7 @@ impl<'a> Continuation<'a> {
         broken(format!("without further faults, not though {MOST} things happened within {within}"))
     }
 
-    /// Puts on the agenda what a perfect detector owes: its reports on nodes that are down.
+    /// Schedules the reports of a perfect failure detector about the nodes that are down.
     fn put_reports(&mut self) {
         for (to, input) in self.scenario.lanes.iter().flat_map(|lane| &lane.inputs) {
             let about = self.scenario.about(input).and_then(|node| self.nodes.get(node.index()));
@@ -175,7 +175,7 @@ impl<'a> Continuation<'a> {
         self.agenda.push(Reverse((self.now + after.as_micros(), self.numbers, me, due)));
     }
 
-    /// Whoever takes it puts it back.
+    /// Takes a node's random stream. The caller must put it back.
     fn take_stream(&mut self, me: NodeId) -> Box<ChaCha8Rng> {
         let begin = || Box::new(stream(SEED, u64::from(me.0), Purpose::Run));
         self.streams[me.index()].take().unwrap_or_else(begin)
@@ -193,8 +193,8 @@ impl<'a> Continuation<'a> {
         }
     }
 
-    /// Lets the next thing happen, unless it is due later than `end`, and says whether a handler was called.
-    /// One that panics ends it.
+    /// Processes the next event, and returns whether a handler was called, or the panic of that
+    /// handler. Returns `None` if no event is due by `end`.
     fn next(&mut self, end: u64) -> Option<Result<bool, String>> {
         let (nodes, protocol) = (&self.nodes, &self.scenario.protocol);
         let takes = |to: NodeId, from, message: &Value| {
@@ -238,7 +238,7 @@ impl<'a> Continuation<'a> {
 
     fn happen(&mut self, me: NodeId, what: AnyOccurrence) -> Result<bool, String> {
         let ticks = self.now / self.scenario.clocks.tick.as_micros().max(1);
-        // The node's own stream answers its choices.
+        // The node's choices are sampled from its own stream.
         self.out.choices.chooser = Chooser::Draw(self.take_stream(me));
         self.out.choices.now = Some(self.now);
         let node = self.nodes[me.index()].make_mut();

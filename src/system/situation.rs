@@ -1,5 +1,4 @@
-//! A situation: a world, what was spent to get there, and what the monitors remember of the way.
-//! It is the state that exploration tells apart.
+//! The state that exploration compares: the global state, the budget usage and the monitors.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,27 +17,30 @@ use crate::system::monitors::{Audience, Shown};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::AnyProtocol;
 
-/// A world, its ledger and its monitors.
+/// A state of the explored graph: nodes and messages in flight, budget usage, and monitors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Situation<P: Protocol = AnyProtocol> {
-    /// Nodes and mail.
+    /// The nodes and the messages in flight.
     pub world: World<P>,
-    /// What is spent.
+    /// How much of each budget has been used.
     pub ledger: Arc<Ledger>,
     /// The monitors of the history invariants, in the scenario's order.
     pub watches: Arc<Vec<Watch<P>>>,
-    /// The handler that panicked on the way here; nothing happens any more.
+    /// The node whose handler panicked, and the panic. No step is enabled after a panic.
     pub panicked: Option<(NodeId, Panicked)>,
 }
 
 impl<P: Protocol> Situation<P> {
-    /// The first situation of a scenario; where nodes choose as they start, the one in which each takes
-    /// the first alternative. A node that panics as it starts gives one in which nothing can happen.
+    /// Returns the initial state of a scenario.
+    ///
+    /// Nodes that make a choice as they start take the first alternative. If a node panics as it
+    /// starts, no step is enabled in the result.
+    #[doc(alias = "init", alias = "initial_state")]
     pub fn first(scenario: &Scenario<P>) -> Situation<P> {
         Start::of_trace(scenario, &[]).here
     }
 
-    /// The situation behind these steps from the first one, and what they showed.
+    /// Returns the state after a trace, and the goals that the trace reached.
     pub(crate) fn behind(scenario: &Scenario<P>, way: &[Step<P>]) -> (Situation<P>, Shown) {
         let mut out = scenario.outbox();
         let Start { here: mut there, mut shown, .. } = Start::of_trace(scenario, way);
@@ -49,8 +51,9 @@ impl<P: Protocol> Situation<P> {
         (there, shown)
     }
 
-    /// What can happen here and is paid for, in the order of its content, without the choices
-    /// handlers make. Bounds that forbade something possible are added to `cut`.
+    /// Returns the enabled steps that the budgets allow, sorted by content and without the
+    /// handlers' choices. Every bound that excludes an enabled step is added to `cut`.
+    #[doc(alias = "actions", alias = "enabled")]
     pub fn acts(&self, scenario: &Scenario<P>, cut: &mut BTreeSet<Bound>) -> Vec<Step<P>> {
         let mut steps = Vec::new();
         if self.panicked.is_some() {
@@ -69,7 +72,7 @@ impl<P: Protocol> Situation<P> {
         steps
     }
 
-    /// Whether the bounds allow a step that is possible here; if not, which one forbids it.
+    /// Checks that the bounds allow an enabled step. The error is the bound that forbids it.
     pub(crate) fn affordable(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), Bound> {
         match step.act {
             Act::Tick => self.clock_goes_on(scenario, step.node),
@@ -77,7 +80,7 @@ impl<P: Protocol> Situation<P> {
         }
     }
 
-    /// Everything that can happen at one node, whatever it costs.
+    /// Appends the steps that are enabled at one node, ignoring budgets.
     fn acts_at(&self, scenario: &Scenario<P>, me: NodeId, steps: &mut Vec<Step<P>>) {
         let node = &self.world.nodes[me.index()];
         let mail = &self.world.mail[me.index()];
@@ -116,8 +119,9 @@ impl<P: Protocol> Situation<P> {
         if now < scenario.clocks.until { Ok(()) } else { Err(Bound::Clocks) }
     }
 
-    /// Lets one step happen and shows every outcome: one for each answer to the choices its
-    /// handler asks for, in order, with what monitors and goals made of it, and what the handler said.
+    /// Takes a step once for each combination of its handler's choices, in order. Calls `show` with
+    /// the completed step, the next state, what monitors and goals observed, and the handler's
+    /// output.
     pub(crate) fn outcomes(
         &self,
         scenario: &Scenario<P>,
@@ -140,8 +144,8 @@ impl<P: Protocol> Situation<P> {
         }
     }
 
-    /// Takes a possible step: world, ledger (if the step is within the budget) and monitors. The
-    /// choices are the step's; what it asks beyond them gets the first alternative.
+    /// Takes an enabled step, and updates the monitors and, if the step is within budget, the
+    /// budget usage. Choices beyond those in `step` take the first alternative.
     pub(crate) fn take(
         &mut self,
         scenario: &Scenario<P>,
@@ -168,8 +172,8 @@ impl<P: Protocol> Situation<P> {
         shown
     }
 
-    /// Every invariant that does not hold here. `changed` is the node whose step led here; all
-    /// nodes if `None`.
+    /// Returns every invariant that is violated in this state. `changed` is the node whose step led
+    /// here, or `None` to check all nodes.
     pub fn violations(&self, scenario: &Scenario<P>, changed: Option<NodeId>) -> Vec<Violation> {
         if let Some((node, panicked)) = &self.panicked {
             return vec![Violation::of_panic(panicked.reason(*node))];
@@ -181,7 +185,7 @@ impl<P: Protocol> Situation<P> {
         violations_of(scenario, &self.world, &self.watches, look)
     }
 
-    /// The violation here of the invariant of that name; of any, if none is named.
+    /// Returns the violation of the named invariant in this state, or of any if `name` is `None`.
     pub(crate) fn violation(
         &self,
         scenario: &Scenario<P>,
@@ -197,7 +201,7 @@ impl<P: Protocol> Situation<P> {
         })
     }
 
-    /// Whether a goal that shows in the nodes is reached here, unless it panics.
+    /// Returns whether this state reaches a goal on the nodes. The error is a panic of the goal.
     pub(crate) fn reaches(
         &self,
         scenario: &Scenario<P>,
@@ -213,19 +217,19 @@ impl<P: Protocol> Situation<P> {
     }
 }
 
-/// What can happen to a letter that can be delivered.
+/// What can happen to a deliverable message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum MailFate {
-    /// It arrives.
+    /// It is delivered.
     Deliver,
     /// It is lost.
     Drop,
-    /// It is doubled.
+    /// It is duplicated.
     Duplicate,
 }
 
 impl MailFate {
-    /// The act in which a letter meets it.
+    /// Returns the action that does this to a message.
     pub(crate) fn of<P: Protocol>(self, from: NodeId, message: P::Message) -> Act<P> {
         match self {
             MailFate::Deliver => Act::Deliver { from, message },
@@ -235,12 +239,12 @@ impl MailFate {
     }
 }
 
-/// What can happen to the letters of a node, in order.
+/// Returns what can happen to the messages in flight to a node, in order.
 pub(crate) fn fates<P: Protocol>(
     scenario: &Scenario<P>,
     up: bool,
 ) -> impl Iterator<Item = MailFate> {
-    // A kind of fault with no budget at all is no part of the scenario, and cuts nothing off.
+    // A fault with a budget of zero is not part of the scenario, so it is not reported as a bound.
     let (faults, set) = (scenario.faults, scenario.links == Links::Set);
     let open = [
         (MailFate::Deliver, up),
@@ -250,8 +254,8 @@ pub(crate) fn fates<P: Protocol>(
     open.into_iter().filter_map(|(fate, open)| open.then_some(fate))
 }
 
-/// What can happen at a node besides its mail, its timers and its inputs, as far as the node
-/// itself says: whether its clock may move on is the world's business.
+/// Returns the ticks, crashes and restarts that a node's own state allows. The caller checks ticks
+/// against the other clocks.
 pub(crate) fn other_acts<P: Protocol>(
     scenario: &Scenario<P>,
     me: NodeId,
@@ -267,22 +271,22 @@ pub(crate) fn other_acts<P: Protocol>(
     open.into_iter().filter_map(|(act, open)| open.then_some(act))
 }
 
-/// What to look at in a world.
+/// Selects the invariants to check in a state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Look {
-    /// Whether no live node has mail waiting that it takes.
+    /// Whether no message can be delivered.
     pub(crate) quiet: bool,
-    /// Whether it is a world from which the protocol must settle.
+    /// Whether the protocol must converge from this state.
     pub(crate) settling: bool,
-    /// Which node changed last; all of them if `None`.
+    /// The node that changed last, or `None` for all nodes.
     pub(crate) changed: Option<NodeId>,
-    /// Whether all nodes are as they were when they were last looked at.
+    /// Whether all nodes are unchanged since the last check.
     pub(crate) same: bool,
-    /// Whether monitors may have seen something since they were last looked at.
+    /// Whether monitors may have observed something since the last check.
     pub(crate) heard: bool,
 }
 
-/// Every invariant that does not hold in a world with these monitors.
+/// Returns every invariant that is violated in a global state with these monitors.
 pub(crate) fn violations_of<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
@@ -310,23 +314,23 @@ pub(crate) fn violations_of<P: Protocol>(
 }
 
 impl Violation {
-    /// What is said of a run that breaks nothing.
+    /// Returns the placeholder for a run that violates nothing.
     pub(crate) fn none() -> Violation {
         Violation { invariant: String::new(), reason: String::new() }
     }
 
-    /// The violation of code that panicked.
+    /// Returns the violation for a panic.
     pub(crate) fn of_panic(reason: String) -> Violation {
         Violation { invariant: NO_PANIC.to_string(), reason }
     }
 
-    /// The violation of a goal that panicked where it looked at the nodes.
+    /// Returns the violation for a goal on the nodes that panicked.
     pub(crate) fn of_goal(goal: &str, panicked: &Panicked) -> Violation {
         Violation::of_panic(Panicked::of_goal(goal, panicked).0)
     }
 }
 
-/// A fresh watch for each history invariant, in order.
+/// Returns a fresh monitor for each history invariant, in order.
 pub(crate) fn first_watches<P: Protocol>(scenario: &Scenario<P>) -> Vec<Watch<P>> {
     let mut watches = Vec::new();
     for invariant in &scenario.invariants {
@@ -337,7 +341,7 @@ pub(crate) fn first_watches<P: Protocol>(scenario: &Scenario<P>) -> Vec<Watch<P>
     watches
 }
 
-/// Whether a step shows anything to monitors.
+/// Returns whether monitors observe a step.
 pub(crate) fn is_sighted<P: Protocol>(step: &Step<P>, out: &Outbox<P>) -> bool {
     match step.act {
         Act::Input { .. } | Act::Crash | Act::Restart | Act::Wiped => true,

@@ -1,7 +1,7 @@
-//! How a system starts: in one situation, or in several where nodes choose as they start.
+//! Initial states. A system has several if its nodes make choices as they start.
 //!
-//! A trace begins with what they chose: for each node that had a choice a step in which it runs with an
-//! empty disk. No node is down at first, so such a step can mean nothing else there.
+//! A trace begins with these choices: one `Act::Wiped` step for each node that had a choice. No
+//! node is down initially, so such a step is unambiguous there.
 
 use std::collections::BTreeMap;
 
@@ -16,34 +16,34 @@ use crate::system::monitors::{Audience, Shown};
 use crate::system::situation::{Situation, first_watches};
 use crate::system::untyped::AnyProtocol;
 
-/// One way in which a system starts.
+/// An initial state, with the choices that lead to it.
 pub(crate) struct Start<P: Protocol = AnyProtocol> {
-    /// What its nodes chose.
+    /// The choices of the nodes.
     pub(crate) steps: Vec<Step<P>>,
-    /// The situation.
+    /// The state.
     pub(crate) here: Situation<P>,
-    /// What the nodes showed.
+    /// What was observed as the nodes started.
     pub(crate) shown: Shown,
-    /// Whether a search goes on from there.
+    /// Whether a search expands this state.
     pub(crate) within: bool,
 }
 
-/// How many steps at the head of a trace say how nodes started.
+/// Returns the number of steps at the start of a trace that record initial choices.
 pub(crate) fn starts_in<P: Protocol>(trace: &[Step<P>]) -> usize {
     let starts = |step: &&Step<P>| step.act == Act::Wiped && !step.choices.is_empty();
     trace.iter().take_while(starts).count()
 }
 
-/// What each node takes as it starts, as a trace tells it; nothing where it leaves that open.
+/// Returns the initial choices of each node in a trace. They are empty for a node without a record.
 pub(crate) fn taken_in<P: Protocol>(trace: &[Step<P>]) -> impl Fn(NodeId) -> Vec<u32> {
     let told = &trace[..starts_in(trace)];
     |me| told.iter().find(|step| step.node == me).map_or(Vec::new(), |step| step.choices.clone())
 }
 
-/// The most ways to start that a search tries: each is a world of its own.
+/// The most initial states that a search tries.
 const MOST: usize = 1_000_000;
 
-/// Whether a system has few enough ways to start for a search to try them all; if not, what to do.
+/// Checks that a search can try all initial states. The error says how to have fewer.
 pub(crate) fn can_try_all<P: Protocol>(scenario: &Scenario<P>) -> Result<(), String> {
     if starts_in_at_most(scenario, MOST) {
         return Ok(());
@@ -54,7 +54,7 @@ pub(crate) fn can_try_all<P: Protocol>(scenario: &Scenario<P>) -> Result<(), Str
     ))
 }
 
-/// Whether a system can start in so many ways, and no more.
+/// Returns whether there are at most `most` combinations of initial choices.
 pub(crate) fn starts_in_at_most<P: Protocol>(scenario: &Scenario<P>, most: usize) -> bool {
     let mut out = scenario.outbox();
     let mut ways = 1_usize;
@@ -63,7 +63,7 @@ pub(crate) fn starts_in_at_most<P: Protocol>(scenario: &Scenario<P>, most: usize
         let mut script = Some(Vec::new());
         while let Some(taken) = script.filter(|_| ways.saturating_mul(of_node) <= most) {
             out.choices.chooser = Chooser::Script(taken);
-            // A panic is found by whoever starts the system.
+            // A panic is reported later, when the system is started.
             let _ = Node::start(&scenario.protocol, me, scenario.first_clock(me), &mut out);
             of_node += 1;
             script = out.choices.next_script();
@@ -74,12 +74,13 @@ pub(crate) fn starts_in_at_most<P: Protocol>(scenario: &Scenario<P>, most: usize
 }
 
 impl<P: Protocol> Start<P> {
-    /// The start of a trace. Of what it leaves open, the first alternative is taken.
+    /// Returns the initial state of a trace. Unrecorded choices take the first alternative.
     pub(crate) fn of_trace(scenario: &Scenario<P>, trace: &[Step<P>]) -> Start<P> {
         Start::choosing(scenario, taken_in(trace)).0
     }
 
-    /// Exactly as a trace tells it; or its first step that cannot be, and why.
+    /// Returns the initial state exactly as a trace records it. The error has the index of the
+    /// first impossible step, and the reason.
     pub(crate) fn exactly(
         scenario: &Scenario<P>,
         trace: &[Step<P>],
@@ -95,8 +96,8 @@ impl<P: Protocol> Start<P> {
         }
     }
 
-    /// All ways there are to different situations, in the order of what is chosen. What nodes show as they
-    /// start may differ where the situation does not: each shows all of it.
+    /// Returns all distinct initial states, ordered by their choices. If several choices lead to
+    /// one state, it has the goals and marks of all of them.
     pub(crate) fn all(scenario: &Scenario<P>) -> Vec<Start<P>> {
         let mut taken = vec![Vec::new(); scenario.nodes];
         let mut found: Vec<Start<P>> = Vec::new();
@@ -120,8 +121,9 @@ impl<P: Protocol> Start<P> {
         }
     }
 
-    /// Where a search begins: behind these steps; or wherever the system may start, if there are none.
-    /// Of several starts, those past the scenario's boundary are checked, and not followed.
+    /// Returns the states in which a search begins: the state after `way` or, if that is empty, all
+    /// initial states. If there are several, those outside the state constraint are checked but not
+    /// expanded.
     pub(crate) fn of_search(scenario: &Scenario<P>, way: &[Step<P>]) -> Vec<Start<P>> {
         if !way.is_empty() {
             let (here, shown) = Situation::behind(scenario, way);
@@ -137,7 +139,8 @@ impl<P: Protocol> Start<P> {
         starts
     }
 
-    /// The start in which nodes take these alternatives, and the last node that can take others next.
+    /// Starts the nodes with the given choices. Also returns the last node that has untried
+    /// choices, and its next ones.
     fn choosing(
         scenario: &Scenario<P>,
         taken: impl Fn(NodeId) -> Vec<u32>,

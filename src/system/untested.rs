@@ -1,12 +1,12 @@
-//! What a check may not have put to the test: invariants that seem to have had nothing to look at. A
-//! verdict that rests on them says less than it seems to.
+//! Finds invariants that may hold vacuously, because the check gave them nothing to examine.
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Watch;
 use crate::system::situation::first_watches;
 
-/// The monitors that have noted nothing so far, by their places among the history invariants.
+/// Tracks the monitors that are still in their initial state, by index among the history
+/// invariants.
 #[derive(Debug)]
 pub(crate) struct Unmoved<P: Protocol> {
     first: Vec<Watch<P>>,
@@ -14,22 +14,22 @@ pub(crate) struct Unmoved<P: Protocol> {
 }
 
 impl<P: Protocol> Unmoved<P> {
-    /// All that can remember something.
+    /// Starts with every monitor that has state.
     pub(crate) fn first(scenario: &Scenario<P>) -> Unmoved<P> {
         let first = first_watches(scenario);
         let left = (0..first.len()).filter(|&at| first[at].monitor.remembers()).collect();
         Unmoved { first, left }
     }
 
-    /// Strikes out those that are no longer as they were at first.
+    /// Removes the monitors that have left their initial state.
     pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
         let first = &self.first;
         self.left.retain(|&at| watches[at] == first[at]);
     }
 }
 
-/// What may not have been put to the test, in words: by monitors that noted nothing, and by whether the
-/// protocol ever came to rest after a message had arrived.
+/// Returns warnings about what may not have been tested. `unmoved` lists the monitors that never
+/// changed. `came_to_rest` is whether a delivery ever made the system quiescent.
 pub(crate) fn untested<P: Protocol>(
     scenario: &Scenario<P>,
     unmoved: &[usize],

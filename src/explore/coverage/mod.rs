@@ -1,15 +1,15 @@
-//! What an exploration covered, as plain data: what happened, what never did, and what the space is
-//! large by.
+//! The coverage of an exploration: what happened, what never did, and what makes the state space
+//! large.
 //!
-//! Nothing here is counted over states. The packed search remembers each handler's answer, by local
-//! state and what happened to it, and numbers each local state, mailbox, ledger and set of monitors;
-//! a global state is a tuple of these. So those tables say which arms of the handlers were ever
-//! taken, and leaving a field of a local state out of the table says how many local states it makes.
+//! The counts here are not counts of global states. The packed search caches each handler call by
+//! local state and cause, and interns local states, mailboxes, budget usage and monitors; a global
+//! state is a tuple of these. Its tables show which arms of the handlers ran. Leaving a field out
+//! of the table of local states shows how many of them are due to that field.
 
 pub(super) mod parts;
 pub(crate) mod reading;
 
-// Its name in the first releases.
+// The former name, kept for compatibility.
 #[doc(hidden)]
 pub use self::KindCount as Kind;
 
@@ -17,153 +17,162 @@ use serde::Serialize;
 
 use crate::protocol::NodeId;
 
-/// What an exploration covered, read from what the packed search remembers.
+/// The coverage of an exploration, derived from the tables of the packed search.
 ///
-/// Where a search ended early, it may have asked a little ahead of its end; that counts, too.
-/// Behind a prefix or waypoints, only what the search behind them did is counted.
+/// A search that stopped early may have called handlers slightly beyond its last state, and those
+/// calls are included. Steps of a prefix or on the path to waypoints are not.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Coverage {
-    /// Steps before this search began, which are not counted: prefix and waypoints.
+    /// The number of steps before the search began, in the prefix and to the waypoints. They are
+    /// not counted.
     pub begun_at: usize,
-    /// What a node can be when something happens to it: the variants of its state, or of the first
-    /// field that is an enum. Empty where there are no variants.
+    /// The roles of nodes: the variants of the state, or of its first field that is an enum. Empty
+    /// if there are none.
     pub variants: Vec<String>,
-    /// What happened, by kind, in the order of [`Sort`] and then in the protocol's own.
+    /// What happened, by kind. Ordered by [`Sort`], then as the protocol's types are.
     pub kinds: Vec<KindCount>,
-    /// By how many calls each goal showed. `None` for a goal that shows in the nodes: it is looked
-    /// for until it is first reached.
+    /// The number of handler calls that reached each goal. `None` for a goal on the nodes, which is
+    /// checked only until it is first reached.
     pub goals: Vec<(String, Option<u64>)>,
-    /// What could have happened by the scenario, and never did.
+    /// What the scenario allows but never happened.
     pub never: Vec<Never>,
-    /// What each node can be.
+    /// The local states and mailboxes of each node.
     pub nodes: Vec<NodeForms>,
-    /// The ledgers: how much of each budget is spent.
+    /// The distinct values of budget usage.
     pub budgets: Forms,
-    /// The monitors of the history, all of them together.
+    /// The distinct states of all history monitors together.
     pub monitors: Forms,
 }
 
-/// A sort of thing that can happen or be told.
+/// The category of an item in a coverage report.
+#[doc(alias = "category")]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Sort {
-    /// A message that arrives.
+    /// The delivery of a message.
     Message,
-    /// A timer that fires.
+    /// The firing of a timer.
     Timer,
     /// An input.
     Input,
-    /// A tick, a crash, a restart, a wiped disk, a message lost or doubled.
+    /// A clock tick, a crash, a restart, a wiped disk, or a lost or duplicated message.
     Fault,
-    /// An event that a node tells.
+    /// An event that a node emits.
     Event,
     /// A goal.
     Goal,
 }
 
-/// How often one kind of thing happened.
+/// How often one kind of message, timer, input, fault or event occurred.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct KindCount {
-    /// What sort of thing.
+    /// The category.
     pub sort: Sort,
-    /// Its kind: the name of the variant, as `Debug` prints it. Empty where that is no name.
+    /// The name of the variant, as `Debug` prints it. Empty if the value has no name, like a
+    /// number.
     pub name: String,
-    /// How many calls were remembered: pairs of a local state and what happened to it, such as a
-    /// message with its sender. For messages lost and doubled: pairs of a mailbox with its node,
-    /// and the message. For events: calls that told one.
+    /// The number of cached handler calls. Each is a pair of a local state and a cause, such as a
+    /// message with its sender.
+    ///
+    /// For lost and duplicated messages, this counts pairs of a message and a local state with its
+    /// mailbox. For events, it counts the calls that emitted one.
     pub calls: u64,
-    /// In how many of these calls nothing came of it: the state stayed as it was, nothing was sent,
-    /// told or set. That a timer is no longer set once it has fired does not count. Only messages,
-    /// timers and inputs are asked.
+    /// The number of these calls that had no effect: they left the state unchanged, sent and
+    /// emitted nothing, and set no timer. The expiry of the timer that fired is not an effect.
+    /// Counted only for messages, timers and inputs.
     pub idle: u64,
-    /// The nodes where it happened.
+    /// The nodes at which it occurred.
     pub nodes: Vec<NodeId>,
-    /// The same by [`variants`](Coverage::variants), in their order. Local states beyond the first
-    /// [`MOST`] of a node are not looked at, so that these may be fewer in sum.
+    /// The counts for each of the [`variants`](Coverage::variants), in order. Only the first
+    /// [`MOST`] local states of a node are analysed, so the sums may be below the totals.
     pub by_variant: Vec<Arm>,
 }
 
-/// How often something happened to nodes of one variant.
+/// The counts of one kind at nodes in one role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Arm {
-    /// How many calls were remembered.
+    /// The number of cached handler calls.
     pub calls: u64,
-    /// In how many nothing came of it.
+    /// The number of these calls that had no effect.
     pub idle: u64,
 }
 
-/// Something that never happened.
+/// Something that the scenario allows but that never happened.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 pub struct Never {
-    /// What sort of thing.
+    /// The category.
     pub sort: Sort,
-    /// Which.
+    /// The name of the message, timer, input, fault or goal.
     pub name: String,
-    /// How one knows that it could have.
+    /// Why it was expected.
     pub why: String,
 }
 
-/// What one node can be.
+/// The local states and mailboxes of one node.
+#[doc(alias = "local_states")]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct NodeForms {
     /// The node.
     pub node: NodeId,
-    /// Different slots: local states with a mailbox. States are tuples of these.
+    /// The number of distinct pairs of a local state and a mailbox. A global state has one for each
+    /// node.
     pub slots: usize,
-    /// Its local states: state, timers, up or down, clock. Parts are fields.
+    /// The node's local states: protocol state, timers, up or down, and clock. The parts are
+    /// fields.
     pub locals: Forms,
-    /// Its mailboxes. Parts are the kinds of messages.
+    /// The node's mailboxes. The parts are kinds of message.
     pub mails: Forms,
-    /// The most messages that were on their way to it at once.
+    /// The largest number of messages in flight to the node at once.
     pub most_letters: usize,
 }
 
-/// At most so many local states, mailboxes, ledgers and monitors each are taken apart.
+/// The maximum number of values that are analysed in each [`Forms`].
 pub const MOST: usize = 20_000;
 
-/// Many values of one type, and what they differ by.
+/// A summary of the values of one type, and of the parts in which they differ.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Forms {
-    /// How many there are.
+    /// The number of values.
     pub count: usize,
-    /// How many of them were taken apart: the first [`MOST`].
+    /// The number of values that were analysed: the first [`MOST`].
     pub looked_at: usize,
-    /// How many different ones these are, as they are printed.
+    /// The number of distinct `Debug` outputs among the analysed values.
     pub different: usize,
-    /// The parts by which they differ. Those without which fewest are left come first.
+    /// The parts in which the values differ, starting with the one whose removal leaves the fewest.
     pub parts: Vec<Part>,
 }
 
 impl Forms {
-    /// Whether most of them look like others. So they differ by what they do not print, as nodes of an
-    /// async service do by what has happened to them.
+    /// Returns whether most values have the same `Debug` output as others. They then differ in data
+    /// that they do not print, such as the history of an async service's node.
     pub fn look_alike(&self) -> bool {
         self.looked_at >= 4 * self.different.max(1)
     }
 }
 
-/// One part of many values: a field, or the messages of one kind.
+/// One part of a set of values: a field, or the messages of one kind.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Part {
-    /// Its name: `term`, `role.votes`.
+    /// The name, such as `term` or `role.votes`.
     pub name: String,
-    /// How many values it takes; of a kind of messages, how many different ones there are.
+    /// The number of distinct values of the field, or of distinct messages of the kind.
     pub values: usize,
-    /// How many different ones of the whole would remain, were it left out.
+    /// The number of distinct whole values that would remain without this part.
     pub without: usize,
-    /// Its values in a few words, where they can be told so: `0 to 3`, `up to 2 long`.
+    /// A short summary of its values, such as `0 to 3` or `up to 2 long`, if there is one.
     pub says: Option<String>,
 }
 
-/// Something that could be bounded, and how much smaller the parts of the space would be.
+/// Something that could be bounded to shrink the state space, with an estimate of the gain.
+#[doc(alias = "bound")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lever {
     /// What to bound.
     pub of: LeverOf,
-    /// The part's name.
+    /// The name of the part.
     pub name: String,
-    /// Where: the node, or none for ledgers and monitors; how many forms there are, and how many
-    /// without it. The largest gain first.
+    /// For each node: its id, the number of distinct values, and the number without this part. The
+    /// id is `None` for budgets and monitors. The largest gain comes first.
     pub gains: Vec<(Option<NodeId>, usize, usize)>,
 }
 
@@ -172,18 +181,19 @@ pub struct Lever {
 pub enum LeverOf {
     /// A field of local states.
     Field,
-    /// Messages of a kind.
+    /// The messages of one kind.
     Messages,
     /// A budget.
     Budget,
-    /// What a monitor remembers.
+    /// The state of a monitor.
     Monitor,
 }
 
 impl Coverage {
-    /// What could be bounded, by how much smaller the parts of the space would be without it: the
-    /// product over all nodes, for a state is a tuple of what its nodes are. An upper bound on what
-    /// it takes off the states, for parts do not occur in every combination.
+    /// Returns what could be bounded to shrink the state space, with the largest gain first.
+    ///
+    /// The gain is the product of the gains at all nodes, because a global state is a tuple of
+    /// local ones. It is an upper bound, because not every combination is reachable.
     pub fn levers(&self) -> Vec<Lever> {
         let mut levers: Vec<Lever> = Vec::new();
         let all = self.nodes.iter().flat_map(|node| {
@@ -193,8 +203,7 @@ impl Coverage {
         let rest =
             [(LeverOf::Budget, None, &self.budgets), (LeverOf::Monitor, None, &self.monitors)];
         for (of, at, forms) in all.chain(rest) {
-            // What lies deeper is bounded with what it lies in, and nothing is left of a value
-            // without itself.
+            // A nested field is bounded with its parent, and a whole value cannot be left out.
             let whole = [reading::VARIANT, reading::VALUE];
             let parts = forms.parts.iter();
             let parts = parts
@@ -218,7 +227,7 @@ impl Coverage {
         levers
     }
 
-    /// What there is most of, and which bound would help, for a search that did not come to its end.
+    /// Describes what varies most and which bound would help, for a search that did not finish.
     pub(super) fn grows(&self) -> Option<String> {
         let alike = self.nodes.iter().filter(|node| node.locals.look_alike());
         if let Some(NodeForms { node, locals, .. }) = alike.max_by_key(|node| node.locals.looked_at)
@@ -265,7 +274,7 @@ impl Coverage {
     }
 }
 
-/// How many times more there are with it than without.
+/// Returns the factor by which a part multiplies the number of values.
 fn ratio((_, with, without): &(Option<NodeId>, usize, usize)) -> f64 {
     *with as f64 / (*without).max(1) as f64
 }

@@ -1,4 +1,4 @@
-//! Values as rows of parts, and how many would be left without one of them.
+//! A table of values split into parts, which counts how many would remain without each part.
 
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
@@ -8,12 +8,12 @@ use crate::explore::coverage::reading::in_words;
 
 type Set<T> = IndexSet<T, FxBuildHasher>;
 
-/// In a row: the part is not there.
+/// The cell value of a missing part.
 const ABSENT: u32 = 0;
 
-/// A table of values: a row for each, a column for each part.
+/// A table with a row for each value and a column for each part.
 ///
-/// Columns whose names begin alike up to a dot belong together: `role`, `role.votes`.
+/// Columns whose names are equal up to the first dot form a group, such as `role` and `role.votes`.
 #[derive(Default)]
 pub(in crate::explore) struct Table {
     columns: IndexMap<String, Set<String>, FxBuildHasher>,
@@ -21,7 +21,7 @@ pub(in crate::explore) struct Table {
 }
 
 impl Table {
-    /// Adds a value, by its parts.
+    /// Adds a value, given as its parts.
     pub(in crate::explore) fn add(&mut self, parts: impl IntoIterator<Item = (String, String)>) {
         let mut row = vec![ABSENT; self.columns.len()];
         for (name, text) in parts {
@@ -34,12 +34,13 @@ impl Table {
         self.rows.push(row);
     }
 
-    /// How many different rows there are.
+    /// Returns the number of distinct rows.
     pub(in crate::explore) fn different(&self) -> usize {
         self.without(&[])
     }
 
-    /// The parts by which rows differ; those without which fewest are left come first.
+    /// Returns the parts in which rows differ, starting with the one whose removal leaves the
+    /// fewest.
     pub(in crate::explore) fn parts(&self) -> Vec<Part> {
         let varying: Vec<usize> =
             (0..self.columns.len()).filter(|&column| self.values(&[column]) > 1).collect();
@@ -67,7 +68,7 @@ impl Table {
     }
 
     fn part(&self, name: &str, columns: &[usize]) -> Part {
-        // Of several columns, the first says the variant, if there is one of that name.
+        // In a group, the column with the group's name holds the variant.
         let named = columns.iter().find(|&&column| self.name(column) == name);
         let told = match (named, columns) {
             (Some(&column), _) | (None, &[column]) => Some(column),
@@ -81,13 +82,13 @@ impl Table {
         Part { name: name.to_string(), values, without, says }
     }
 
-    /// How many different values these columns take together.
+    /// Returns the number of distinct combinations of values in these columns.
     fn values(&self, columns: &[usize]) -> usize {
         let of = |row: &Vec<u32>| columns.iter().map(|&at| value(row, at)).collect::<Vec<_>>();
         self.rows.iter().map(of).collect::<Set<Vec<u32>>>().len()
     }
 
-    /// How many different rows are left without these columns.
+    /// Returns the number of distinct rows without these columns.
     fn without(&self, columns: &[usize]) -> usize {
         let all = 0..self.columns.len();
         let kept: Vec<usize> = all.filter(|column| !columns.contains(column)).collect();
@@ -96,7 +97,7 @@ impl Table {
 }
 
 fn value(row: &[u32], column: usize) -> u32 {
-    // A row is as long as the table was wide when it was added.
+    // A row lacks the columns that were added after it.
     row.get(column).copied().unwrap_or(ABSENT)
 }
 
@@ -132,7 +133,7 @@ mod tests {
         let rows: Vec<&[(&str, &str)]> = rows.iter().map(Vec::as_slice).collect();
         let table = table(&rows);
         assert_eq!(table.different(), 6);
-        // `term` and `twice` say the same, so that neither is missed.
+        // `term` and `twice` are equal, so removing either one merges no rows.
         assert_eq!(
             parts_of(&table),
             [named("vote", 2, 3), named("term", 3, 6), named("twice", 3, 6)]

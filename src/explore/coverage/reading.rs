@@ -1,19 +1,19 @@
-//! What values say of themselves: kinds, variants and fields, read from what `Debug` prints.
+//! Extracts kinds, variants and fields from the `Debug` output of values.
 
 use crate::shape::Shape;
 
-/// Values this long or longer are not told one by one.
+/// A list of values is shown only if it has fewer characters than this.
 const TOLD: usize = 40;
 
-/// The part that is the variant of a value. No field has a space in its name, so that what is no field
-/// is not taken for one.
+/// The name of the part that holds a value's variant. It contains a space, so no field has this
+/// name.
 pub(in crate::explore) const VARIANT: &str = "its variant";
 
-/// The part that is a value without fields.
+/// The name of the part that holds a value without fields.
 pub(super) const VALUE: &str = "its value";
 
-/// The kind of a value: the name it begins with, as `RequestVote` for `RequestVote { term: 2 }`.
-/// Nothing where it begins with none, as numbers do.
+/// Returns the name that a value starts with, such as `RequestVote` for `RequestVote { term: 2 }`.
+/// It is empty if there is none, as for a number.
 pub(in crate::explore) fn kind(text: &str) -> String {
     let is_part = |c: &char| c.is_alphanumeric() || *c == '_';
     match text.chars().next() {
@@ -24,12 +24,12 @@ pub(in crate::explore) fn kind(text: &str) -> String {
     }
 }
 
-/// The parts of a value, each with a name: fields one deep and, of fields that are structs, two
-/// deep. The variant of a value of an enum is a part, too.
+/// Returns the named parts of a value: its variant, its fields, and the fields of those that are
+/// structs.
 pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
     let mut parts = Vec::new();
     let mut inner = value;
-    // `Server(Server { … })` has a variant, and the fields of what is in it.
+    // `Server(Server { … })` has a variant, and the fields of the inner struct.
     let mut name = String::new();
     while let Some((outer, only)) = wrapped(inner) {
         name = if name.is_empty() { outer.to_string() } else { name };
@@ -52,7 +52,8 @@ pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
             }
         }
         Shape::Atom(text) if kind(text) == *text && !text.is_empty() => {
-            // A unit variant: its name says it all; within another, it is what that one holds.
+            // A unit variant is described by its name. Inside another variant, it is that variant's
+            // value.
             if parts.iter().any(|(_, variant)| variant != text) {
                 parts.push((VALUE.to_string(), text.clone()));
             }
@@ -64,7 +65,7 @@ pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
     parts
 }
 
-/// The parts of a field: its value, or its variant and the fields in it.
+/// Appends the parts of a field: its value, or its variant and its own fields.
 fn field_parts(field: &str, value: &Shape, parts: &mut Vec<(String, String)>) {
     let inner = wrapped(value).map_or(value, |(_, only)| only);
     match (value, inner) {
@@ -78,7 +79,7 @@ fn field_parts(field: &str, value: &Shape, parts: &mut Vec<(String, String)>) {
     }
 }
 
-/// The name around a value that is nothing but wrapped.
+/// Splits a newtype or a one-field tuple variant into its name and its content.
 fn wrapped(value: &Shape) -> Option<(&str, &Shape)> {
     match value {
         Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
@@ -96,15 +97,15 @@ fn name_of(value: &Shape) -> Option<&str> {
     }
 }
 
-/// The variant that a part's text begins with, if it is one of an enum of the protocol: `Leader`, not
-/// `true` or `Some`.
+/// Returns the variant that `text` starts with, if it belongs to an enum of the protocol: `Leader`,
+/// but not `true` or `Some`.
 pub(crate) fn variant(text: &str) -> Option<String> {
     let kind = kind(text);
     let first = kind.chars().next().is_some_and(char::is_uppercase);
     (first && !["None", "Some", "Ok", "Err"].contains(&kind.as_str())).then_some(kind)
 }
 
-/// Values in a few words, where they can be told so.
+/// Summarises values as a range, a maximum length or a short list, if possible.
 pub(super) fn in_words<'a>(
     values: impl Iterator<Item = &'a str> + Clone,
     absent: bool,
@@ -127,7 +128,7 @@ pub(super) fn in_words<'a>(
     (told.chars().count() < TOLD).then_some(told)
 }
 
-/// The number that a value is, names around it left out.
+/// Parses a number, ignoring newtypes around it.
 fn number(text: &str) -> Option<i128> {
     let mut value = &Shape::read(text);
     while let Some((name, only)) = wrapped(value) {
@@ -142,7 +143,7 @@ fn number(text: &str) -> Option<i128> {
     }
 }
 
-/// How many things a list, a set or a map holds.
+/// Returns the length of a list, a set or a map.
 fn length(text: &str) -> Option<usize> {
     match Shape::read(text) {
         Shape::List(items) | Shape::Set(items) => Some(items.len()),

@@ -1,5 +1,7 @@
-//! What can happen at a slot, and what handlers answer: each is called once for each local state
-//! and each thing that happened to it.
+//! Fills the tables with the actions of a slot and their outcomes.
+//!
+//! A handler's results are cached by local state and cause, so it runs only when such a pair is
+//! new.
 
 use crate::explore::packed::place::held_bit;
 use crate::explore::packed::sleep::bits;
@@ -20,7 +22,7 @@ use crate::system::situation::{MailFate, fates, is_sighted, other_acts};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOccurrence, AnyStep, Value};
 
 impl Values<'_> {
-    /// What can happen at a slot, in the order of its content.
+    /// Lists the actions of a slot, sorted by content.
     pub(super) fn find_actions(
         &mut self,
         tables: &mut Tables,
@@ -75,7 +77,8 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// The action of an input at a slot plus 1; 0 if it does not go there or is not accepted.
+    /// Returns the number of an input's action at a slot plus 1, or 0 if the node does not accept
+    /// it.
     pub(super) fn input_action(
         &mut self,
         tables: &mut Tables,
@@ -98,7 +101,7 @@ impl Values<'_> {
         Ok(id(tables.places[at].actions.len()))
     }
 
-    /// Something that can happen, and was not taken yet.
+    /// Adds an action whose outcomes are not known yet.
     fn action(&mut self, tables: &mut Tables, at: usize, kind: ActionKind, cost: u32, guard: u32) {
         let extra = Extra { cost, guard, class: Class::Alone, ..Extra::default() };
         let extra = self.extra(tables, extra);
@@ -111,7 +114,7 @@ impl Values<'_> {
         self.calls[at].actions.push(kind);
     }
 
-    /// Where an action leads.
+    /// Computes the outcomes of an action.
     pub(super) fn find_outcomes(
         &mut self,
         tables: &mut Tables,
@@ -154,7 +157,7 @@ impl Values<'_> {
             }
             [only] => only,
             _ => {
-                // What an action commutes with, all of its outcomes do.
+                // All outcomes of an action get the same class.
                 let classes = outcomes.iter().map(|(_, extra)| extra.class);
                 let class = classes.fold(Class::Free, Class::and);
                 let to = id(table.outcomes.len());
@@ -171,7 +174,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// What an action commutes with, as far as can be told before it is taken.
+    /// Returns the class of an action, as far as it is known before the action is taken.
     fn class_of(&self, at: usize, what: Option<u32>, extra: &Extra) -> Class {
         let what = what.map(|what| &self.calls[at].causes[what]);
         let is_input = matches!(what, Some(Cause::Input(_)));
@@ -184,8 +187,8 @@ impl Values<'_> {
         }
     }
 
-    /// Whose steps a move wakes besides what its class says, where inputs are offered by a look at
-    /// the nodes they are about.
+    /// Returns the sleep bits that an outcome clears in addition to those of its class. This
+    /// matters if an input is offered depending on the node that it is about.
     fn wakes(&self, at: usize, what: u32, before: u32, after: u32) -> u64 {
         let Some(Offered::About(..)) = &self.scenario.offered else {
             return 0;
@@ -193,12 +196,12 @@ impl Values<'_> {
         let whom = |input| self.scenario.about(input).expect("every input is about a node");
         let mut wakes = 0;
         if let Cause::Input(input) = self.calls[at].causes[what] {
-            // The steps of the node it is about might have withdrawn it.
+            // A step of the node that the input is about might have withdrawn it.
             wakes |= bits(whom(&self.inputs[input as usize].2).index(), Class::Alone);
         }
         let (before, after) = (self.places[at].local(before), self.places[at].local(after));
         for (_, to, input) in &self.inputs {
-            // An input that is offered from now on was not passed by before.
+            // An input that has just become available was not explored earlier.
             if whom(input).index() == at
                 && self.scenario.offers_about(input, after)
                 && !self.scenario.offers_about(input, before)
@@ -211,7 +214,8 @@ impl Values<'_> {
         wakes
     }
 
-    /// One outcome of an action at a node with that mail left, by the number of the answer.
+    /// Builds an outcome from the handler result with this `number`. `mail` is the node's remaining
+    /// mailbox.
     fn move_of(
         &mut self,
         tables: &mut Tables,
@@ -246,7 +250,7 @@ impl Values<'_> {
         (ActionOutcome { to, post, extra: 0 }, extra)
     }
 
-    /// Tells a slot's plain actions from its special ones.
+    /// Counts a slot's plain actions, and lists its special ones.
     pub(super) fn find_plain(&mut self, tables: &mut Tables, at: usize, slot: u32) {
         let table = &mut tables.places[at];
         let head = &mut table.heads[slot as usize];
@@ -264,7 +268,7 @@ impl Values<'_> {
                 head.voids = true;
                 continue;
             }
-            // An action that was not taken yet has an extra, too: it is not known to be free.
+            // An action that was not taken yet has a nonzero extra, because its class is not known.
             if (only.extra == 0 || only.extra == LOOP)
                 && outcomes.iter().all(|of_it| of_it.extra == 0)
             {
@@ -282,14 +286,15 @@ impl Values<'_> {
         head.special = special;
     }
 
-    /// The number of an extra.
+    /// Interns an extra.
     fn extra(&mut self, tables: &mut Tables, extra: Extra) -> u32 {
         let number = self.extras.number_of(extra);
         tables.extras.extend(self.extras.iter().skip(tables.extras.len()));
         number
     }
 
-    /// Whether no invariant can break where a node comes into this local state unseen by monitors.
+    /// Returns whether a step into this local state cannot violate an invariant, provided that no
+    /// monitor observes it.
     fn needs_no_look(&self, at: usize, local: u32) -> bool {
         let node = self.places[at].local(local);
         self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
@@ -303,7 +308,8 @@ impl Values<'_> {
         })
     }
 
-    /// What a handler answers: where its answers begin, and how many there are.
+    /// Returns the start and the length of the results of a handler call. With symmetry reduction,
+    /// also makes the call under every renaming.
     fn answers(
         &mut self,
         tables: &mut Tables,
@@ -317,7 +323,7 @@ impl Values<'_> {
         Ok(self.answers_of(tables, at, local, what))
     }
 
-    /// The same of this node alone, whatever others would answer by its name.
+    /// Like [`answers`](Self::answers), but calls only this node's handler.
     pub(super) fn answers_of(
         &mut self,
         tables: &mut Tables,
@@ -358,7 +364,7 @@ impl Values<'_> {
         range
     }
 
-    /// Calls the handler. What it said is left in the outbox.
+    /// Calls the handler, and leaves its output in the outbox.
     fn call(
         &mut self,
         at: usize,
@@ -373,7 +379,7 @@ impl Values<'_> {
         (node, panicked)
     }
 
-    /// The outbox of a handler's call, in numbers.
+    /// Interns the result of the last handler call.
     fn answer(
         &mut self,
         tables: &mut Tables,
@@ -426,7 +432,7 @@ impl Values<'_> {
         HandlerAnswer { choices, local, own, post, observed, note, odd: 0, sent: sent.into() }
     }
 
-    /// The guard of a timer: the assumptions that may hold it back.
+    /// Returns the guard of a timer: the timing assumptions that may keep it from firing.
     pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
         let mut guard = vec![0; tables.held_words];
         for rule in 0..self.scenario.patience.len() {
@@ -439,7 +445,7 @@ impl Values<'_> {
     }
 }
 
-/// A number among others of its kind.
+/// Converts an index to an id.
 fn id(number: usize) -> u32 {
     u32::try_from(number).expect("fewer than 2^32 of a kind")
 }

@@ -1,4 +1,4 @@
-//! The successors of a batch, and others who take successors in.
+//! The successors of a batch, and the other sinks for successors.
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
@@ -12,18 +12,18 @@ pub(super) struct Candidates<W> {
     pub(super) keys: Vec<W>,
     /// The node whose step led to each.
     pub(super) via: Vec<u8>,
-    /// What is asleep in each.
+    /// The sleep set of each.
     pub(super) sleep: Vec<Sleep<W>>,
     /// By state of the batch: where its successors end.
     pub(super) ends: Vec<usize>,
-    /// States of the batch at which an impure handler ran.
+    /// The states of the batch in which a nondeterministic handler ran.
     pub(super) impure: Vec<usize>,
-    /// Keys met lately, by hash: most successors are met several times within a short while. The
-    /// first state, whose key is zero, is always known.
+    /// A cache of recent keys, indexed by hash, because most successors recur soon. Empty cells
+    /// hold zero, the key of the first state, which is always known.
     lately: Vec<W>,
 }
 
-/// How many keys are remembered as met lately.
+/// The size of the cache of recent keys.
 const LATELY: usize = 1 << 14;
 
 impl<W: Word> Candidates<W> {
@@ -38,7 +38,7 @@ impl<W: Word> Candidates<W> {
         }
     }
 
-    /// No successors, and no room for any; in place of others for a while.
+    /// Returns an empty placeholder that allocates nothing.
     pub(super) fn none() -> Candidates<W> {
         Candidates {
             keys: Vec::new(),
@@ -50,7 +50,7 @@ impl<W: Word> Candidates<W> {
         }
     }
 
-    /// Keys of which nothing else is known.
+    /// Wraps keys without any other data.
     pub(super) fn of_keys(keys: Vec<W>) -> Candidates<W> {
         Candidates { keys, ..Candidates::none() }
     }
@@ -63,7 +63,7 @@ impl<W: Word> Candidates<W> {
         self.impure.clear();
     }
 
-    /// Takes back the successors from that place on.
+    /// Removes the successors from index `from` on.
     pub(super) fn take_back(&mut self, from: usize) {
         for key in self.keys.drain(from..) {
             self.lately[key.hash() as usize % LATELY] = W::default();
@@ -72,13 +72,13 @@ impl<W: Word> Candidates<W> {
         self.sleep.truncate(from);
     }
 
-    /// Exchanges the successors with another's; what was met lately stays.
+    /// Swaps the successors with those of `other`. Each keeps its cache of recent keys.
     pub(super) fn swap(&mut self, other: &mut Candidates<W>) {
         std::mem::swap(self, other);
         std::mem::swap(&mut self.lately, &mut other.lately);
     }
 
-    /// Adds the successors of the state that another has in that place.
+    /// Appends the successors of the state with index `state` in `other`.
     pub(super) fn add(&mut self, other: &Candidates<W>, state: usize) {
         let first = if state == 0 { 0 } else { other.ends[state - 1] };
         let theirs = first..other.ends[state];
@@ -124,7 +124,7 @@ impl<W: Word> Successors<W> for Every<'_, W> {
     }
 }
 
-/// All successors, those met lately included.
+/// A sink that keeps all successors, bypassing the cache of recent keys.
 pub(super) struct Every<'a, W>(pub(super) &'a mut Candidates<W>);
 
 impl<W: Word> Sink<W> for Every<'_, W> {
@@ -135,15 +135,15 @@ impl<W: Word> Sink<W> for Every<'_, W> {
     }
 }
 
-/// The first successor that is wanted: its key, its node, its action, and which of the action's outcomes it
-/// is.
+/// A sink that finds the first wanted successor: its key, and the node, action and outcome that
+/// lead to it.
 pub(super) struct Finder<'a, W> {
     pub(super) wanted: &'a dyn Fn(W, [u32; 3]) -> bool,
     pub(super) found: Option<(W, [u32; 3])>,
 }
 
 impl<W> Finder<'_, W> {
-    /// Wants none.
+    /// Returns a finder that accepts nothing.
     pub(super) fn idle() -> Self {
         Finder { wanted: &|_, _| false, found: None }
     }
@@ -163,11 +163,11 @@ impl<W: Word> Successors<W> for Finder<'_, W> {
     }
 
     fn take_back(&mut self, _: usize) {
-        // What was found stays found, whatever else is not known.
+        // A successor that was found is valid even if the expansion is incomplete.
     }
 }
 
-/// Successors known to lie past the boundary.
+/// A cache of successors outside the state constraint.
 pub(super) struct Outsiders<W> {
     pub(super) known: IndexSet<W, FxBuildHasher>,
 }
@@ -179,7 +179,7 @@ impl<W> Default for Outsiders<W> {
 }
 
 impl<W: Word + std::hash::Hash> Outsiders<W> {
-    /// They are found again when they are forgotten, so a few will do.
+    /// The size at which the cache is cleared. Evicted states are only checked again.
     const MOST: usize = 1 << 20;
 
     pub(super) fn note(&mut self, key: W) {

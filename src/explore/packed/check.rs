@@ -1,9 +1,9 @@
-//! Where invariants and goals have to be looked at.
+//! Decides in which states invariants and goals must be evaluated.
 //!
-//! What an invariant says depends on a part of the state: one node, the nodes together, the
-//! monitors, the world. A part that was looked at once need not be looked at again. So a new state
-//! costs a few lookups, and only one with a new part is turned back into a [`Situation`] and
-//! judged, by the same code as everywhere.
+//! An invariant depends on part of the state: one node, all nodes, the monitors, or the nodes and
+//! the messages in flight. A part that was checked once need not be checked again. A new state
+//! therefore costs a few lookups. Only one with a new part is converted to a [`Situation`] and
+//! checked, by the same code as in every other engine.
 //!
 //! [`Situation`]: crate::system::situation::Situation
 
@@ -13,68 +13,68 @@ use crate::explore::packed::visited::Visited;
 use crate::scenario::invariant::Sign;
 use crate::system::untyped::AnyScenario;
 
-/// What was looked at already.
+/// The parts of states that were already checked.
 #[derive(Debug)]
 pub(super) struct Looked {
     /// By node and local state.
     locals: Vec<Vec<bool>>,
-    /// By monitors.
+    /// By the id of the monitors.
     watches: Vec<bool>,
-    /// By ledger: those that say that a handler panicked.
+    /// By budget id, for the ids that record a panic.
     panics: Vec<bool>,
-    /// Local states of the nodes together.
+    /// Tuples of the local states of all nodes.
     tuples: Tuples,
-    /// Those that were only met past the boundary, where goals are not asked.
+    /// Tuples that were seen outside the state constraint, where goals are not evaluated.
     past_boundary: Tuples,
-    /// The same where the world was at rest; and behind them whether any of the nodes deferred mail.
+    /// Tuples of quiescent states, each followed by whether any node deferred a message.
     quiet: Tuples,
-    /// Whether nothing was on its way any more where something had been. Only looked for where an
-    /// invariant looks at quiet nodes.
+    /// Whether a step ever made the system quiescent. Tracked only if an invariant needs quiescent
+    /// states.
     pub(super) came_to_rest: bool,
-    /// Whether an invariant looks at single nodes.
+    /// Whether an invariant reads single nodes.
     by_node: bool,
-    /// Whether an invariant looks at the nodes together.
+    /// Whether an invariant reads all nodes together.
     by_nodes: bool,
-    /// Whether an invariant looks at quiet nodes.
+    /// Whether an invariant applies to quiescent states.
     by_quiet: bool,
-    /// Whether an invariant looks at the world.
+    /// Whether an invariant reads the whole global state.
     by_world: bool,
 }
 
-/// A state as the checks see it.
+/// A state to check, with the step that led to it.
 pub(super) struct CheckedState<'a, W> {
     pub(super) layout: &'a Layout,
     pub(super) key: W,
-    /// The state that a step led from, and the node of the step.
+    /// The previous state. `node` is the node that took the step.
     pub(super) before: W,
     pub(super) node: usize,
 }
 
 impl<W: Word> CheckedState<'_, W> {
-    /// The local state of a node, here or before.
+    /// Returns the local state of a node in `key`.
     fn local(&self, tables: &Tables, key: W, node: usize) -> u32 {
         tables.places[node].heads[key.field(self.layout.field(node)) as usize].local
     }
 
-    /// Whether its node is in another local state than before; it may have been, where nodes have other names
-    /// now.
+    /// Returns whether the step may have changed its node's local state. With symmetry reduction
+    /// this is assumed, because the nodes may have been renamed.
     fn has_moved(&self, tables: &Tables, local: u32) -> bool {
         tables.forms.is_some() || self.local(tables, self.before, self.node) != local
     }
 
-    /// Whether it is quiet, as it is, because a message was the last, and not because a node stopped.
+    /// Returns whether this quiescent state came from a non-quiescent one, and not through a crash.
     fn comes_to_rest(&self, tables: &Tables) -> bool {
         let slot = self.key.field(self.layout.field(self.node)) as usize;
         tables.places[self.node].heads[slot].up && !is_quiet(tables, self.layout, self.before)
     }
 
-    /// The local states of all nodes.
+    /// Returns the local states of all nodes.
     fn locals(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
         let places = tables.places.iter().zip(self.layout.fields());
         places.map(|(place, &field)| place.heads[self.key.field(field) as usize].local)
     }
 
-    /// The same, and whether any of them defers mail.
+    /// Returns the local states of all nodes, followed by whether any node defers a message.
     fn at_rest(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
         let defers = tables.places.iter().enumerate().any(|(node, place)| {
             place.heads[self.key.field(self.layout.field(node)) as usize].defers
@@ -83,7 +83,7 @@ impl<W: Word> CheckedState<'_, W> {
     }
 }
 
-/// Whether no live node has mail waiting in a state that it takes, and no handler has panicked.
+/// Returns whether a state is quiescent: no message can be delivered, and no handler has panicked.
 pub(super) fn is_quiet<W: Word>(tables: &Tables, layout: &Layout, key: W) -> bool {
     let nodes = tables.places.len();
     let mut places = tables.places.iter().enumerate();
@@ -109,13 +109,13 @@ impl Looked {
         }
     }
 
-    /// Whether there is anything to look at in new states.
+    /// Returns whether new states need any check.
     pub(super) fn looks(&self, tables: &Tables, goals_open: bool) -> bool {
         let by_state = self.by_node || self.by_nodes || self.by_quiet || self.by_world;
         by_state || goals_open || tables.alarmed
     }
 
-    /// Whether something about this state was never looked at.
+    /// Returns whether a state has a part that was never checked.
     pub(super) fn may_be_news<W: Word>(
         &self,
         tables: &Tables,
@@ -142,7 +142,7 @@ impl Looked {
                     || !self.came_to_rest && state.comes_to_rest(tables))
     }
 
-    /// Whether something about this state was never looked at; from now on it was.
+    /// Returns whether a state has a part that was never checked, and marks its parts as checked.
     pub(super) fn is_news<W: Word>(
         &mut self,
         tables: &Tables,
@@ -170,26 +170,26 @@ impl Looked {
         news || self.by_world
     }
 
-    /// Gives back the memory of the tuples. Those that come again are looked at again.
+    /// Frees the tuples. Any that recur are checked again.
     pub(super) fn forget_tuples(&mut self) {
         let nodes = self.locals.len();
         (self.tuples, self.past_boundary) = (Tuples::new(nodes), Tuples::new(nodes));
         self.quiet = Tuples::new(nodes + 1);
     }
 
-    /// The bytes it takes, about.
+    /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.tuples.bytes() + self.past_boundary.bytes() + self.quiet.bytes()
     }
 }
 
-/// Tuples of local states, packed like states.
+/// A set of tuples of local states, packed like states.
 #[derive(Debug)]
 pub(super) struct Tuples {
     known: Visited<u128>,
-    /// How many local states of each node its fields have room for.
+    /// By node: the number of local states that its field can hold.
     counts: Vec<usize>,
-    /// Those that are too wide.
+    /// The tuples that are too wide to pack.
     wide: Pairs,
 }
 
@@ -200,7 +200,7 @@ impl Tuples {
         Tuples { known, counts, wide: Pairs::default() }
     }
 
-    /// The key of a tuple, if it has room.
+    /// Returns the key of a tuple, if its ids fit the layout.
     fn key(&self, tuple: impl Iterator<Item = u32>) -> Option<u128> {
         let mut fields = tuple.zip(&self.counts).zip(self.known.layout.fields());
         fields.try_fold(0, |key: u128, ((id, &count), &field)| {
@@ -215,7 +215,7 @@ impl Tuples {
         }
     }
 
-    /// Whether a tuple is new; from now on it is not.
+    /// Inserts a tuple, and returns whether it was new.
     pub(super) fn insert(&mut self, tuple: impl Iterator<Item = u32> + Clone) -> bool {
         let mut key = self.key(tuple.clone());
         if key.is_none() {
@@ -228,10 +228,10 @@ impl Tuples {
         }
     }
 
-    /// Makes room for the ids of a tuple, if there is a key wide enough.
+    /// Widens the layout for the ids of a tuple, if the result fits in a key.
     fn widen(&mut self, tuple: impl Iterator<Item = u32>) {
         if !self.wide.is_empty() {
-            // What is wide once stays so, or it would not be found again.
+            // A tuple that was stored as wide must stay so, or it would not be found again.
             return;
         }
         let counts: Vec<usize> = tuple
@@ -251,12 +251,12 @@ impl Tuples {
     }
 }
 
-/// Whether that number came before.
+/// Returns whether `number` is marked.
 fn known(looked: &[bool], number: usize) -> bool {
     looked.get(number).is_some_and(|looked| *looked)
 }
 
-/// Whether that number comes for the first time.
+/// Marks `number`, and returns whether it was unmarked.
 fn first(looked: &mut Vec<bool>, number: usize) -> bool {
     if looked.len() <= number {
         looked.resize(number + 1, false);
@@ -264,7 +264,7 @@ fn first(looked: &mut Vec<bool>, number: usize) -> bool {
     !std::mem::replace(&mut looked[number], true)
 }
 
-/// The goals that show in the nodes, by their places among all goals.
+/// Returns the indices of the goals on the nodes.
 pub(super) fn goals_of_nodes(scenario: &AnyScenario) -> Vec<usize> {
     let goals = scenario.goals.iter().enumerate();
     goals.filter(|(_, goal)| matches!(goal.sign, Sign::Nodes(_))).map(|(at, _)| at).collect()

@@ -1,11 +1,12 @@
-//! Dead mail: messages that change nothing where they are, nor ever after.
+//! Obsolete messages: those whose delivery has no effect, now or later.
 //!
-//! A model claims such messages ([`Protocol::ignores`]); the search forgets them, and worlds that
-//! differ only in dead mail become one. That is sound if delivery of what was forgotten does
-//! nothing in any state in which the claim is made, and if every step of the node keeps the claim.
-//! Both are facts about one node and not about schedules, so that they are proved by visiting each
-//! local state and each remembered handler call once: of all letters that were forgotten anywhere
-//! at the node, in all local states the search has met there.
+//! A model declares such messages with [`Protocol::ignores`]. The search discards them, which
+//! merges states that differ only in obsolete messages. This is sound if delivering a discarded
+//! message has no effect in any local state that claims it, and if every step of the node keeps the
+//! claim.
+//!
+//! Both conditions concern one node and no schedule. The proof therefore visits each local state
+//! and each cached handler call once, for all messages that were ever discarded at that node.
 
 use crate::explore::DeadMail;
 use crate::explore::packed::values::Values;
@@ -15,8 +16,8 @@ use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
 
-/// Why dead mail must be kept in this scenario, if it must: something other than its receiver
-/// looks at it.
+/// Returns why obsolete messages must be kept in this scenario, if something other than their
+/// receiver depends on them.
 pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
         (scenario.links == Links::Fifo, "on FIFO links it keeps others waiting"),
@@ -30,7 +31,7 @@ pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
     reasons.into_iter().find_map(|(stays, why)| stays.then_some(why))
 }
 
-/// Proves that what was forgotten was dead, or names where it was not.
+/// Proves that the discarded messages were obsolete, or reports where the claim fails.
 pub(super) fn proved(values: &Values<'_>) -> DeadMail {
     let letters = values.places.iter().map(|place| place.forgotten.len()).sum::<usize>();
     if letters == 0 {
@@ -50,7 +51,7 @@ pub(super) fn proved(values: &Values<'_>) -> DeadMail {
     DeadMail::Forgotten { letters, checks }
 }
 
-/// The number of checks made at one node, or the claim that fails.
+/// Proves the claims of one node. Returns the number of checks, or the claim that fails.
 fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     let (place, me) = (&values.places[at], NodeId::at(at));
     if place.forgotten.is_empty() {
@@ -59,7 +60,7 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     let protocol = &values.scenario.protocol;
     let mut out = values.scenario.outbox();
     let mut checks = 0;
-    // By local state: which of the forgotten letters are claimed dead there, a bit for each.
+    // By local state: a bit for each discarded message, set if it is claimed obsolete there.
     let mut claims: Vec<Vec<u64>> = Vec::with_capacity(place.locals.len());
     for node in place.locals.iter() {
         let mut claimed = vec![0; place.forgotten.len().div_ceil(64)];
@@ -99,7 +100,7 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     Ok(checks)
 }
 
-/// Delivers a letter that is claimed dead.
+/// Checks that delivering a message that is claimed obsolete has no effect.
 fn does_nothing(
     protocol: &AnyProtocol,
     me: NodeId,

@@ -1,15 +1,20 @@
-//! How a state is expanded: every step that can happen in it, as arithmetic on its key.
+//! Expands a state by arithmetic on its key.
 //!
-//! A step changes the slot of the node it happens at, the slots of the nodes it sends to, the
-//! ledger and the monitors. Each of these is a table lookup, and the successor's key is the
-//! state's key with those fields changed. Nothing here knows the protocol, and nothing here
-//! changes the tables: what they do not know yet is asked for, and the state is expanded again.
-//! Steps that are asleep are counted, and not taken.
+//! A step changes the slot of its node, the slots of the receivers, the budget usage and the
+//! monitors. Each change is a table lookup, and the successor's key is the state's key with those
+//! fields replaced. This module knows nothing of the protocol and never changes the tables. It
+//! reports missing entries, and the expansion resumes once they are filled. Steps in the sleep set
+//! are counted but not taken.
 //!
-//! The words of the tables ([`tables`](super::tables)): a **slot** is a node with its mail, an **action** something that
-//! can happen there, an **outcome** one way for it to end. What an action has to do with more than slots is its
-//! **extra**: what it costs, what may hold it back, what monitors see, and its **class**, which says with whose steps it
-//! commutes. `VOID` and `LOOP` are the extras of actions that lead past the boundary, or nowhere.
+//! Terms from [`tables`](super::tables):
+//!
+//! - A **slot** is a node's local state with the messages in flight to it.
+//! - An **action** is something that can happen at a slot, and an **outcome** is one of its
+//!   results.
+//! - An action's **extra** is whatever involves more than slots: its cost, its guard, what monitors
+//!   observe, and its **class**, which determines the steps that it commutes with.
+//! - `VOID` is the extra of an action that only leaves the state constraint, and `LOOP` that of an
+//!   action without any effect.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,73 +27,74 @@ use crate::explore::packed::tables::{
 use crate::explore::packed::values::number_of;
 use crate::scenario::budget::Bound;
 
-/// Bounds that cut something off, a bit for each.
+/// The bounds that excluded a step, as a bit set.
 pub(super) type Cut = [u64; 4];
 
-/// The bit of the bound that worlds past the boundary are not followed.
+/// The bit of the state constraint in a [`Cut`].
 const BOUNDARY: u32 = number_of(Bound::Boundary);
 
-/// Where successors go.
+/// A receiver of successors.
 pub(super) trait Sink<W> {
-    /// A step at a node leads to a state, in which that much is asleep: the action with that number
-    /// there, its n-th move.
+    /// Receives a successor with its sleep set. `step` holds the node, the action and the index of
+    /// the outcome.
     fn add(&mut self, key: W, step: [u32; 3], sleep: Sleep<W>);
 }
 
-/// Where the successors of a state go, and are taken back from if they were not all of them.
+/// A sink that can roll back the successors of an incomplete expansion.
 pub(super) trait Successors<W>: Sink<W> {
-    /// How many there are so far.
+    /// Returns the number of successors so far.
     fn count(&self) -> usize;
-    /// Takes back those from that place on.
+    /// Removes the successors from index `from` on.
     fn take_back(&mut self, from: usize);
 }
 
-/// One worker that expands states: its scratch, and what it counted.
+/// The scratch space and the counters of one thread that expands states.
 #[derive(Debug, Default)]
 pub(super) struct Expander {
     slots: Vec<u32>,
     held: Vec<u64>,
-    /// The slowest clock, and the slowest of the others.
+    /// The slowest and the second slowest clock.
     slowest: (u64, u64),
     tuple: Option<u32>,
-    /// What the tables did not know about the last state.
+    /// The table entries that were missing for the last state.
     pub(super) misses: Vec<Miss>,
-    /// The node that is next.
+    /// The next node to expand.
     next: usize,
     notes_here: Vec<u32>,
     here: HereCounted,
     pub(super) counted: ExpansionCounts,
-    /// Whether a state past the boundary of nodes was handed on since this was last forgotten.
+    /// Whether a successor outside the constraint on nodes was emitted since this flag was last
+    /// reset.
     pub(super) outsiders: bool,
 }
 
-/// What was counted at one state, up to a node.
+/// The counters of the current state, for the nodes expanded so far.
 #[derive(Clone, Copy, Debug, Default)]
 struct HereCounted {
     transitions: u64,
     waiting: bool,
     acts: bool,
     impure: bool,
-    /// How many notes there are.
+    /// The number of notes.
     notes: usize,
     cut: Cut,
 }
 
-/// What was counted over the states expanded.
+/// The counters over all expanded states.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ExpansionCounts {
-    /// Steps taken, and steps that are asleep.
+    /// The steps that were taken or asleep.
     pub(super) transitions: u64,
-    /// States in which no live node has mail waiting that it takes.
+    /// The states in which no message can be delivered.
     pub(super) quiet: u64,
-    /// By note: how often a step showed it.
+    /// By note: the number of steps that produced it.
     pub(super) notes: Vec<u64>,
-    /// Bounds that forbade something possible.
+    /// The bounds that excluded an enabled step.
     pub(super) cut: Cut,
 }
 
 impl ExpansionCounts {
-    /// Adds what another counted.
+    /// Adds the counters of `other`.
     pub(super) fn add(&mut self, other: &ExpansionCounts) {
         self.transitions += other.transitions;
         self.quiet += other.quiet;
@@ -99,7 +105,7 @@ impl ExpansionCounts {
         self.cut.iter_mut().zip(&other.cut).for_each(|(sum, more)| *sum |= more);
     }
 
-    /// Starts again from nothing.
+    /// Resets all counters.
     pub(super) fn clear(&mut self) {
         self.transitions = 0;
         self.quiet = 0;
@@ -108,14 +114,14 @@ impl ExpansionCounts {
     }
 }
 
-/// What the expansion of a state came to.
+/// The result of expanding a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Came {
-    /// Every successor was handed on. `acts` says whether anything could happen at all, `impure`
-    /// whether one of the handlers is no function.
+    /// Every successor was emitted. `acts` is whether any step was enabled, and `impure` whether a
+    /// handler was nondeterministic.
     Whole { acts: bool, impure: bool },
-    /// The tables lack what is in [`Expander::misses`]. What was handed on stands, up to the node
-    /// where that was found; [`Expander::resume`] goes on from there.
+    /// The tables lack the entries in [`Expander::misses`]. The successors of earlier nodes remain
+    /// valid, and [`Expander::resume`] continues with the node that failed.
     Short,
 }
 
@@ -127,16 +133,15 @@ struct Here<'a, W> {
     sleep: Sleep<W>,
     ledger: u32,
     watches: u32,
-    /// Only whether anything can happen is asked, not where it leads.
+    /// Whether to find out only if any step is enabled.
     only_acts: bool,
-    /// Which nodes an input may go to; see [`Tables::asking`].
+    /// The nodes that may receive an input; see [`Tables::asking`].
     asks: u64,
 }
 
 impl Expander {
-    /// Takes every step that can happen in a state and that its ledger affords, in the order of
-    /// the steps' content, but for those that are asleep. With `only_acts` it takes none, and says
-    /// whether there are any.
+    /// Takes every enabled step that the budgets allow and that is not asleep, sorted by content.
+    /// With `only_acts`, takes none and only reports whether there is one.
     pub(super) fn expand<W: Word>(
         &mut self,
         tables: &Tables,
@@ -160,7 +165,7 @@ impl Expander {
         self.resume(tables, layout, (key, sleep), only_acts, sink)
     }
 
-    /// Goes on with a state of which the tables lacked something.
+    /// Continues an expansion after the missing table entries were filled.
     pub(super) fn resume<W: Word>(
         &mut self,
         tables: &Tables,
@@ -193,7 +198,7 @@ impl Expander {
         }
         match tables.stands_for(layout, key) {
             Ok(many) => self.count(many),
-            // A trace counts nothing, and has passed this by.
+            // Only trace reconstruction skips past the last node, and it needs no counts.
             Err(_) if self.next > nodes => {}
             Err(miss) => {
                 self.misses.push(miss);
@@ -203,7 +208,7 @@ impl Expander {
         Came::Whole { acts: self.here.acts, impure: self.here.impure }
     }
 
-    /// Passes by the node of which the tables lacked something.
+    /// Skips the node for which table entries were missing.
     pub(super) fn skip(&mut self) {
         self.next += 1;
     }
@@ -234,7 +239,7 @@ impl Expander {
         }
     }
 
-    /// Passes by a node of which what was possible in its base is asleep.
+    /// Handles a sleeping node: counts the actions that are asleep, and takes the others.
     #[inline]
     fn pass<W: Word>(
         &mut self,
@@ -250,7 +255,7 @@ impl Expander {
             return self.pass_old(here, node, base, sink);
         }
         if head.actions == UNKNOWN {
-            // It was expanded by another name only.
+            // So far, only a symmetric image of this slot was expanded.
             return self.misses.push(Miss::Actions { node: node as u32, slot });
         }
         if head.plain == UNKNOWN {
@@ -274,7 +279,8 @@ impl Expander {
         }
     }
 
-    /// Passes by what a node could do in its base, and takes what it can do besides.
+    /// Handles a sleeping node whose slot differs from its base: counts the actions of the base,
+    /// and takes the new ones.
     fn pass_old<W: Word>(
         &mut self,
         here: &mut Here<'_, W>,
@@ -292,7 +298,8 @@ impl Expander {
             return self.misses.push(Miss::Actions { node: node as u32, slot: base });
         }
         self.here.waiting |= head.waiting;
-        // Both list their actions in one order, and nothing that was possible is impossible now.
+        // Both slots list their actions in the same order, and every action of the base is still
+        // enabled.
         let early = (old.actions, old.actions + old.count.0);
         let late = (early.1, early.1 + old.count.1);
         let pass = |expander: &mut Expander,
@@ -325,7 +332,8 @@ impl Expander {
         pass(self, here, late, middle..middle + head.count.1, sink);
     }
 
-    /// Adds what this state counted to the rest, for as many states as it stands for.
+    /// Adds the counters of this state to the totals, once for each of the `many` states that it
+    /// represents.
     fn count(&mut self, many: u64) {
         let counted = &mut self.counted;
         counted.transitions += many * self.here.transitions;
@@ -339,7 +347,7 @@ impl Expander {
         counted.cut.iter_mut().zip(&self.here.cut).for_each(|(sum, more)| *sum |= more);
     }
 
-    /// Which timers the mail of all nodes holds back, and how far the slowest clocks are.
+    /// Computes which timers the messages in flight hold back, and the two slowest clocks.
     fn look_at_mail(&mut self, tables: &Tables) {
         if tables.apart.is_some() {
             self.slowest = (u64::MAX, u64::MAX);
@@ -361,7 +369,7 @@ impl Expander {
         }
     }
 
-    /// Asks every input of a node that is next in its lane.
+    /// Tries the next input of each client at a node.
     #[inline]
     fn ask_all<W: Word>(
         &mut self,
@@ -378,7 +386,7 @@ impl Expander {
         }
     }
 
-    /// Asks these inputs of a node.
+    /// Tries the given inputs at a node.
     fn ask<W: Word>(
         &mut self,
         here: &mut Here<'_, W>,
@@ -403,13 +411,13 @@ impl Expander {
         }
     }
 
-    /// Whether an input is offered at a node now, if that is known.
+    /// Returns whether an input is offered at a node now, or `None` if the tables do not know.
     fn offered(&mut self, tables: &Tables, node: usize, input: u32) -> Option<bool> {
         let Some(offers) = &tables.offers else {
             return Some(true);
         };
         let said = match offers.about.get(input as usize) {
-            // Nothing is offered about a node that there is not.
+            // No input is offered about a node that does not exist.
             Some(&about) if about as usize >= self.slots.len() => return Some(false),
             Some(&about) => offers.said.get(self.local(tables, about), input)?,
             None => {
@@ -420,12 +428,13 @@ impl Expander {
         Some(said == 2)
     }
 
-    /// The local state of a node.
+    /// Returns the local state of a node.
     fn local(&self, tables: &Tables, node: u32) -> u32 {
         tables.places[node as usize].heads[self.slots[node as usize] as usize].local
     }
 
-    /// The tuple of all that the function sees, looked up once for each state.
+    /// Returns the id of the tuple that the scenario's `offered` function reads. It is looked up
+    /// once per state.
     fn tuple(&mut self, tables: &Tables, offers: &Offers) -> Option<u32> {
         if self.tuple.is_none() {
             self.tuple = match offers.by_mail {
@@ -436,7 +445,7 @@ impl Expander {
         self.tuple
     }
 
-    /// Takes one action, if nothing holds it back and the ledger affords it.
+    /// Takes one action, if its guard and the budgets allow it.
     #[inline]
     fn take<W: Word>(
         &mut self,
@@ -472,8 +481,8 @@ impl Expander {
         }
     }
 
-    /// Takes an action that has to do with more than slots, or has several outcomes; where it is asleep
-    /// and not said to be `awake`, it is only counted.
+    /// Takes an action that has an extra or several outcomes. If it is asleep and `awake` is false,
+    /// it is only counted.
     fn take_special<W: Word>(
         &mut self,
         here: &mut Here<'_, W>,
@@ -512,7 +521,7 @@ impl Expander {
             1 => std::slice::from_ref(&action.only),
             count => &place.outcomes[action.only.to as usize..][..count as usize],
         };
-        // What tells monitors nothing new is asleep as long as nobody else tells them anything.
+        // A step that leaves the monitors unchanged stays asleep until another step changes them.
         let tells = |extra: &Extra| match here.tables.observations.get(here.watches, extra.observed)
         {
             Some(after) => after != here.watches,
@@ -546,7 +555,8 @@ impl Expander {
         }
     }
 
-    /// What becomes of the slots by a move; nothing if the tables lack it.
+    /// Returns the key with the slots that an outcome changes, or `None` if a table entry is
+    /// missing.
     #[inline]
     fn moved<W: Word>(
         &mut self,
@@ -568,7 +578,7 @@ impl Expander {
         Some(key)
     }
 
-    /// The same with ledger and monitors.
+    /// Like [`moved`](Self::moved), but also updates the budget usage and the monitors.
     fn moved_dearly<W: Word>(
         &mut self,
         here: &mut Here<'_, W>,
@@ -619,7 +629,7 @@ impl Expander {
         known
     }
 
-    /// Whether mail holds a timer back, or other clocks a tick.
+    /// Returns whether a message in flight holds back a timer, or another clock holds back a tick.
     fn is_held_back(&self, tables: &Tables, node: usize, guard: u32) -> bool {
         if guard == TICKS {
             let clock = tables.places[node].clocks[self.slots[node] as usize];
@@ -633,7 +643,7 @@ impl Expander {
     }
 }
 
-/// The local states of the nodes in these slots.
+/// Returns the local states of the nodes in these slots.
 pub(super) fn locals<'a>(tables: &'a Tables, slots: &'a [u32]) -> impl Iterator<Item = u32> + 'a {
     let places = tables.places.iter().zip(slots);
     places.map(|(place, &slot)| place.heads[slot as usize].local)

@@ -1,18 +1,18 @@
-//! The states found, in keys as narrow as will do.
+//! The visited states, in the narrowest key type that fits.
 
 use crate::explore::Limits;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::wide::Wide;
 
-/// Up to so many states, a layout takes all bits of a word, so that it lasts; then it is made as
-/// narrow as will do.
+/// Below this number of states, a layout uses all bits of a word, so that it rarely changes. Above
+/// it, layouts are narrow to save memory.
 pub(super) const EARLY: usize = 1 << 18;
 
-/// So many bits more than it takes are well spent on a key that lasts.
+/// The spare bits in a narrow layout, which delay the next repacking.
 const SPARE: u32 = 2;
 
-/// The states found, in words of one width.
+/// The visited states, in keys of one width.
 pub(super) enum FoundStates {
     Narrow(Visited<u64>),
     Double(Visited<u128>),
@@ -20,7 +20,7 @@ pub(super) enum FoundStates {
     Widest(Visited<Wide<8>>),
 }
 
-/// Does the same to the states, whatever the width of their keys.
+/// Evaluates an expression on the visited set, whatever the width of its keys.
 macro_rules! in_any_width {
     ($states:expr, $visited:ident => $what:expr) => {
         match $states {
@@ -37,15 +37,15 @@ impl FoundStates {
     /// The most bits a key may have.
     pub(super) const WIDEST: u32 = <Wide<8>>::BITS;
 
-    /// The widths of words that there are, in bits.
+    /// The available key widths, in bits.
     const WIDTHS: [u32; 4] = [u64::BITS, u128::BITS, <Wide<4>>::BITS, FoundStates::WIDEST];
 
-    /// No states at all, while they are elsewhere.
+    /// Returns an empty placeholder, for use while the states are moved out.
     pub(super) fn none() -> FoundStates {
         FoundStates::Narrow(Visited::new(Layout::tight(&[1]), 1))
     }
 
-    /// The first states, without room for any other.
+    /// Stores the initial states, in a layout without spare room.
     pub(super) fn first(states: &[(usize, Vec<u32>)], limits: &Limits) -> FoundStates {
         let (_, first) = &states[0];
         assert!(first.iter().all(|&id| id == 0), "what is met first has the first number");
@@ -53,7 +53,7 @@ impl FoundStates {
         let counts: Vec<usize> = (0..first.len()).filter_map(most).collect();
         let layout = Layout::tight(&counts);
         if layout.bits() > FoundStates::WIDEST {
-            // That no key is wide enough will be said when the first one is expanded.
+            // Expanding the first state will report that no key is wide enough.
             return FoundStates::first(&states[..1], limits);
         }
         let mut visited = Visited::<Wide<8>>::new(layout, limits.threads);
@@ -63,17 +63,17 @@ impl FoundStates {
         FoundStates::Widest(visited)
     }
 
-    /// How many there are.
+    /// Returns the number of states.
     pub(super) fn len(&self) -> usize {
         in_any_width!(self, visited => visited.len())
     }
 
-    /// Forgets all states, and keeps the layout.
+    /// Removes all states, and keeps the layout.
     pub(super) fn clear(&mut self, limits: &Limits) {
         in_any_width!(self, visited => *visited = Visited::new(visited.layout.clone(), limits.threads));
     }
 
-    /// Packs the keys as those of others are.
+    /// Repacks the keys with the layout and the width of `others`.
     pub(super) fn pack_like(&mut self, others: &FoundStates) {
         let (layout, width) = others.packing();
         if self.packing() != (layout, width) {
@@ -81,7 +81,7 @@ impl FoundStates {
         }
     }
 
-    /// The layout, and the bits of a word.
+    /// Returns the layout and the width of a key.
     fn packing(&self) -> (&Layout, u32) {
         fn of<W: Word>(visited: &Visited<W>) -> (&Layout, u32) {
             (&visited.layout, W::BITS)
@@ -89,7 +89,8 @@ impl FoundStates {
         in_any_width!(self, visited => of(visited))
     }
 
-    /// Makes room for that many ids, in a search that has so many states. False, and nothing is changed, if no key is wide enough.
+    /// Repacks the keys to fit `counts` ids per field, in a search of `states` states. Returns
+    /// `false` and changes nothing if no key is wide enough.
     pub(super) fn make_room(
         &mut self,
         counts: impl Iterator<Item = usize>,
@@ -102,9 +103,9 @@ impl FoundStates {
         let Some(width) = FoundStates::WIDTHS.into_iter().find(|&width| width >= least) else {
             return false;
         };
-        // A root takes the same room whatever the key, and layouts that last are better.
+        // A tree root has the same size for any key, so wide keys may as well use all bits.
         let early = states < EARLY || width > u128::BITS;
-        // Later, a few spare bits cost little, and packing again costs much.
+        // Later, a few spare bits cost little, and repacking costs much.
         let late = (roomy.bits() + SPARE).next_multiple_of(8).min(width);
         let bits = if early { width } else { late };
         let ample = Layout::ample(counts, bits);
@@ -126,7 +127,7 @@ impl FoundStates {
     }
 }
 
-/// The same states in another layout, told apart by fingerprints of so many bits, if it says so.
+/// Repacks the states, and replaces them with fingerprints if `print_bits` is given.
 fn again<W: Word, V: Word>(
     visited: Visited<W>,
     layout: Layout,

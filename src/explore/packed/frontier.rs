@@ -1,29 +1,30 @@
-//! What is remembered of the states that are not expanded yet: the rest of one level, and the next.
+//! Data for the states that are not expanded yet: the rest of the current level, and the next
+//! level.
 
-/// One thing for each state from the level on that is being expanded.
+/// A value for each state of the current and the next level.
 #[derive(Debug)]
 pub(super) struct Ahead<T> {
-    /// The number of the first state that `now` tells of.
+    /// The number of the first state in `now`.
     first: usize,
     now: Vec<T>,
     next: Vec<T>,
 }
 
 impl<T: Copy> Ahead<T> {
-    /// What is remembered of a state.
+    /// Returns the value of a state.
     #[inline]
     pub(super) fn of(&self, state: usize) -> T {
         let at = state - self.first;
         self.now.get(at).copied().unwrap_or_else(|| self.next[at - self.now.len()])
     }
 
-    /// This is to be remembered of the next new state.
+    /// Appends the value of the next new state.
     #[inline]
     pub(super) fn push(&mut self, thing: T) {
         self.next.push(thing);
     }
 
-    /// The state that is expanded next; those of levels before it need not be remembered.
+    /// Advances to the next state to expand, and frees the levels before it.
     pub(super) fn go_to(&mut self, state: usize) {
         if state >= self.first + self.now.len() && !self.next.is_empty() {
             self.first += self.now.len();
@@ -31,12 +32,13 @@ impl<T: Copy> Ahead<T> {
         }
     }
 
-    /// Forgets the states from that number on, which are of the next level.
+    /// Removes the states from number `states` on, which must be in the next level.
     pub(super) fn truncate(&mut self, states: usize) {
         self.next.truncate(states.saturating_sub(self.first + self.now.len()));
     }
 
-    /// A thing for each of these states, by its number: so many of one level, and of the next.
+    /// Builds it from a function of the state number, for levels of `now` and `next` states that
+    /// start at `first`.
     pub(super) fn of_levels(
         first: usize,
         now: usize,
@@ -48,13 +50,13 @@ impl<T: Copy> Ahead<T> {
         Ahead { first, now: now.map(&thing).collect(), next: next.map(&thing).collect() }
     }
 
-    /// Remembers something else of the same states.
+    /// Maps every value.
     pub(super) fn changed<V>(self, again: impl Fn(T) -> V) -> Ahead<V> {
         let now = self.now.into_iter().map(&again).collect();
         Ahead { first: self.first, now, next: self.next.into_iter().map(&again).collect() }
     }
 
-    /// The bytes it takes.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         (self.now.capacity() + self.next.capacity()) * size_of::<T>()
     }

@@ -1,62 +1,62 @@
-//! The index that finds what is stored: by its hash, which only says where to look.
+//! The hash index over the stored keys. A hash only selects the cell; keys are always compared.
 //!
-//! It is open-addressed: 32-bit cells, each the number of a key and, in the bits that numbers do not
-//! need yet, a piece of its hash. The key itself decides. Lookups come in batches: first all cells
-//! of a batch are read, then all keys those cells point to, so that the processor waits for many
-//! cache lines at once and not for each in turn.
+//! The index uses open addressing. Each 32-bit cell holds the number of a key and, in the bits that
+//! numbers do not need yet, part of its hash. Lookups are batched: first all cells are read, then
+//! all keys that they point to, so that the cache misses overlap.
 //!
-//! The index is cut into shards by hash, one for each thread. Each thread looks through all
-//! candidates of a batch, in order, and takes in those of its shard; then the new ones are numbered
-//! in the order in which they stand among the candidates. So the numbers do not depend on how many
-//! threads there are.
+//! The index is sharded by hash, with one shard per thread. Each thread scans all candidates of a
+//! batch in order, and inserts those of its shard. The new keys are then numbered in candidate
+//! order, so their numbers do not depend on the number of threads.
 
 use crate::explore::packed::key::{KeyList, Narrow};
 use crate::explore::packed::team::together;
 
-/// Finds keys by their hashes. It does not hold them: whoever does hands them in.
+/// Finds keys by hash. The caller owns the keys and passes them in.
 #[derive(Debug)]
 pub(super) struct Index {
     shards: Vec<Shard>,
-    /// How many low bits of a cell are a number.
+    /// The number of low bits of a cell that hold a key's number.
     number_bits: u32,
-    /// How many keys it takes before it grows.
+    /// The number of keys at which it grows.
     most: usize,
 }
 
-/// The part of the index that finds the keys with hashes in one range.
+/// The part of the index for one range of hashes.
 #[derive(Debug, Default)]
 struct Shard {
-    /// 0 is empty; else the number of a key plus 1, below a piece of its hash.
+    /// 0 for an empty cell. Otherwise the number of a key plus 1, with part of its hash in the high
+    /// bits.
     cells: Vec<u32>,
-    /// How many cells are taken.
+    /// The number of occupied cells.
     len: usize,
-    /// The new ones of a batch: the place of each among the candidates, and its cell.
+    /// The new keys of a batch: the index of each among the candidates, and its cell.
     won: Vec<(u32, u32)>,
 }
 
-/// How many lookups are on their way at once.
+/// The number of lookups that overlap.
 const AT_ONCE: usize = 16;
 
-/// The most cells of ten that are taken.
+/// The maximum load factor, in tenths.
 const FULL: usize = 8;
 
-/// So many keys the first index takes.
+/// The initial capacity.
 const FIRST: usize = 1 << 12;
 
-/// Up to so many keys the index grows fourfold.
+/// Below this capacity, the index grows fourfold.
 const SMALL: usize = 1 << 20;
 
-/// Up to so many it doubles; from there on it grows by half, to be sparing.
+/// Below this capacity, the index doubles. Above it, it grows by half to save memory.
 const LARGE: usize = 1 << 25;
 
-/// What a lookup goes by.
+/// The split of a cell into a number and hash bits.
 #[derive(Clone, Copy, Debug)]
 struct Tag {
     number_bits: u32,
 }
 
 impl Tag {
-    /// The piece of a hash that a cell holds: the low bits, for the high ones say where it is.
+    /// Returns the hash bits of a cell. These are the low bits of the hash, because the high ones
+    /// select the cell.
     #[inline]
     fn of(self, hash: u64) -> u32 {
         if self.number_bits == 32 { 0 } else { (hash as u32) << self.number_bits }
@@ -68,7 +68,7 @@ impl Tag {
     }
 }
 
-/// Which of so many shards a hash belongs to, and where it lies within.
+/// Returns the shard of a hash, and its position within the shard.
 #[inline]
 fn shard_of(hash: u64, shards: usize) -> (usize, u64) {
     let product = u128::from(hash) * shards as u128;
@@ -77,23 +77,23 @@ fn shard_of(hash: u64, shards: usize) -> (usize, u64) {
 
 impl Shard {
     fn for_keys(most: usize) -> Shard {
-        // Hashes fall into shards evenly, but not exactly so.
+        // Hashes are spread over the shards evenly, but not exactly so.
         let most = most + 8 * most.isqrt() + 8;
-        // Written, and not just promised to be zero: a page that is read first and written later
-        // takes two faults, and the second stops every thread.
+        // Write the zeros instead of allocating zeroed pages. A page that is read before it is
+        // written takes two faults, and the second stops every thread.
         let mut cells = Vec::new();
         cells.reserve_exact((most * 10).div_ceil(FULL));
         cells.resize((most * 10).div_ceil(FULL), 0);
         Shard { cells, len: 0, won: Vec::new() }
     }
 
-    /// Where a hash is looked for first, by where it lies within the shard.
+    /// Returns the first cell to probe for a position within the shard.
     #[inline]
     fn home(&self, within: u64) -> usize {
         ((u128::from(within) * self.cells.len() as u128) >> 64) as usize
     }
 
-    /// The number of the key that is looked for, or where it would go.
+    /// Returns the number of the key that `is` accepts, or else the empty cell for it.
     #[inline]
     fn find(
         &self,
@@ -151,7 +151,7 @@ impl<S: Narrow> CandidateLists<'_, S> {
 }
 
 impl Index {
-    /// An index of no keys, for that many threads. It takes no room until there is one.
+    /// Creates an empty index with a shard for each thread. The cells are allocated on first use.
     pub(super) fn new(threads: usize) -> Index {
         let shards = (0..threads.max(1)).map(|_| Shard::default()).collect();
         Index { shards, number_bits: 1, most: 0 }
@@ -161,19 +161,19 @@ impl Index {
         Tag { number_bits: self.number_bits }
     }
 
-    /// The number of a key, if it is known.
+    /// Returns the number of a key, if it is present.
     pub(super) fn find<S: Narrow>(&self, keys: &KeyList<S>, key: S) -> Option<usize> {
         if self.most == 0 {
             return None;
         }
         let hash = key.hash();
         let (shard, within) = shard_of(hash, self.shards.len());
-        // The last keys may have been forgotten.
+        // The key list may have been truncated.
         let is = |number| number < keys.len() && keys.get(number) == key;
         self.shards[shard].find(self.tag(), hash, within, is).ok()
     }
 
-    /// Adds one key if it is new, and tells its number; else the number of the one that is known.
+    /// Inserts a key. Returns its number as `Ok` if it is new, and as `Err` if it was present.
     pub(super) fn insert<S: Narrow>(
         &mut self,
         keys: &mut KeyList<S>,
@@ -194,8 +194,8 @@ impl Index {
         }
     }
 
-    /// Adds the candidates that are new, in order, and tells each one's place among all of them.
-    /// Those that `skipped` says yes to stay out.
+    /// Inserts the new candidates in order, except skipped ones, and writes their indices to
+    /// `fresh`.
     pub(super) fn admit<S: Narrow>(
         &mut self,
         keys: &mut KeyList<S>,
@@ -232,7 +232,7 @@ impl Index {
         fresh.iter().for_each(|&place| keys.push(lists.key(place as usize)));
     }
 
-    /// Makes room for that many more.
+    /// Reserves room for `more` keys.
     fn make_room<S: Narrow>(&mut self, keys: &KeyList<S>, more: usize) {
         let needed = keys.len() + more;
         if needed > self.most || self.is_crowded(more) {
@@ -240,15 +240,14 @@ impl Index {
         }
     }
 
-    /// Whether a shard that gets more than its share of so many keys may be full before the others
-    /// are.
+    /// Returns whether a shard could fill up if it gets more than its share of `more` keys.
     fn is_crowded(&self, more: usize) -> bool {
         let share = more.div_ceil(self.shards.len()) + 8 * more.isqrt();
         let full = |shard: &Shard| (shard.len + share) * 20 > shard.cells.len() * 19;
         self.shards.len() > 1 && self.shards.iter().any(full)
     }
 
-    /// The bytes it will take when that many keys are added to so many.
+    /// Returns the size in bytes after `more` keys are added to `keys`.
     pub(super) fn bytes_with(&self, keys: usize, more: usize) -> usize {
         let needed = keys + more;
         let grows = needed > self.most || self.is_crowded(more);
@@ -256,28 +255,28 @@ impl Index {
         most * 4 * 10 / FULL
     }
 
-    /// Gives its memory back, until it is built anew.
+    /// Frees the cells. The index is unusable until it is rebuilt.
     pub(super) fn clear(&mut self) {
         self.shards.fill_with(Shard::default);
     }
 
-    /// Builds the index of other keys, as many as before.
+    /// Rebuilds the index for changed keys, with the same capacity.
     pub(super) fn rebuild<S: Narrow>(&mut self, keys: &KeyList<S>) {
         self.build(keys, self.most);
     }
 
-    /// Builds the index of keys that were added without it, with room for more.
+    /// Builds the index for keys that were stored without it, with room for more.
     pub(super) fn take_over<S: Narrow>(&mut self, keys: &KeyList<S>) {
         self.build(keys, grown(keys.len(), FIRST));
     }
 
-    /// Builds the index anew.
+    /// Builds the index with a capacity of `most` keys.
     fn build<S: Narrow>(&mut self, keys: &KeyList<S>, most: usize) {
         self.most = most;
         self.number_bits = usize::BITS - most.max(1).leading_zeros();
         assert!(self.number_bits <= 32, "fewer than 2^32 states");
         let (count, tag) = (self.shards.len(), self.tag());
-        // The old one is given back first: both at once would be the peak of memory.
+        // Free the old cells first, to keep the peak memory low.
         self.clear();
         let apart = keys.len() >= 1 << 12;
         together(apart, self.shards.iter_mut(), |at, shard: &mut Shard| {
@@ -288,8 +287,8 @@ impl Index {
 }
 
 impl Shard {
-    /// Takes in those of the candidates that belong here and are new. Until they are numbered for
-    /// good, their numbers are where they stand in `won`.
+    /// Inserts the new candidates that belong to this shard. Until they get their final numbers,
+    /// they are numbered by their position in `won`.
     fn take_in<W: Narrow>(
         &mut self,
         mine: (usize, usize),
@@ -341,8 +340,7 @@ impl Shard {
         }
     }
 
-    /// Reads the cells of some candidates, then the keys they point to: nothing is decided, but
-    /// what is read next is in the cache.
+    /// Prefetches the cells of some candidates, and then the keys that they point to.
     #[inline]
     fn touch<W: Narrow>(&self, few: &Few<W>, tag: Tag, keys: &KeyList<W>, base: usize) {
         let mut cells = [0; AT_ONCE];
@@ -364,7 +362,7 @@ impl Shard {
         std::hint::black_box(read);
     }
 
-    /// Takes in all keys that belong here; each is there once.
+    /// Inserts all keys that belong to this shard. The keys must be distinct.
     fn take_all<W: Narrow>(&mut self, mine: (usize, usize), tag: Tag, keys: &KeyList<W>) {
         let mut some = [(0, 0, 0); AT_ONCE];
         let (mut len, mut read) = (0, 0);
@@ -388,7 +386,7 @@ impl Shard {
     }
 }
 
-/// A few candidates that are looked up at once.
+/// A few candidates that are looked up together.
 struct Few<W> {
     len: usize,
     places: [u32; AT_ONCE],
@@ -408,7 +406,7 @@ impl<W: Narrow> Few<W> {
         }
     }
 
-    /// Adds one, and says whether there are enough.
+    /// Adds a candidate, and returns whether the group is full.
     #[inline]
     fn add(&mut self, place: u32, key: W, hash: u64, within: u64) -> bool {
         let at = self.len;
@@ -421,7 +419,7 @@ impl<W: Narrow> Few<W> {
     }
 }
 
-/// The places of all new ones, in order: of several lists in order, by way of a bit for each place.
+/// Merges the shards' lists of new candidates into `fresh` in order, using a bit set.
 fn number_in_order(shards: &[Shard], places: usize, fresh: &mut Vec<u32>) {
     let mut bits = vec![0_u64; places.div_ceil(64)];
     for &(place, _) in shards.iter().flat_map(|shard| &shard.won) {
@@ -435,7 +433,7 @@ fn number_in_order(shards: &[Shard], places: usize, fresh: &mut Vec<u32>) {
     }
 }
 
-/// How many keys the next index takes.
+/// Returns the next capacity.
 fn grown(most: usize, needed: usize) -> usize {
     let next = match most {
         0 => FIRST,

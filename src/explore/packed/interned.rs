@@ -1,8 +1,7 @@
-//! Values and their numbers.
+//! Interning: gives each distinct value a number, so that the search compares and hashes numbers
+//! instead of values.
 //!
-//! Interning gives each value that occurs a number, so that values are compared and hashed once,
-//! when they first occur, and never again. What grows and finds the numbers knows hashes only, and
-//! is compiled once for all types.
+//! The hash table holds only hashes and numbers, so it is compiled once for all types.
 
 use std::borrow::Borrow;
 use std::hash::{BuildHasher, Hash};
@@ -10,22 +9,22 @@ use std::hash::{BuildHasher, Hash};
 use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
 
-/// Values and their numbers, in the order they came.
+/// Distinct values, numbered in insertion order.
 #[derive(Clone, Debug)]
 pub(super) struct Interned<T> {
     values: Vec<T>,
     numbers: Numbers,
 }
 
-/// Numbers, found by the hashes of what they stand for.
+/// A hash table from the hashes of values to their numbers.
 #[derive(Clone, Debug, Default)]
 struct Numbers {
-    /// Each with its hash, so that nothing is hashed again.
+    /// Each number with its hash, so that growing the table hashes no value again.
     table: HashTable<(u64, u32)>,
 }
 
 impl Numbers {
-    /// The first number with this hash that is the one.
+    /// Returns the first number with this hash that `is_it` accepts.
     fn find(&self, hash: u64, is_it: &dyn Fn(u32) -> bool) -> Option<u32> {
         let found = self.table.find(hash, |&(other, number)| other == hash && is_it(number));
         found.map(|(_, number)| *number)
@@ -43,7 +42,7 @@ impl<T> Default for Interned<T> {
 }
 
 impl<T: Hash + Eq> Interned<T> {
-    /// The number of a value, if it has one.
+    /// Returns the number of a value, if it is interned.
     pub(super) fn find<Q: Hash + Eq + ?Sized>(&self, value: &Q) -> Option<u32>
     where
         T: Borrow<Q>,
@@ -52,7 +51,7 @@ impl<T: Hash + Eq> Interned<T> {
         self.numbers.find(FxBuildHasher.hash_one(value), &is_it)
     }
 
-    /// The number of a value, and whether it is new.
+    /// Interns a value, and returns its number and whether it is new.
     pub(super) fn add(&mut self, value: T) -> (u32, bool) {
         let hash = FxBuildHasher.hash_one(&value);
         let is_it = |number: u32| self.values[number as usize] == value;
@@ -65,35 +64,35 @@ impl<T: Hash + Eq> Interned<T> {
         (number, true)
     }
 
-    /// The number of a value; a new one if it is new.
+    /// Interns a value, and returns its number.
     pub(super) fn number_of(&mut self, value: T) -> u32 {
         self.add(value).0
     }
 }
 
 impl<T> Interned<T> {
-    /// How many there are.
+    /// Returns the number of values.
     pub(super) fn len(&self) -> usize {
         self.values.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no values.
     pub(super) fn is_empty(&self) -> bool {
         self.values.is_empty()
     }
 
-    /// How many there is room for.
+    /// Returns the number of values that fit without reallocation.
     pub(super) fn capacity(&self) -> usize {
         self.values.capacity()
     }
 
-    /// The values, in the order of their numbers.
+    /// Iterates over the values in the order of their numbers.
     pub(super) fn iter(&self) -> std::slice::Iter<'_, T> {
         self.values.iter()
     }
 }
 
-/// The value of a number that was handed out.
+/// Returns the value with a number.
 impl<T> std::ops::Index<u32> for Interned<T> {
     type Output = T;
 
@@ -108,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_value_has_one_number_whatever_its_hash() {
-        /// Its hash says little.
+        /// A value with many hash collisions.
         #[derive(PartialEq, Eq, Debug)]
         struct Value(u32);
         impl Hash for Value {

@@ -1,10 +1,11 @@
-//! A global state as one exact integer.
+//! A global state as one exact integer, its **key**.
 //!
-//! A state is a tuple of ids: a slot for each node, the ledger, the monitors. Each id gets a field
-//! just wide enough for the ids there are, so that most states fit in 64 bits, most others in 128, and
-//! what is wider in a [`Wide`](super::wide::Wide) word, of which the root of a tree is stored.
-//! When a table outgrows its field the layout changes and every key is packed anew; ids never
-//! change. Two states are the same exactly if their keys are equal: no verdict rests on a hash.
+//! A state is a tuple of ids: a slot for each node, the budget usage and the monitors. Each id gets
+//! a field just wide enough for the ids in use. Most states then fit in 64 bits, and most others in
+//! 128. Wider ones use a [`Wide`](super::wide::Wide) word, and are stored as the root of a tree.
+//!
+//! When a table outgrows its field, the layout changes and every key is repacked; ids never change.
+//! Two states are equal exactly if their keys are, so no verdict depends on a hash.
 
 use std::fmt::Debug;
 
@@ -12,49 +13,49 @@ use crate::explore::packed::tree::Tree;
 
 /// An integer that holds a key.
 pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
-    /// What is stored of it: a narrow word is stored as it is, of a wide one the root of a tree.
+    /// The stored form: a narrow word itself, or the tree root of a wide one.
     type Stored: Narrow;
-    /// How many bits it has.
+    /// The width in bits.
     const BITS: u32;
-    /// The value of a field.
+    /// Returns the value of a field.
     fn field(self, field: Field) -> u32;
-    /// The key with the bits of `changed` flipped in a field.
+    /// Returns the key with the bits of `changed` flipped in a field.
     fn flipped(self, field: Field, changed: u32) -> Self;
-    /// The low bits of this key, so many, and the others of another.
+    /// Returns the lowest `low` bits of this key, combined with the higher bits of `other`.
     fn joined(self, low: u32, other: Self) -> Self;
-    /// A hash of it; where it is looked for, never what is decided.
+    /// Returns a hash for lookups. It never decides equality.
     fn hash(self) -> u64;
-    /// What is stored of it; what the tree lacks, it learns.
+    /// Returns the stored form, adding missing pairs to the tree.
     fn folded(self, tree: &mut Tree) -> Self::Stored;
-    /// What is stored of it, if the tree knows all its parts.
+    /// Returns the stored form, if the tree has all its pairs.
     fn known(self, tree: &Tree) -> Option<Self::Stored>;
-    /// The word of which this is stored.
+    /// Restores a word from its stored form.
     fn unfolded(stored: Self::Stored, tree: &Tree) -> Self;
-    /// What is stored of each of these, but for those that `skipped` says yes to. A narrow word is
-    /// stored as it is, and nothing is copied.
+    /// Returns the stored forms of `words`, with arbitrary values for skipped ones. Narrow words
+    /// are returned without a copy.
     fn all_folded<'a>(
         words: &'a [Self],
         skipped: &dyn Fn(usize) -> bool,
         tree: &mut Tree,
         room: &'a mut Vec<Self::Stored>,
     ) -> &'a [Self::Stored];
-    /// How many bytes are stored of a key.
+    /// Returns the size of a stored key in bytes.
     fn stride(layout: &Layout) -> usize;
-    /// Writes so many of its low bytes behind others.
+    /// Appends the lowest `bytes` bytes to `to`.
     fn put(self, bytes: usize, to: &mut Vec<u8>);
-    /// The word of these low bytes.
+    /// Builds a word from its low bytes.
     fn got(bytes: &[u8]) -> Self;
 }
 
-/// A word that is stored as it is, in as few bytes as will do.
+/// A word that is stored directly, in as few bytes as its layout needs.
 pub(super) trait Narrow: Word {
-    /// Reads the first bytes of a slice that is at least as long as a word.
+    /// Reads `stride` bytes from a slice that is at least as long as a word.
     fn read(bytes: &[u8], stride: usize) -> Self;
     /// Writes all bytes of the word.
     fn write(self, bytes: &mut [u8]);
 }
 
-/// Where a field of a key is.
+/// The position and width of a field in a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Field {
     pub(super) shift: u32,
@@ -142,30 +143,30 @@ word!(u128, |key| {
     folded(low ^ (key >> 64) as u64, 0xA076_1D64_78BD_642F)
 });
 
-/// The two halves of a product, mixed.
+/// Multiplies two numbers, and XORs the halves of the product.
 #[inline]
 pub(super) fn folded(one: u64, other: u64) -> u64 {
     let product = u128::from(one) * u128::from(other);
     (product >> 64) as u64 ^ product as u64
 }
 
-/// Which bits of a key say what.
+/// The assignment of a key's bits to its fields.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Layout {
     fields: Vec<Field>,
-    /// By field: how many bits lie below it.
+    /// By field: the number of bits below it.
     below: Vec<u32>,
     bits: u32,
 }
 
 impl Layout {
-    /// A layout with room for these numbers of ids and some more.
+    /// Returns a layout for these id counts, with some room to grow.
     pub(super) fn roomy(ids: &[usize]) -> Layout {
         Layout::of(ids.iter().map(|&count| width(count + count / 4)))
     }
 
-    /// A layout with room for these numbers of ids, of so many bits if they will do: what is left
-    /// goes where ids will run out first.
+    /// Returns a layout for these id counts that uses `bits` bits, if that is enough. Spare bits go
+    /// to the fullest fields.
     pub(super) fn ample(ids: &[usize], bits: u32) -> Layout {
         let mut widths: Vec<u32> = ids.iter().map(|&count| width(count + count / 4)).collect();
         let fill = |(at, width): (usize, &u32)| (ids[at] << 20) >> width;
@@ -179,19 +180,19 @@ impl Layout {
         Layout::of(widths.into_iter())
     }
 
-    /// The narrowest layout for these numbers of ids.
+    /// Returns the narrowest layout for these id counts.
     pub(super) fn tight(ids: &[usize]) -> Layout {
         Layout::of(ids.iter().map(|&count| width(count)))
     }
 
-    /// The layout whose fields have so many bits.
+    /// Returns the layout with these field widths.
     pub(super) fn of(widths: impl Iterator<Item = u32>) -> Layout {
         let mut shift = 0;
         let mut below = Vec::new();
         let fields = widths
             .map(|width| {
                 let mask = ((1_u64 << width) - 1) as u32;
-                // A field without bits may lie past the last; it is read as nothing.
+                // An empty field could start past the last bit, so it gets shift 0 and reads as 0.
                 let field = Field { shift: if width == 0 { 0 } else { shift }, mask };
                 below.push(shift);
                 shift += width;
@@ -201,84 +202,84 @@ impl Layout {
         Layout { fields, below, bits: shift }
     }
 
-    /// How many bits each field has.
+    /// Returns the width of each field.
     pub(super) fn widths(&self) -> Vec<u8> {
         self.fields.iter().map(|field| field.mask.count_ones() as u8).collect()
     }
 
-    /// Whether ids up to these numbers have room.
+    /// Returns whether these id counts fit.
     pub(super) fn holds(&self, ids: impl Iterator<Item = usize>) -> bool {
         self.fields.iter().zip(ids).all(|(field, count)| count <= field.mask as usize + 1)
     }
 
-    /// How many bits a key takes.
+    /// Returns the size of a key in bits.
     pub(super) fn bits(&self) -> u32 {
         self.bits
     }
 
-    /// How many bytes a stored key takes.
+    /// Returns the size of a stored key in bytes.
     pub(super) fn stride(&self) -> usize {
         self.bits.div_ceil(8).max(1) as usize
     }
 
-    /// How many bits lie below a field; all of them below a field that is not there.
+    /// Returns the number of bits below a field, or all bits if there is no such field.
     #[inline]
     pub(super) fn below(&self, field: usize) -> u32 {
         self.below.get(field).copied().unwrap_or(self.bits)
     }
 
-    /// How many of the fields are slots of nodes: all but those of the ledger and the monitors.
+    /// Returns the number of slot fields: all except the budget usage and the monitors.
     pub(super) fn nodes(&self) -> usize {
         self.fields.len().saturating_sub(2)
     }
 
-    /// All fields, in order.
+    /// Returns all fields in order.
     pub(super) fn fields(&self) -> &[Field] {
         &self.fields
     }
 
-    /// The field with that number.
+    /// Returns the field with index `at`.
     #[inline]
     pub(super) fn field(&self, at: usize) -> Field {
         self.fields[at]
     }
 
-    /// The key of these ids.
+    /// Packs ids into a key.
     pub(super) fn pack<W: Word>(&self, ids: &[u32]) -> W {
         assert!(self.holds(ids.iter().map(|&id| id as usize + 1)), "every id has room");
         let fields = self.fields.iter().zip(ids);
         fields.fold(W::default(), |key, (field, id)| key.flipped(*field, *id))
     }
 
-    /// The same ids in another layout.
+    /// Converts a key to another layout.
     #[inline]
     pub(super) fn again<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
         let fields = self.fields.iter().zip(&to.fields);
         fields.fold(V::default(), |again, (&from, &to)| again.flipped(to, key.field(from)))
     }
 
-    /// A number of so many bits that stands for the ids of this key in *any* layout: a hash of each
-    /// field's number and id, all of them joined by exclusive or.
+    /// Returns a fingerprint of `bits` bits that is independent of the layout: the XOR of a hash of
+    /// each field's index and id.
     ///
-    /// Were the hashes drawn by lot, two different states would have the same print once in
-    /// 2^bits, whatever they have in common.
+    /// With random hashes, two different states have the same fingerprint with probability
+    /// `2^-bits`, however similar they are.
     pub(super) fn print<W: Word>(&self, key: W, bits: u32) -> u128 {
         let ids = self.fields.iter().enumerate().map(|(at, &field)| (at, key.field(field)));
         let whole = ids.fold(0, |print, (at, id)| print ^ mixed((at as u64) << 32 | u64::from(id)));
         whole & (u128::MAX >> (u128::BITS - bits))
     }
 
-    /// The ids of this key.
+    /// Unpacks a key into `ids`.
     pub(super) fn unpack<W: Word>(&self, key: W, ids: &mut Vec<u32>) {
         ids.clear();
         ids.extend(self.fields.iter().map(|&field| key.field(field)));
     }
 }
 
-/// A number mixed well, to 128 bits; both halves are needed to say anything of each other.
+/// Hashes a number to 128 bits, with independently seeded halves.
 #[inline]
 fn mixed(number: u64) -> u128 {
-    // The finalizer of SplitMix64, twice for each half, from different beginnings.
+    // The finalizer of SplitMix64, applied twice for each half with different constants.
     let finalized = |mut number: u64| {
         number = (number ^ number >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         number = (number ^ number >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
@@ -291,15 +292,15 @@ fn mixed(number: u64) -> u128 {
     u128::from(high) << 64 | u128::from(low)
 }
 
-/// The bits that tell that many ids apart.
+/// Returns the number of bits needed for `count` ids.
 fn width(count: usize) -> u32 {
     usize::BITS - count.saturating_sub(1).leading_zeros()
 }
 
-/// Keys in the order they were found: the visited states, and the queue of breadth-first search.
+/// Keys in the order found. The list is both the visited set and the queue of the search.
 #[derive(Debug)]
 pub(super) struct KeyList<W> {
-    /// The keys, `stride` bytes each, and room to write a whole word behind the last.
+    /// The keys, `stride` bytes each, followed by room to write a whole word.
     bytes: Vec<u8>,
     stride: usize,
     len: usize,
@@ -309,18 +310,18 @@ pub(super) struct KeyList<W> {
 impl<W: Narrow> KeyList<W> {
     const WORD: usize = size_of::<W>();
 
-    /// No keys, of that many bytes each.
+    /// Creates an empty list of keys of `stride` bytes.
     pub(super) fn new(stride: usize) -> KeyList<W> {
         assert!((1..=Self::WORD).contains(&stride), "a key fits in its word");
         KeyList { bytes: Vec::new(), stride, len: 0, word: std::marker::PhantomData }
     }
 
-    /// How many there are.
+    /// Returns the number of keys.
     pub(super) fn len(&self) -> usize {
         self.len
     }
 
-    /// The key with that number.
+    /// Returns the key with number `at`.
     #[inline]
     pub(super) fn get(&self, at: usize) -> W {
         assert!(at < self.len, "key {at} of {}", self.len);
@@ -331,19 +332,19 @@ impl<W: Narrow> KeyList<W> {
     pub(super) fn push(&mut self, key: W) {
         let at = self.len * self.stride;
         if at + 2 * Self::WORD > self.bytes.len() {
-            // Room for many at once: to lengthen the list takes longer than to write a key.
+            // Grow by many keys at once, because resizing costs more than writing a key.
             self.bytes.resize(at + 256 * Self::WORD, 0);
         }
         key.write(&mut self.bytes[at..]);
         self.len += 1;
     }
 
-    /// Forgets all but the first.
+    /// Keeps only the first `len` keys.
     pub(super) fn truncate(&mut self, len: usize) {
         self.len = self.len.min(len);
     }
 
-    /// Something else for each of the keys, in so many bytes each.
+    /// Maps every key to one of `stride` bytes.
     pub(super) fn changed<V: Narrow>(
         self,
         stride: usize,
@@ -354,7 +355,7 @@ impl<W: Narrow> KeyList<W> {
         keys
     }
 
-    /// The bytes it takes when that many are added.
+    /// Returns the size in bytes after `more` keys are added.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         (self.len + more) * self.stride + Self::WORD
     }

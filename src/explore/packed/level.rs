@@ -1,10 +1,14 @@
-//! How a level is expanded: batch by batch, in the order in which the plain search would.
+//! The main loop: expands each level batch by batch, in the order of the reference search.
 //!
-//! A batch is a run of states of one depth. Each is expanded to its successors' keys; then all
-//! those keys are looked up, and the new ones become the next states; then the new ones are
-//! checked, in order. When the search ends inside a batch, what lies behind the end is undone, so
-//! that the books say what a search state by state would have said. Each of the three is shared by
-//! the threads, if there are several; what is learned and what is written in the books is not.
+//! A batch is a range of states of one depth, and is processed in three phases:
+//!
+//! - expand each state to the keys of its successors;
+//! - look up those keys, and store the new ones as the next states;
+//! - check the new states in order.
+//!
+//! If the search ends inside a batch, the rest of the batch is rolled back, so that the results
+//! match those of a state-by-state search. All three phases run in parallel. Filling the tables and
+//! recording findings do not.
 
 use std::io;
 use std::ops::Range;
@@ -31,71 +35,72 @@ use crate::scenario::budget::Bound;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
-/// How many states are expanded at a time.
+/// The number of states in a batch.
 pub(super) const BATCH: usize = 1 << 14;
 
-/// The index has numbers for so many states, and for the successors of a batch.
+/// The most states that the index can number, leaving room for the successors of a batch.
 pub(super) const MOST_IN_MEMORY: usize = u32::MAX as usize - 1000 * BATCH;
 
-/// Fewer states than that are not worth several threads.
+/// The smallest number of states that is worth several threads.
 const APART: usize = 1 << 9;
 
-/// Tables are measured when there are more states by one in so many.
+/// The tables are measured again when the number of states has grown by one part in this many.
 pub(super) const MEASURED_BY: usize = 8;
 
-/// A search by numbers: which states there are, how they were reached, and what is in the books.
+/// The part of the search that works on ids only: the states, their parents and the findings.
 pub(super) struct Core<'a> {
     pub(super) scenario: &'a AnyScenario,
     pub(super) limits: &'a Limits,
     pub(super) tables: Tables,
-    /// Those in memory: all, or those of a window.
+    /// The states in memory: all of them, or those of the current window.
     pub(super) states: FoundStates,
     pub(super) parents: Parents,
-    /// The states that the search began with: the number of the start, and the ids.
+    /// The initial states, each with the index of its start and its ids.
     pub(super) first: Vec<(usize, Vec<u32>)>,
     pub(super) looked: Looked,
-    /// The goals that show in the nodes and were not reached yet.
+    /// The goals on the nodes that were not reached yet.
     pub(super) goals_open: Vec<usize>,
     pub(super) findings: Findings<StepNumbers>,
-    /// By note: whether its goals are in the books.
+    /// By note: whether its goals were recorded.
     pub(super) noted: Vec<bool>,
     pub(super) counted: ExpansionCounts,
-    /// The next state to be expanded, and the depth of its batch.
+    /// The next state to expand. `depth` is the depth of its batch.
     pub(super) at: usize,
     pub(super) depth: u32,
-    /// By new state that is not counted yet: how many it stands for. Empty where names count.
+    /// For each new state that is not counted yet: how many states it represents. Empty without
+    /// symmetry reduction.
     pub(super) stand_for: Vec<u8>,
-    /// The ids of the state that the values are asked about.
+    /// Scratch space for the ids of one state.
     pub(super) ids: Vec<u32>,
-    /// Whether there are so many states that keys have to be narrow.
+    /// Whether there are enough states to need a narrow layout.
     late: bool,
-    /// Why a violation that was found cannot be told, once that is so.
+    /// Why the trace of a violation could not be rebuilt, if that happened.
     pub(super) lost: Option<String>,
-    /// How many states there were when the tables were last measured, and the bytes they took.
+    /// The number of states when the tables were last measured, and their size in bytes.
     pub(super) measured: (usize, usize),
-    /// The states on disk, and whether only the disk has all of them.
+    /// The states on disk. `on_disk` is whether only the disk has all of them.
     pub(super) archive: Option<Archive>,
     pub(super) on_disk: bool,
     pub(super) window: Option<OpenWindow>,
-    /// The state that was next at the last checkpoint.
+    /// The value of `at` at the last checkpoint.
     pub(super) saved: usize,
 }
 
-/// Takes a state's number and depth, and its ids; or ends the showing.
+/// Receives a state's number, depth and ids. An error ends the iteration.
 type ShowIds<'s> = dyn FnMut((usize, u32), &[u32]) -> Result<(), String> + 's;
 
-/// Work on keys of one width. It returns nothing where ids have outgrown the layout, or should be
-/// packed closer; nothing of its last batch is kept then.
+/// Work on keys of one width. It returns `None` if the keys must be repacked, and then keeps
+/// nothing of its last batch.
 type InOneWidth<'w, 'a, T> =
     dyn FnMut(&mut Core<'a>, &mut FoundStates, &mut Values<'_>) -> Result<Option<T>, Halt> + 'w;
 
-/// Why a search cannot go on.
+/// Why a search cannot continue.
 pub(super) enum Halt {
-    /// No key is wide enough, or nodes were taken for interchangeable that are not.
+    /// No key is wide enough, or the assumed symmetry does not hold.
     AnotherSearch(String),
     /// The disk or another worker has failed.
     Failed(io::Error),
-    /// Its checkpoint does not fit.
+    /// The checkpoint does not match this search.
     Refused(String),
 }
 
@@ -111,12 +116,12 @@ impl From<io::Error> for Halt {
     }
 }
 
-/// What one batch after another works with.
+/// Buffers that are reused from batch to batch.
 pub(super) struct BatchRoom<W> {
     pub(super) team: Vec<Worker<W>>,
     outsiders: Outsiders<W>,
     fresh: Vec<u32>,
-    /// A batch ends early once there are so many states in memory.
+    /// The number of states in memory at which a batch ends early.
     most: Option<usize>,
 }
 
@@ -127,7 +132,7 @@ impl<W: Word> BatchRoom<W> {
     }
 }
 
-/// How states are stored.
+/// Statistics about the stored states.
 pub(super) struct Stored {
     pub(super) key_bits: u32,
     pub(super) print_bits: Option<u32>,
@@ -135,7 +140,7 @@ pub(super) struct Stored {
 }
 
 impl<'a> Core<'a> {
-    /// A search that begins at the states of these ids.
+    /// Creates a search from its initial states.
     pub(super) fn new(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
@@ -169,17 +174,17 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Makes room for more than the first states, in which these goals are reached.
+    /// Prepares the layout for expansion, and records the goals that the initial states reach.
     pub(super) fn begin(&mut self, values: &Values<'_>, reached: &[usize]) {
         if self.tables.forms.is_some() {
             self.findings.by_all_names.push(self.first.len());
         }
-        // If there is none, it will be said when the first state is expanded.
+        // If no key is wide enough, expanding the first state reports it.
         self.make_room(values, self.len()).unwrap_or_default();
         self.reach(reached, 0);
     }
 
-    /// Makes room for the ids there are, in a search that has so many states.
+    /// Repacks the keys to fit all current ids, in a search of `states` states.
     pub(super) fn make_room(&mut self, values: &Values<'_>, states: usize) -> Result<(), String> {
         match self.states.make_room(values.counts(), states, self.limits) {
             true => Ok(()),
@@ -187,7 +192,8 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Searches to this waypoint, or to the end. Nothing if it has to go on on disk.
+    /// Searches until the waypoint `to`, or to the end. Returns `None` if the search must continue
+    /// on disk.
     pub(super) fn run_in_memory(
         &mut self,
         values: &mut Values<'_>,
@@ -199,8 +205,8 @@ impl<'a> Core<'a> {
         })
     }
 
-    /// Does some work, and packs keys anew as often as it needs that. `archived` says how many states
-    /// the search has, if they are not all in memory.
+    /// Runs `work`, repacking the keys whenever it asks for that. `archived` is the total number of
+    /// states if not all are in memory.
     pub(super) fn in_widths<T>(
         &mut self,
         values: &mut Values<'_>,
@@ -218,7 +224,7 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// The steps from where the search began to a state, if they can be told.
+    /// Returns the steps from the start of the search to a state, if they can be rebuilt.
     pub(super) fn trace_to(&self, state: usize) -> Option<Vec<StepNumbers>> {
         if self.on_disk {
             return Some(self.way_on_disk(state).expect("the states that were just read").0);
@@ -226,12 +232,12 @@ impl<'a> Core<'a> {
         in_any_width!(&self.states, visited => self.way_to(visited, state))
     }
 
-    /// How many states it stored.
+    /// Returns the number of stored states.
     pub(super) fn len(&self) -> usize {
         if self.on_disk { self.archive().len() } else { self.states.len() }
     }
 
-    /// How many states there are, by all names.
+    /// Returns the number of states, including those that symmetry reduction left out.
     pub(super) fn all_states(&self) -> usize {
         match &self.findings.by_all_names[..] {
             [] => self.len(),
@@ -239,7 +245,8 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Shows the ids of a first state for each different tuple of nodes, and of mail, if that counts.
+    /// Visits the ids of the first state for each distinct tuple of local states or, if `with_mail`
+    /// is set, of slots.
     pub(super) fn each_world(&self, with_mail: bool, show: &mut ShowIds<'_>) -> Result<(), String> {
         in_any_width!(&self.states, visited => {
             if visited.print_bits().is_some() {
@@ -266,7 +273,7 @@ impl<'a> Core<'a> {
         })
     }
 
-    /// How it stored them.
+    /// Returns statistics about the stored states.
     pub(super) fn stored(&self) -> Stored {
         in_any_width!(&self.states, visited => Stored {
             key_bits: visited.layout.bits(),
@@ -275,7 +282,7 @@ impl<'a> Core<'a> {
         })
     }
 
-    /// Enters in the books what was only counted along the way, once the search has ended.
+    /// Adds the counters to the findings after the search has ended.
     pub(super) fn close(&mut self, values: &mut Values<'_>) -> Result<(), String> {
         self.close_books(values);
         let waiting = self.at..self.len();
@@ -351,8 +358,8 @@ impl Core<'_> {
         })
     }
 
-    /// Expands the states from the next one to `end`, and admits their successors. False if ids have
-    /// outgrown the layout.
+    /// Expands the states from `self.at` to `end`, and stores their new successors. Returns `false`
+    /// if the ids have outgrown the layout.
     pub(super) fn take_batch<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
@@ -369,7 +376,7 @@ impl Core<'_> {
         Ok(fits)
     }
 
-    /// Stores and checks the new ones among the successors of a batch.
+    /// Stores and checks the new successors of a batch.
     pub(super) fn admit_batch<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
@@ -388,13 +395,13 @@ impl Core<'_> {
         self.commit(visited, values, team, &batch)
     }
 
-    /// Where the level of a state ends, in a search that has so many.
+    /// Returns the end of the level that contains `state`, in a search of `states` states.
     pub(super) fn level_end(&self, state: usize, states: usize) -> usize {
         let next = self.findings.depth_of(state) as usize + 1;
         self.findings.levels.get(next).copied().unwrap_or(states)
     }
 
-    /// The sentence of the limit that ends the search here, if one does.
+    /// Returns the reason to end the search, if a limit is reached.
     fn limit<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -417,7 +424,7 @@ impl Core<'_> {
         self.show(observer, self.at..states)
     }
 
-    /// Says so if no more than so many states are allowed.
+    /// Returns the reason to end the search, if `states` has reached the state limit.
     pub(super) fn out_of_room(&self, states: usize) -> Option<String> {
         let most = self.limits.states.filter(|most| states >= *most)?;
         Some(format!("out of room: {} allowed", many(most, "state")))
@@ -430,7 +437,8 @@ impl Core<'_> {
         }
     }
 
-    /// Shows the observer that these states wait, and says why it ends the search, if it does.
+    /// Reports progress, with `waiting` as the frontier. Returns the observer's reason to end the
+    /// search, if any.
     pub(super) fn show(
         &self,
         observer: &mut dyn Observer,
@@ -446,14 +454,14 @@ impl Core<'_> {
         })
     }
 
-    /// The bytes that the states and the tables will take once the next batches are in: the index grows by
-    /// leaps.
+    /// Returns the sizes of the states and of the tables in bytes after the next few batches. It
+    /// looks ahead because the index grows in large steps.
     pub(super) fn bytes_soon<W: Word>(
         &mut self,
         visited: &Visited<W>,
         values: &Values<'_>,
     ) -> (usize, usize) {
-        // Measuring the tables takes a while, so it is done whenever there are a few more states.
+        // Measuring the tables is slow, so it is repeated only after the search has grown.
         let (states, _) = self.measured;
         if visited.len() >= states + states / MEASURED_BY {
             self.measured = (visited.len(), self.bytes() + values.bytes());
@@ -462,12 +470,14 @@ impl Core<'_> {
         (visited.bytes_with(8 * BATCH), tables + tables / MEASURED_BY)
     }
 
-    /// Whether states of this depth are only asked whether anything can happen.
+    /// Returns whether `depth` is at the depth bound, where states are only checked for enabled
+    /// steps.
     pub(super) fn is_bottom(&self, depth: u32) -> bool {
         self.scenario.depth.is_some_and(|most| depth >= most)
     }
 
-    /// Expands the states from the next one to `end`. False if ids have outgrown the layout.
+    /// Expands the states from `self.at` to `end`. Returns `false` if the ids have outgrown the
+    /// layout.
     fn expand<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -485,7 +495,7 @@ impl Core<'_> {
         self.expand_left_over(visited, values, end, team)
     }
 
-    /// Lets the threads expand those states up to `end` of which the tables lack nothing.
+    /// Expands, in parallel, the states up to `end` for which no table entry is missing.
     pub(super) fn expand_as_far_as_known<W: Word>(
         &self,
         visited: &Visited<W>,
@@ -497,7 +507,8 @@ impl Core<'_> {
             let first = (self.at + number * share).min(end);
             first..(first + share).min(end)
         };
-        // Successors past the boundary are no transitions: each has to be counted.
+        // Successors outside the state constraint are subtracted from the transitions, so all must
+        // be kept.
         let every = self.scenario.has_world_boundary();
         let tables = &self.tables;
         together(true, team.iter_mut(), |number, worker| {
@@ -505,7 +516,8 @@ impl Core<'_> {
         });
     }
 
-    /// Expands the others. False if ids have outgrown the layout.
+    /// Expands the states for which table entries were missing. Returns `false` if the ids have
+    /// outgrown the layout.
     pub(super) fn expand_left_over<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -532,7 +544,7 @@ impl Core<'_> {
         Ok(true)
     }
 
-    /// Lets one worker expand the states from the next one to `end`.
+    /// Expands the states from `self.at` to `end` on one thread.
     pub(super) fn expand_alone<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -562,7 +574,7 @@ impl Core<'_> {
         Ok(fits)
     }
 
-    /// Expands one state, and finds out what the tables lack about it.
+    /// Expands one state, filling in missing table entries.
     fn expand_one<W: Word, S: Successors<W>>(
         &mut self,
         visited: &Visited<W>,
@@ -595,7 +607,7 @@ impl Core<'_> {
         }
     }
 
-    /// Looks through the new states of a batch.
+    /// Finds, in parallel, the new states of a batch that need a check.
     fn look<W: Word>(&self, visited: &Visited<W>, team: &mut [Worker<W>], fresh: &[u32]) {
         let goals_open = !self.goals_open.is_empty();
         if !self.looked.looks(&self.tables, goals_open) {
@@ -618,7 +630,7 @@ impl Core<'_> {
         });
     }
 
-    /// Finds out what the tables lacked about a state.
+    /// Fills in the table entries that were missing for a state.
     pub(super) fn learn<W: Word>(
         &mut self,
         layout: &Layout,
@@ -634,14 +646,14 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// The bytes of everything but the states themselves and the values, about.
+    /// Returns the approximate size in bytes, excluding the states and the values.
     pub(super) fn bytes(&self) -> usize {
         let archive = self.archive.as_ref().map_or(0, Archive::bytes);
         self.tables.bytes() + self.parents.bytes() + self.looked.bytes() + archive
     }
 }
 
-/// The ids that make a key.
+/// Returns the ids of a key.
 pub(super) fn ids_of<W: Word>(visited: &Visited<W>, key: W) -> Vec<u32> {
     let mut ids = Vec::new();
     visited.layout.unpack(key, &mut ids);

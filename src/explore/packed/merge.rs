@@ -1,5 +1,4 @@
-//! How a batch becomes part of what was found: state by state, its new successors in order, each
-//! checked.
+//! Commits a batch: goes through its states in order, and checks and records their new successors.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,34 +16,35 @@ use crate::scenario::Within;
 use crate::scenario::budget::Bound;
 use crate::system::monitors::Shown;
 
-/// A batch whose new states are stored, and not in the books yet.
+/// A batch whose new states are stored, but not committed yet.
 pub(super) struct Batch<'a> {
-    /// Where its states end.
+    /// The end of its range of states.
     pub(super) end: usize,
     /// The number of its first new state.
     pub(super) base: usize,
-    /// The places of the new states among all candidates.
+    /// The indices of the new states among all candidates.
     pub(super) fresh: &'a [u32],
-    /// By candidate: whether it lies past the boundary. Empty if none does.
+    /// By candidate: whether it is outside the state constraint. Empty if none is.
     pub(super) outside: &'a [bool],
-    /// It ends early once there are so many states.
+    /// The number of states at which it ends early.
     pub(super) most: Option<usize>,
 }
 
-/// A successor that is looked at: where it comes from, and what it is.
+/// A successor to check, with the state and the node that it came from.
 struct Arrival<W> {
     from: usize,
     key: W,
     node: usize,
-    /// Its number, unless it lies past the boundary.
+    /// Its number, or `None` if it is outside the state constraint.
     stored: Option<usize>,
 }
 
 impl Core<'_> {
-    /// Which successors lie past the scenario's boundary; nothing if it has none.
+    /// Returns whether each successor is outside the state constraint. The result may be empty if
+    /// none is.
     ///
     /// # Errors
-    /// Some do by other names only.
+    /// Fails if the constraint is not symmetric.
     pub(super) fn outside<W: Word + std::hash::Hash>(
         &self,
         visited: &Visited<W>,
@@ -73,12 +73,13 @@ impl Core<'_> {
             if outsiders.known.contains(&key) {
                 return Ok(true);
             }
-            // A fingerprint says nothing of a state that was never stored.
+            // A matching fingerprint does not prove that this state was stored.
             if visited.print_bits().is_none() && visited.contains(key) {
                 return Ok(false);
             }
             let ids = ids_of(visited, key);
-            // A first state is stored wherever it lies, but a window may not have it.
+            // An initial state is stored even outside the constraint, but the window may not
+            // contain it.
             if self.window.is_some() && self.first.iter().any(|(_, first)| *first == ids) {
                 return Ok(false);
             }
@@ -91,7 +92,7 @@ impl Core<'_> {
         keys.map(&mut lies_outside).collect()
     }
 
-    /// Enters a batch in the books: state by state, its new successors in order.
+    /// Commits a batch state by state, and checks the new successors in order.
     pub(super) fn commit<W: Word>(
         &mut self,
         visited: &mut Visited<W>,
@@ -101,7 +102,7 @@ impl Core<'_> {
     ) -> Result<(), String> {
         let depth = self.depth;
         let first = self.at;
-        // States at the greatest depth are never expanded.
+        // States at the depth bound are never expanded.
         let awaited = self.limits.fingerprint.is_some() || !self.is_bottom(depth + 1);
         let (mut at, mut stored, mut past_boundary) = (first, 0, 0);
         let mut begin = 0;
@@ -135,7 +136,7 @@ impl Core<'_> {
                         stored += 1;
                     }
                 } else {
-                    // It was counted, so that it is known.
+                    // The state was counted during expansion, so this lookup succeeds.
                     let many = self.tables.stands_for(&visited.layout, visited.keys.get(at));
                     for place in from..until {
                         if batch.outside[place] {
@@ -171,7 +172,7 @@ impl Core<'_> {
             begin += candidates.keys.len();
         }
         if ended {
-            // What lies behind never happened.
+            // Roll back the rest of the batch.
             visited.keys.truncate(batch.base + stored);
             self.recount(visited, team, first, at);
         }
@@ -187,7 +188,8 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// Counts new states of the next level, which are so many by all names.
+    /// Counts new states of the next level. `unreduced` includes those that symmetry reduction left
+    /// out.
     pub(super) fn count_states(&mut self, new: Range<usize>, by_all_names: usize) {
         if !new.is_empty() && self.findings.levels.len() as u32 <= self.depth + 1 {
             self.findings.levels.push(new.start);
@@ -200,21 +202,22 @@ impl Core<'_> {
         }
     }
 
-    /// Remembers what is asleep in a new state.
+    /// Stores the sleep set of a new state.
     fn falls_asleep<W: Word>(
         &self,
         visited: &mut Visited<W>,
         candidates: &Candidates<W>,
         at: usize,
     ) {
-        // Past a boundary of worlds nothing is followed, so that nothing says what was known.
+        // Sleep sets are unsound with a constraint on global states, because the other order of two
+        // steps may leave the constraint.
         match self.scenario.has_world_boundary() {
             true => visited.asleep.push(&Sleep::none()),
             false => visited.asleep.push(&candidates.sleep[at]),
         }
     }
 
-    /// Counts a part of a batch again.
+    /// Recomputes the counters for the states from `first` to `end`.
     fn recount<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -232,7 +235,7 @@ impl Core<'_> {
         }
     }
 
-    /// Arrives at a successor that is new or past the boundary: checks it.
+    /// Checks a successor that is new or outside the state constraint.
     fn check_successor<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -254,7 +257,7 @@ impl Core<'_> {
         if !is_news {
             return Ok(());
         }
-        // What lies past the boundary reaches no goal.
+        // A state outside the constraint reaches no goal.
         let goals = if stored.is_some() { &self.goals_open[..] } else { &[] };
         layout.unpack(key, &mut self.ids);
         let (violations, reached) = values.look(&self.ids, node, goals)?;
@@ -269,7 +272,7 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// How many of these states are quiet.
+    /// Counts the quiescent states in a range.
     pub(super) fn quiet_among<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -277,7 +280,8 @@ impl Core<'_> {
         states: Range<usize>,
     ) -> Result<u64, String> {
         let (mut quiet, mut at) = (0, states.start);
-        // Only a search that ended early has such states. Its verdict stands though the disk fails.
+        // Only a search that ended early has such states. Its verdict stands even if the disk
+        // fails.
         while at < states.end
             && let Ok(keys) = self.keys_from(visited, at)
         {
@@ -291,7 +295,7 @@ impl Core<'_> {
         Ok(quiet)
     }
 
-    /// Notes the goals that show in nodes and were reached.
+    /// Records goals as reached at `depth`.
     pub(super) fn reach(&mut self, reached: &[usize], depth: u32) {
         for &goal in reached {
             self.findings.goals[goal].1.get_or_insert(depth);
@@ -299,7 +303,7 @@ impl Core<'_> {
         self.goals_open.retain(|goal| !reached.contains(goal));
     }
 
-    /// Notes the goals that showed in something seen.
+    /// Records the goals that observations have reached.
     fn note_goals(&mut self, values: &Values<'_>, counted: &ExpansionCounts, depth: u32) {
         self.noted.resize(values.notes.len(), false);
         for (note, _) in counted.notes.iter().enumerate().filter(|(_, count)| **count > 0) {
@@ -310,11 +314,12 @@ impl Core<'_> {
         }
     }
 
-    /// Enters what was counted along the way.
+    /// Moves the counters into the findings.
     pub(super) fn close_books(&mut self, values: &Values<'_>) {
         self.findings.transitions += self.counted.transitions;
         self.findings.quiet += self.counted.quiet;
-        // Handlers are called once for each state and message, also for steps that no budget allows.
+        // A cached handler call may belong to a step that no budget allows, so skip notes that
+        // never occurred.
         let happened = self.counted.notes.iter().enumerate().filter(|(_, count)| **count > 0);
         for (note, &count) in happened {
             for mark in &values.notes[note as u32].1 {

@@ -1,28 +1,30 @@
-//! The fast search: the same graph as the plain search, with worlds as exact integers. What is proved to make no
-//! difference is left out of it, but for `--full` and `--by-name`: dead mail, and the names of nodes.
+//! The fast search. It explores the same graph as the reference search, with each state packed into
+//! an exact integer.
+//!
+//! It discards obsolete messages and merges symmetric states, and proves both reductions as it
+//! runs. `Limits::full` and `Limits::by_name` disable them.
 //!
 //! Read it in this order:
-//! - [`tables`]: what a **slot** is, and what is known of slots as numbers.
-//! - [`interned`]: how values get numbers; [`place`] and [`values`]: the values behind the numbers.
-//! - [`calls`]: what can happen at a slot; handlers, called once each.
-//! - [`key`]: a **key** is a state as one exact integer; [`wide`] holds those of more than 128 bits.
-//! - [`sleep`]: which steps of a state need not be taken; [`expand`]: how a state is expanded, by
-//!   arithmetic on its key.
-//! - [`visited`] and [`parents`]: the states found, which are the queue, too, and their parents;
-//!   [`tree`]: what is stored of wide keys; [`index`](mod@index): how what is stored is found;
-//!   [`found_states`]: the widths there are; [`frontier`]: keys of which only fingerprints are stored.
-//! - [`check`]: where invariants and goals have to be looked at.
-//! - [`candidates`] and [`level`]: how a level is expanded, batch by batch; [`merge`]: how a batch
-//!   becomes part of what was found.
-//! - [`trace`]: how a trace is rebuilt.
-//! - [`symmetry`]: nodes that may exchange their names, and the proof.
-//! - [`dead`]: mail that may be forgotten, and the proof.
-//! - [`mod@coverage`]: what all of these remember, as a report.
-//! - [`team`]: how several threads expand a batch.
-//! - [`large`]: checkpoints, states on disk, and several machines.
-//! - [`rows`]: the memo tables under all of it.
 //!
-//! It finds the same states in the same order as the plain search, and so the same traces.
+//! - [`tables`]: **slots**, and the tables of their transitions.
+//! - [`interned`] gives values ids; [`place`] and [`values`] hold the values.
+//! - [`calls`]: the actions of a slot, and the cached handler calls.
+//! - [`key`]: a **key** is a state as one integer; [`wide`] holds keys of more than 128 bits.
+//! - [`sleep`]: sleep sets; [`expand`]: expanding a state by arithmetic on its key.
+//! - [`visited`] and [`parents`]: the visited set, which is also the queue, and each state's
+//!   parent. [`tree`] compresses wide keys, [`index`](mod@index) finds keys, [`found_states`]
+//!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
+//! - [`check`]: which states need their invariants and goals evaluated.
+//! - [`candidates`] and [`level`]: expanding a level in batches; [`merge`]: committing a batch.
+//! - [`trace`]: rebuilding a trace.
+//! - [`symmetry`]: symmetry reduction and its proof.
+//! - [`obsolete_messages`]: discarding obsolete messages, and its proof.
+//! - [`mod@coverage`]: the coverage report.
+//! - [`team`]: parallel expansion.
+//! - [`large`]: checkpoints, spilling to disk, and distributed search.
+//! - [`rows`]: the underlying memo tables.
+//!
+//! It finds the same states in the same order as the reference search, and so the same traces.
 
 mod calls;
 mod candidates;
@@ -63,24 +65,24 @@ use crate::verdict::{Omission, Verdict};
 use crate::words::many;
 use search::Packed;
 
-/// Explores a scenario; see [`explore`](super::explore). It begins anew where the protocol took
-/// different states for equal ones.
+/// Explores a scenario; see [`explore`](super::explore). Starts again if the protocol learns that
+/// it merged states that differ.
 pub(super) fn explore(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    // What was learned since the last search.
+    // This call also resets the record of what the protocol has learned.
     if scenario.protocol.learns().is_none() {
         return once(scenario, limits, observer);
     }
     loop {
         let explored = once(scenario, limits, observer)?;
         for found in &explored.found {
-            // States were merged, and this is the first time that it happens as a whole.
+            // States were merged, so this replay is the first time that the trace runs as a whole.
             replay(scenario, &found.trace, Some(&found.invariant));
         }
-        // Of handlers that are no functions there is nothing to learn.
+        // Nothing can be learned from nondeterministic handlers.
         let is_impure = explored.found.iter().any(|found| found.invariant == DETERMINISTIC);
         if is_impure || scenario.protocol.learns() != Some(true) {
             return Ok(explored);
@@ -120,7 +122,7 @@ fn once(
     let why = why.clone();
     let violated = matches!(explored.verdict, Verdict::Violated { .. });
     if scenario.bug.is_some() || violated {
-        // A claim that only a bug makes false, or a trace that may not be the shortest.
+        // Either the bug may be what makes the claim false, or the trace may not be the shortest.
         let full = Limits { full: true, ..limits.clone() };
         explored = once(scenario, &full, observer)?;
         explored.searched.dead_mail = DeadMail::Refuted { why };
@@ -139,7 +141,7 @@ fn once(
     Ok(explored)
 }
 
-/// A shortest way by a scenario's waypoints; see [`way`](super::way).
+/// Returns a path through a scenario's waypoints; see [`way`](super::way).
 pub(super) fn way(
     scenario: &AnyScenario,
     limits: &Limits,

@@ -1,27 +1,27 @@
-//! Which state each state was first reached from, at a quarter of a byte each.
+//! The parent of each state, at two bits per state.
 //!
-//! States are numbered in the order they are found and expanded in that order, so parents only
-//! grow: state 9's parent is never before state 8's. It is enough to remember, for each expanded
-//! state, how many new ones it had: in unary, a one for each child and a zero to end them.
+//! States are numbered and expanded in the order found, so the parents' numbers never decrease. It
+//! is enough to store the number of new successors of each expanded state, in unary: a one for each
+//! child, and then a zero.
 
-/// The parents of all states but those that the search began with.
+/// The parents of all states except the initial ones.
 #[derive(Debug, Default)]
 pub(super) struct Parents {
-    /// How many states the search began with.
+    /// The number of initial states.
     first: usize,
     bits: Vec<u64>,
     len: usize,
-    /// How many states were expanded: the zeros among the bits.
+    /// The number of expanded states, which is the number of zero bits.
     expanded: usize,
 }
 
 impl Parents {
-    /// The parents of a search that begins with so many states.
+    /// Creates it for a search with `first` initial states.
     pub(super) fn of_search(first: usize) -> Parents {
         Parents { first, ..Parents::default() }
     }
 
-    /// The next state to be expanded had this many new successors.
+    /// Records that the next expanded state had `children` new successors.
     #[inline]
     pub(super) fn push(&mut self, children: u32) {
         for _ in 0..children {
@@ -31,18 +31,18 @@ impl Parents {
         self.expanded += 1;
     }
 
-    /// The next new state has that parent.
+    /// Records the parent of the next new state.
     pub(super) fn add_child_of(&mut self, parent: usize) {
         self.go_to(parent);
         self.bit(true);
     }
 
-    /// The states before that one have no more children.
+    /// Records that the states before `state` have no more children.
     pub(super) fn go_to(&mut self, state: usize) {
         (self.expanded..state).for_each(|_| self.push(0));
     }
 
-    /// The parent of each state from that one on; 0 for those that the search began with.
+    /// Returns the parent of each state from `state` on, with 0 for initial states.
     pub(super) fn starting_at(&self, state: usize) -> impl Iterator<Item = usize> {
         let (mut word, mut children, passed) = (0, 0, state.saturating_sub(self.first));
         while let Some(ones) = self.bits.get(word).map(|bits| bits.count_ones() as usize)
@@ -64,9 +64,9 @@ impl Parents {
         self.len += 1;
     }
 
-    /// The states on the way to this one from one that the search began with, both included.
+    /// Returns the states on the path from an initial state to `state`, including both.
     ///
-    /// It goes back over the bits once, whatever the length of the way.
+    /// It scans the bits once, whatever the length of the path.
     pub(super) fn way_to(&self, state: usize) -> Vec<usize> {
         let mut way = vec![state];
         // The zeros before a child's one count the states expanded before its parent.
@@ -86,7 +86,7 @@ impl Parents {
         way
     }
 
-    /// The bytes it takes.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.bits.capacity() * 8
     }
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn ways_lead_through_the_parents_that_were_pushed() {
-        // By state: how many new ones it had.
+        // By state: the number of its children.
         let children = [3, 0, 2, 70, 1, 0, 0, 5, 1];
         for first in [1, 2, 5, 60] {
             let mut parents = Parents::of_search(first);

@@ -1,4 +1,4 @@
-//! What one node can be: its local states, its mailboxes, and the slots made of them, interned.
+//! The interned local states, mailboxes and slots of one node.
 
 use std::sync::{Arc, OnceLock};
 
@@ -15,45 +15,45 @@ use crate::protocol::{NodeId, Protocol};
 use crate::system::situation::MailFate;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
 
-/// A local state and a mailbox, by number.
+/// The ids of a local state and a mailbox.
 type Pair = (u32, u32);
 
-/// All that is known of one node.
+/// The interned values of one node.
 pub(super) struct NodeValues {
     me: NodeId,
-    /// Local states: state, timers, up or down, clock.
+    /// Local states: protocol state, timers, up or down, and clock.
     pub(super) locals: Interned<Shared<AnyNode>>,
-    /// Letters that were ever in a mailbox.
+    /// The messages that were ever in a mailbox.
     pub(super) letters: Interned<Letter<Value>>,
-    /// Mailboxes, of the numbers of letters: what links promise is the same for numbers.
+    /// Mailboxes of message ids. The link semantics apply to ids as they do to messages.
     pub(super) mails: Interned<Mailbox<u32>>,
-    /// By mailbox: what is known of it besides.
+    /// By mailbox: cached data about it.
     boxes: Vec<MailboxInfo>,
-    /// Slots: pairs in which no letter is dead.
+    /// Slots: the pairs without obsolete messages.
     pub(super) slots: Interned<Pair>,
-    /// Pairs with dead letters, and their slots without.
+    /// Maps a pair with obsolete messages to the slot without them.
     cleaned: IndexMap<Pair, u32, FxBuildHasher>,
-    /// Letters that were forgotten somewhere.
+    /// The messages that were discarded as obsolete in some local state.
     pub(super) forgotten: Interned<u32>,
-    /// Messages that one step sent here, as a mailbox that holds nothing else.
+    /// The messages that one step sent to this node, as a mailbox.
     batches: Interned<Mailbox<u32>>,
-    /// `(mailbox, letter) → mailbox` with one more.
+    /// `(mailbox, message) → mailbox` with one more copy.
     copies: Rows,
-    /// `(mailbox, letter) → mailbox` without one copy of it.
+    /// `(mailbox, message) → mailbox` with one copy fewer.
     takes: Cells,
-    /// `(mailbox, batch) → mailbox` with the batch in it.
+    /// `(mailbox, batch) → mailbox` with the batch added.
     puts: Cells,
-    /// Whether dead letters are looked for.
+    /// Whether obsolete messages are discarded.
     forgets: bool,
 }
 
-/// What is known of a mailbox.
+/// Cached data about a mailbox.
 struct MailboxInfo {
     takes: RowSpan,
     puts: RowSpan,
-    /// The mailbox with its letters written out, once somebody asked to see it.
+    /// The mailbox with messages in place of ids, built on first use.
     written_out: OnceLock<Arc<Mailbox<Value>>>,
-    /// The timers it holds back, a bit for each assumption and node.
+    /// The timers that it holds back: a bit for each timing assumption and node.
     held: Box<[u64]>,
 }
 
@@ -76,7 +76,7 @@ impl NodeValues {
         }
     }
 
-    /// The local state and the mailbox of a slot.
+    /// Returns the local state and the mailbox of a slot.
     pub(super) fn parts(&self, slot: u32) -> Pair {
         self.slots[slot]
     }
@@ -93,7 +93,7 @@ impl NodeValues {
         &self.letters[letter]
     }
 
-    /// A mailbox with its letters written out.
+    /// Returns a mailbox with messages in place of ids.
     pub(super) fn written_out(&self, links: Links, mail: u32) -> Arc<Mailbox<Value>> {
         let written = self.boxes[mail as usize].written_out.get_or_init(|| {
             let mut written = Mailbox::default();
@@ -106,7 +106,7 @@ impl NodeValues {
         Arc::clone(written)
     }
 
-    /// The letters of a mailbox that can be delivered, in the order of their content.
+    /// Returns the deliverable messages of a mailbox, sorted by content.
     pub(super) fn deliverable(&self, links: Links, mail: u32) -> Vec<u32> {
         let letters = self.mail(mail).deliverable(links);
         let mut letters: Vec<u32> = letters.map(|letter| letter.message).collect();
@@ -114,25 +114,25 @@ impl NodeValues {
         letters
     }
 
-    /// Whether the node takes that letter, being as it is.
+    /// Returns whether `node` would handle a message now.
     pub(super) fn takes(&self, scenario: &AnyScenario, node: &AnyNode, letter: u32) -> bool {
         let Letter { from, message } = self.letter(letter);
         node.takes(&scenario.protocol, self.me, *from, message)
     }
 
-    /// The number of a local state.
+    /// Interns a local state.
     pub(super) fn local_of(&mut self, scenario: &AnyScenario, mut node: AnyNode) -> u32 {
         match self.locals.find(&node) {
             Some(known) => known,
             None => {
-                // Invariants look at it often, and then need no copy.
+                // Invariants read it often, and then need no copy.
                 scenario.protocol.update(&mut node);
                 self.locals.number_of(Shared::new(node))
             }
         }
     }
 
-    /// The number of a mailbox with its letters written out.
+    /// Interns a mailbox of messages.
     pub(super) fn mail_of(&mut self, scenario: &AnyScenario, mail: &Mailbox<Value>) -> u32 {
         let mut numbered = Mailbox::default();
         for letter in mail.letters() {
@@ -142,7 +142,7 @@ impl NodeValues {
         self.known_mail(scenario, numbered)
     }
 
-    /// The number of a mailbox.
+    /// Interns a mailbox of message ids.
     pub(super) fn known_mail(&mut self, scenario: &AnyScenario, mail: Mailbox<u32>) -> u32 {
         let (number, new) = self.mails.add(mail);
         if new {
@@ -162,7 +162,7 @@ impl NodeValues {
         number
     }
 
-    /// The slot of a local state and a mailbox: without the letters that are dead there.
+    /// Returns the slot of a local state and a mailbox, after discarding obsolete messages.
     pub(super) fn slot_of(
         &mut self,
         scenario: &AnyScenario,
@@ -201,7 +201,7 @@ impl NodeValues {
         slot
     }
 
-    /// The mailbox without letters that are dead in this local state.
+    /// Returns the mailbox without the messages that are obsolete in this local state.
     fn without_dead(&mut self, scenario: &AnyScenario, local: u32, mail: u32) -> u32 {
         let state = &self.local(local).state;
         let ignores = |number: &Letter<u32>| {
@@ -223,7 +223,7 @@ impl NodeValues {
         self.known_mail(scenario, cleaned)
     }
 
-    /// The mailbox after a letter has met its fate.
+    /// Returns the mailbox after a message is delivered, dropped or duplicated.
     pub(super) fn after(
         &mut self,
         scenario: &AnyScenario,
@@ -232,7 +232,7 @@ impl NodeValues {
         fate: MailFate,
     ) -> u32 {
         if scenario.links == Links::Set {
-            // A letter stays where it is, whatever happens to it.
+            // Set links keep every message.
             return mail;
         }
         let known = match fate {
@@ -261,7 +261,7 @@ impl NodeValues {
         after
     }
 
-    /// The number of the messages that one step sent here, in the order sent.
+    /// Interns the messages that one step sent to this node, given in the order sent.
     pub(super) fn batch_of(
         &mut self,
         links: Links,
@@ -275,7 +275,7 @@ impl NodeValues {
         self.batches.number_of(batch)
     }
 
-    /// The mailbox after a batch has come in.
+    /// Returns the mailbox after a batch has arrived.
     pub(super) fn filled(&mut self, scenario: &AnyScenario, mail: u32, batch: u32) -> u32 {
         if let Some(known) = self.puts.get(self.boxes[mail as usize].puts, batch) {
             return known;
@@ -290,7 +290,7 @@ impl NodeValues {
         after
     }
 
-    /// The bytes it takes, about: what values own on the heap is not counted.
+    /// Returns the approximate size in bytes, excluding the heap memory of values.
     pub(super) fn bytes(&self, (node, message): (usize, usize)) -> usize {
         let locals = self.locals.len() * (size_of::<AnyNode>() + node + 64);
         let letters = self.letters.len() * (size_of::<Letter<Value>>() + message + 32);
@@ -304,18 +304,18 @@ impl NodeValues {
     }
 }
 
-/// How many words the assumptions on timing take: a bit for each of them and each node.
+/// Returns the number of words in a bit set with a bit for each timing assumption and node.
 pub(super) fn held_words(scenario: &AnyScenario) -> usize {
     (scenario.patience.len() * scenario.nodes).div_ceil(64)
 }
 
-/// The bit of an assumption at a node.
+/// Returns the word and the bit of a timing assumption at a node.
 pub(super) fn held_bit(rule: usize, me: NodeId, nodes: usize) -> (usize, u64) {
     let bit = rule * nodes + me.index();
     (bit / 64, 1 << (bit % 64))
 }
 
-/// The timers that the mail on its way to a node holds back, here and elsewhere.
+/// Returns the timers, at any node, that the messages in flight to `to` hold back.
 fn held_back<'a>(
     scenario: &AnyScenario,
     to: NodeId,

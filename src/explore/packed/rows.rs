@@ -1,9 +1,8 @@
-//! Memoised functions of two ids: `(row, column) → value`, the columns of a row side by side.
+//! Memoised functions of two ids, `(row, column) → value`, with each row stored contiguously.
 //!
-//! What a mailbox does when a message arrives, what a ledger says to a cost, what the monitors make
-//! of an observation: all are functions of two small numbers, of which only a few pairs ever occur. Each
-//! row is a little open-addressed table, so that a state that looks several columns of its own rows
-//! up stays within a few cache lines.
+//! The effect of a message on a mailbox, of a cost on the budget usage, and of an observation on
+//! the monitors are all sparse functions of two small numbers. Each row is a small open-addressed
+//! table, so that the lookups of one state stay within a few cache lines.
 
 /// A partial function of two ids.
 #[derive(Default, Debug, Hash)]
@@ -12,7 +11,7 @@ pub(super) struct Rows {
     cells: Cells,
 }
 
-/// A partial function of two ids of which the second is small most of the time.
+/// A partial function of two ids, of which the second is usually small.
 #[derive(Default, Debug, Hash)]
 pub(super) struct Slim {
     /// By row, for the first [`Slim::WIDE`] columns: the value, or [`Slim::NONE`].
@@ -21,16 +20,16 @@ pub(super) struct Slim {
 }
 
 impl Slim {
-    /// So many columns are looked up without a search.
+    /// The number of columns that are stored densely.
     const WIDE: u32 = 16;
-    /// In place of a value that is not known.
+    /// Marks an unknown value.
     const NONE: u32 = u32::MAX;
 
     fn place(row: u32, column: u32) -> usize {
         row as usize * Slim::WIDE as usize + column as usize
     }
 
-    /// The value at that place, if it is known.
+    /// Returns the value at a position, if it is known.
     #[inline]
     pub(super) fn get(&self, row: u32, column: u32) -> Option<u32> {
         if column >= Slim::WIDE {
@@ -40,7 +39,7 @@ impl Slim {
         (value != Slim::NONE).then_some(value)
     }
 
-    /// Notes the value at a place where none is known.
+    /// Stores the value at a position that has none.
     pub(super) fn put(&mut self, row: u32, column: u32, value: u32) {
         if column >= Slim::WIDE {
             return self.others.put(row, column, value);
@@ -53,31 +52,31 @@ impl Slim {
         self.dense[at] = value;
     }
 
-    /// The bytes it takes.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.dense.capacity() * 4 + self.others.bytes()
     }
 }
 
-/// The cells of many rows. Where a row's own are is its [`Row`], which whoever owns the row keeps
-/// beside whatever else is known of it.
+/// The cells of many rows. The owner of a row keeps its [`RowSpan`] next to its other data.
 #[derive(Default, Debug, Hash)]
 pub(super) struct Cells {
     /// `(column + 1) << 32 | value`; 0 is empty.
     cells: Vec<u64>,
-    /// Rows that were outgrown, by size: where the next row of that size goes.
+    /// By size: the start of each freed row, for reuse.
     free: [Vec<u32>; 32],
 }
 
-/// Where the cells of a row are.
+/// The location of a row's cells.
 #[derive(Clone, Copy, Default, Debug, Hash)]
 pub(super) struct RowSpan {
     first: u32,
-    /// How many of its cells are taken, below its size as a power of two: no cells at all if 0.
+    /// The number of occupied cells in the low 26 bits, and the log2 of the size above them. A log2
+    /// of 0 means no cells.
     len_and_bits: u32,
 }
 
-/// The size of a row's first table, as a power of two.
+/// The log2 of a row's initial size.
 const FIRST_BITS: u32 = 1;
 
 impl RowSpan {
@@ -97,7 +96,7 @@ impl RowSpan {
 }
 
 impl Cells {
-    /// The value in that column of a row, if it is known.
+    /// Returns the value in a column of a row, if it is known.
     #[inline]
     pub(super) fn get(&self, row: RowSpan, column: u32) -> Option<u32> {
         let bits = row.bits();
@@ -118,7 +117,7 @@ impl Cells {
         }
     }
 
-    /// Notes the value in a column of a row where none is known.
+    /// Stores the value in a column that has none.
     pub(super) fn put(&mut self, row: &mut RowSpan, column: u32, value: u32) {
         assert!(self.get(*row, column).is_none(), "each place is noted once");
         let (len, bits) = (row.len(), row.bits());
@@ -131,7 +130,7 @@ impl Cells {
         *row = RowSpan::new(row.first, len + 1, row.bits());
     }
 
-    /// The columns known in a row, with their values, in no particular order.
+    /// Returns the known columns of a row with their values, in no particular order.
     fn row(&self, row: RowSpan) -> impl Iterator<Item = (u32, u32)> {
         let size = if row.bits() == 0 { 0 } else { 1 << row.bits() };
         let cells = &self.cells[row.first as usize..][..size];
@@ -139,7 +138,7 @@ impl Cells {
         known.map(|cell| ((cell >> 32) as u32 - 1, *cell as u32))
     }
 
-    /// The bytes they take.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.cells.capacity() * 8
     }
@@ -153,7 +152,7 @@ impl Cells {
         self.cells[row.first as usize + (at & mask)] = cell;
     }
 
-    /// The row with twice the room; its old cells can be used again.
+    /// Moves a row to twice as many cells, and frees the old ones.
     fn grown(&mut self, old: RowSpan) -> RowSpan {
         let new = RowSpan::new(self.room(old.bits() + 1), old.len(), old.bits() + 1);
         for at in old.first..old.first + (1 << old.bits()) {
@@ -166,7 +165,7 @@ impl Cells {
         new
     }
 
-    /// Empty cells for a row of that size.
+    /// Allocates `2^bits` empty cells.
     fn room(&mut self, bits: u32) -> u32 {
         if let Some(first) = self.free[bits as usize].pop() {
             return first;
@@ -178,13 +177,13 @@ impl Cells {
 }
 
 impl Rows {
-    /// The value at that place, if it is known.
+    /// Returns the value at a position, if it is known.
     #[inline]
     pub(super) fn get(&self, row: u32, column: u32) -> Option<u32> {
         self.cells.get(*self.rows.get(row as usize)?, column)
     }
 
-    /// Notes the value at a place where none is known.
+    /// Stores the value at a position that has none.
     pub(super) fn put(&mut self, row: u32, column: u32, value: u32) {
         if self.rows.len() <= row as usize {
             self.rows.resize(row as usize + 1, RowSpan::default());
@@ -192,18 +191,18 @@ impl Rows {
         self.cells.put(&mut self.rows[row as usize], column, value);
     }
 
-    /// The columns known in a row, with their values, in no particular order.
+    /// Returns the known columns of a row with their values, in no particular order.
     pub(super) fn row(&self, row: u32) -> impl Iterator<Item = (u32, u32)> {
         self.cells.row(self.rows.get(row as usize).copied().unwrap_or_default())
     }
 
-    /// The bytes it takes.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.cells.bytes() + self.rows.capacity() * size_of::<RowSpan>()
     }
 }
 
-/// Where a column is looked for first in a row of `2^bits` cells.
+/// Returns the first cell to probe for a column in a row of `2^bits` cells.
 #[inline]
 fn home(column: u32, bits: u32) -> usize {
     (column.wrapping_mul(0x9E37_79B9) >> (32 - bits)) as usize
@@ -218,7 +217,7 @@ mod tests {
     fn it_answers_what_was_noted_and_nothing_else() {
         let mut rows = Rows::default();
         let mut known = BTreeMap::new();
-        // A fixed walk that fills some rows far more than others.
+        // A fixed pseudorandom sequence that fills some rows far more than others.
         let mut seed = 1_u32;
         for _ in 0..20_000 {
             seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);

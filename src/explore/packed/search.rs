@@ -1,4 +1,5 @@
-//! The packed search of one scenario: a search by numbers, and the values behind them.
+//! The packed search of one scenario: a [`Core`] that works on ids, and the [`Values`] that they
+//! refer to.
 
 use std::collections::BTreeSet;
 
@@ -29,11 +30,11 @@ pub(super) struct Packed<'a> {
     limits: &'a Limits,
     pub(super) values: Values<'a>,
     pub(super) core: Core<'a>,
-    /// How nodes chose to start, in each way there is.
+    /// The initial choices of each start.
     starts: Vec<Vec<AnyStep>>,
-    /// The steps behind which it begins.
+    /// The steps before the search begins.
     way: Vec<AnyStep>,
-    /// Why it did not go on from its checkpoint.
+    /// Why the checkpoint was refused, if it was.
     refused: Option<String>,
 }
 
@@ -53,7 +54,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let mut known = BTreeSet::new();
         let goals = goals_of_nodes(scenario);
         for Start { steps, here, shown, within } in Start::of_search(scenario, way) {
-            // It leaves no world to pack.
+            // There is no state to pack.
             if here.world.nodes.is_empty() {
                 return Err("a node panics as it starts".to_string());
             }
@@ -69,7 +70,7 @@ impl<'a> Search<'a> for Packed<'a> {
             all_reached.extend(reached);
             findings.begin_with(panics, &begun);
             let ids = values.ids_of(&mut tables, &here);
-            // Some may differ in nothing but dead mail.
+            // Some starts may differ only in obsolete messages.
             if known.insert(ids.clone()) {
                 first.push((starts.len() - 1, ids));
             }
@@ -98,7 +99,7 @@ impl<'a> Search<'a> for Packed<'a> {
                 Ended::Stopped(error.to_string(), core.at)
             }
             Err(Halt::Refused(why)) => {
-                // Its tables are half filled.
+                // The tables are partly filled, so start again.
                 *self = Packed::begin(self.scenario, self.limits, &self.way)?;
                 self.refused = Some(why.clone());
                 Ended::Stopped(why, 0)
@@ -184,7 +185,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let findings = self.core.findings;
         let mut findings = findings.map_steps(|steps| steps_of(values, &self.starts, steps));
         if values.names.is_some() {
-            // The reason was that of the stored state, and its nodes may have other names in the trace.
+            // The reason describes the stored state, whose nodes may have other names in the trace.
             for (violation, trace) in &mut findings.found {
                 let whole = [&self.way[..], trace].concat();
                 let again = replay(self.scenario, &whole, Some(&violation.invariant));
@@ -197,7 +198,7 @@ impl<'a> Search<'a> for Packed<'a> {
     }
 }
 
-/// The steps that numbers stand for.
+/// Converts steps from ids to values.
 fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers>) -> Vec<AnyStep> {
     let steps_of = |step: StepNumbers| match step.as_begun() {
         Some(start) => starts[start].clone(),
@@ -206,8 +207,7 @@ fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers
     steps.into_iter().flat_map(steps_of).collect()
 }
 
-/// Those of these goals, by their places among all, that show in the nodes there; and the panics of
-/// others.
+/// Returns those of `goals` that the nodes of a state reach, and the panics of goals.
 fn reached(
     scenario: &AnyScenario,
     there: &Situation,
@@ -224,14 +224,13 @@ fn reached(
     (reached, panics)
 }
 
-/// What a search asks of the values behind its numbers: rarely, when the tables lack something, and when a
-/// state holds something that nobody looked at yet.
+/// The checks that need values instead of ids. They run only for states with an unchecked part.
 impl Values<'_> {
-    /// What is so in the state of these ids, to which a step of that node led: every invariant that
-    /// does not hold, and those of these goals, by their places among all, that show in its nodes.
+    /// Checks the state with these ids, which a step of `node` led to. Returns the violations, and
+    /// those of `goals` that it reaches.
     ///
     /// # Errors
-    /// Something else is so by other names.
+    /// Fails if the result differs under a renaming.
     pub(super) fn look(
         &self,
         ids: &[u32],
@@ -243,7 +242,7 @@ impl Values<'_> {
         Ok(seen)
     }
 
-    /// The same of a situation.
+    /// Like [`look`](Self::look), for an unpacked state and without the symmetry check.
     pub(super) fn judge(
         &self,
         there: &Situation,
@@ -256,10 +255,10 @@ impl Values<'_> {
         (broken, reached)
     }
 
-    /// Whether the state of these ids lies past the scenario's boundary.
+    /// Returns whether the state with these ids is outside the state constraint.
     ///
     /// # Errors
-    /// It does by other names only.
+    /// Fails if the result differs under a renaming.
     pub(super) fn is_outside(&self, ids: &[u32]) -> Result<bool, String> {
         let there = self.situation(ids, true);
         if there.panicked.is_some() {
@@ -271,13 +270,13 @@ impl Values<'_> {
         })
     }
 
-    /// Whether that waypoint is reached there.
+    /// Returns whether the state with these ids is at a waypoint.
     pub(super) fn is_at(&self, waypoint: usize, ids: &[u32]) -> bool {
         let there = self.situation(ids, false);
         there.panicked.is_none() && self.scenario.is_at(waypoint, &there.world.nodes)
     }
 
-    /// The violation of a handler that is no function.
+    /// Returns the violation for a nondeterministic handler.
     pub(super) fn impurity(&self, step: StepNumbers) -> Violation {
         let (differs, step) = (self.differs(step), self.step(step));
         Violation::of_purity(&AnyStep { choices: Vec::new(), ..step }, differs)

@@ -1,41 +1,41 @@
-//! Steps that need not be taken, because what they lead to is known already.
+//! Sleep sets: steps that need not be taken, because their targets are already known.
 //!
-//! Steps at two nodes that do not meet commute: first one and then the other leads to the same
-//! state either way round, and counts the same. Say that state `s` was expanded, that its step `u`
-//! found the new state `s'`, and that before `u` a commuting step `t` of another node was taken in
-//! `s`. Then `t` leads from `s'` to where `u` leads from `s·t`. And that is known by the time `s'` is
-//! expanded: `s·t` was found before `s'`, so it is expanded before `s'`. The same goes for a step
-//! that needed not be taken in `s` in the first place. So each new state inherits what is **asleep**
-//! in it: steps that are possible and are counted, but need not be taken. No state, no number and no
-//! trace depends on it, only the time. (These are Godefroid's sleep sets; breadth first and with one
-//! order of steps they need no second visit of a state.)
+//! Independent steps at two nodes commute: both orders lead to the same state with the same counts.
+//! Suppose that step `u` from state `s` found the new state `s'`, and that a commuting step `t` of
+//! another node was taken in `s` before `u`. Then `t` leads from `s'` to the state that `u` leads
+//! to from `s·t`. That state is known when `s'` is expanded, because `s·t` was found, and so
+//! expanded, before `s'`. The same holds for a step that was already asleep in `s`.
 //!
-//! What is asleep is said by node and by class of step ([`Class`](super::tables::Class)): steps that
-//! monitors see do not commute with each other, unless they tell them nothing new; nor do ticks of
-//! clocks that may not be far apart.
-//! And it is said by a slot of the node, its **base**: asleep is what was possible there. Say that n1 can
-//! time out, and that n0 steps and sends it a message. Then n1's timeout sleeps on, for it was possible in the base,
-//! the slot before the message; the delivery is awake. Both orders of two steps are equally long, so that no shortest
-//! trace is lost.
-//! A step wakes its own node, and of the others the steps of its own class; one that commutes with
-//! nothing wakes all. Budgets that are only counted commute: what can be paid for in one order can
-//! be paid for in the other.
+//! Each new state thus inherits a set of steps that are **asleep**: enabled and counted, but not
+//! taken. This affects only the running time, and no state, count or trace. Both orders of two
+//! steps have the same length, so no shortest trace is lost. These are Godefroid's sleep sets; with
+//! breadth-first search and a fixed order of steps, no state needs a second visit.
+//!
+//! A sleep set is stored by node and by [`Class`](super::tables::Class) of step. Steps that
+//! monitors observe commute with each other only if they leave the monitors unchanged, and ticks of
+//! clocks with bounded skew do not commute. A step wakes its own node, and the steps of its class
+//! at other nodes; one that commutes with nothing wakes all. Steps that only count against a budget
+//! commute, because a budget that allows one order allows the other.
+//!
+//! Each sleeping node also has a **base**: the slot whose actions are asleep. Suppose that n1 can
+//! time out, and that n0 sends it a message. The timeout stays asleep, because it was enabled in
+//! the base, the slot before the message arrived. The delivery is awake.
 
 use crate::explore::packed::frontier::Ahead;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::Class;
 
-/// What is asleep in a state.
+/// The sleep set of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(super) struct Sleep<W> {
-    /// For each class that can be asleep a bit for each of the first 16 nodes. Other nodes are
-    /// always awake.
+    /// For each class that can sleep, a bit for each of the first 16 nodes. Other nodes are always
+    /// awake.
     nodes: u64,
-    /// The base of each node that is not awake, in its field of a key.
+    /// The base of each sleeping node, in its field of a key.
     bases: W,
 }
 
-/// Nodes that can be asleep.
+/// The number of nodes that can sleep.
 const NODES: usize = 16;
 
 /// The bits of the first node, for all classes that can be asleep.
@@ -44,7 +44,7 @@ const EACH: u64 = 1 | 1 << NODES | 1 << (2 * NODES) | 1 << (3 * NODES);
 /// The bits of every node, for one class.
 const EVERY: u64 = (1 << NODES) - 1;
 
-/// The bits of a node and a class.
+/// Returns the bits of a node and a class.
 #[inline]
 pub(super) fn bits(node: usize, class: Class) -> u64 {
     match class {
@@ -58,7 +58,8 @@ pub(super) fn bits(node: usize, class: Class) -> u64 {
 }
 
 impl<W: Word> Sleep<W> {
-    /// The same where nodes have other names; a base becomes what `renamed` says of its node and itself.
+    /// Returns the sleep set with its nodes renamed. `renamed` maps a node and its base to the new
+    /// base.
     pub(super) fn renamed<E>(
         &self,
         layout: &Layout,
@@ -77,7 +78,7 @@ impl<W: Word> Sleep<W> {
         Ok(Sleep { nodes, bases })
     }
 
-    /// What is asleep in several states, as bytes.
+    /// Serializes the sleep sets of several states.
     pub(super) fn write_all(layout: &Layout, all: &[Sleep<W>]) -> Vec<u8> {
         let form = Form::of(layout);
         let mut bytes = Vec::with_capacity(all.len() * form.size());
@@ -85,7 +86,7 @@ impl<W: Word> Sleep<W> {
         bytes
     }
 
-    /// Reads such bytes, and gives them another layout.
+    /// Deserializes sleep sets, and converts them to the layout `to`.
     pub(super) fn read_all(bytes: &[u8], from: &Layout, to: &Layout) -> Vec<Sleep<W>> {
         let form = Form::of(from);
         let mut all: Vec<Sleep<W>> =
@@ -96,31 +97,31 @@ impl<W: Word> Sleep<W> {
         all
     }
 
-    /// Everything is awake.
+    /// Returns the empty sleep set.
     pub(super) fn none() -> Sleep<W> {
         Sleep { nodes: 0, bases: W::default() }
     }
 
-    /// Whether the free steps of a node are asleep. If they are not, no others are.
+    /// Returns whether the `Free` steps of a node are asleep. If they are not, no others are.
     #[inline]
     pub(super) fn is_asleep(&self, node: usize) -> bool {
         node < NODES && self.nodes >> node & 1 == 1
     }
 
-    /// Whether the steps of that class are asleep at a node.
+    /// Returns whether the steps of a class are asleep at a node.
     #[inline]
     pub(super) fn has(&self, node: usize, class: Class) -> bool {
         class != Class::Alone && self.nodes & bits(node, class) != 0
     }
 
-    /// The base of a node that is not awake.
+    /// Returns the base of a sleeping node.
     #[inline]
     pub(super) fn base(&self, layout: &Layout, node: usize) -> u32 {
         self.bases.field(layout.field(node))
     }
 
-    /// What is asleep behind a step of a node in the state with that key: of the nodes in front of
-    /// it what was possible in this state, of the others as before.
+    /// Returns the sleep set after a step of `node` in the state `key`. Earlier nodes fall asleep
+    /// with their current slots as bases, and later nodes keep their bases.
     #[inline]
     pub(super) fn behind(
         &self,
@@ -143,24 +144,24 @@ impl<W: Word> Sleep<W> {
     }
 }
 
-/// What is asleep in the states that are not expanded yet: the rest of one level, and the next. There
-/// may be many of them, so that no more is kept of each than takes part.
+/// The sleep sets of the unexpanded states: the rest of the current level, and the next. There may
+/// be many, so only the bits in use are stored.
 #[derive(Debug)]
 pub(super) struct Asleep<W> {
     form: Form,
-    /// The number of the first state that `now` tells of.
+    /// The number of the first state in `now`.
     first: usize,
     now: Vec<u8>,
     next: Vec<u8>,
     word: std::marker::PhantomData<W>,
 }
 
-/// How what is asleep in one state is written down.
+/// The byte encoding of one sleep set.
 #[derive(Clone, Copy, Debug)]
 struct Form {
-    /// How many nodes can be asleep.
+    /// The number of nodes that can sleep.
     nodes: usize,
-    /// How many bytes say which, and how many bytes their bases take.
+    /// The number of bytes for the class bits, and for the bases.
     bytes: (usize, usize),
 }
 
@@ -175,7 +176,7 @@ impl Form {
         (self.bytes.0 + self.bytes.1).max(1)
     }
 
-    /// The bits of the nodes there are, class by class.
+    /// Packs the bits of the existing nodes, class by class.
     fn packed(self, nodes: u64) -> u64 {
         let lane = |class: usize| (nodes >> (class * NODES) & EVERY) << (class * self.nodes);
         (0..4).map(lane).fold(0, |all, lane| all | lane)
@@ -204,13 +205,14 @@ impl Form {
 }
 
 impl<W: Word> Asleep<W> {
-    /// Of no states.
+    /// Creates an empty list.
     pub(super) fn new(layout: &Layout) -> Asleep<W> {
         let (form, word) = (Form::of(layout), std::marker::PhantomData);
         Asleep { form, first: 0, now: Vec::new(), next: Vec::new(), word }
     }
 
-    /// Adds a state that a search begins with: one that is expanded already, or one with that much asleep.
+    /// Adds an initial or restored state with its sleep set, or with `None` if it is already
+    /// expanded.
     pub(super) fn begin_with(&mut self, sleep: Option<&Sleep<W>>) {
         match sleep {
             Some(sleep) => self.form.write(sleep, &mut self.now),
@@ -218,12 +220,12 @@ impl<W: Word> Asleep<W> {
         }
     }
 
-    /// The bytes it takes for each state.
+    /// Returns the size per state in bytes.
     pub(super) fn bytes_of_a_state(&self) -> usize {
         self.form.size()
     }
 
-    /// What is asleep in a state.
+    /// Returns the sleep set of a state.
     #[inline]
     pub(super) fn of(&self, state: usize) -> Sleep<W> {
         let (at, size) = ((state - self.first) * self.form.size(), self.form.size());
@@ -233,13 +235,13 @@ impl<W: Word> Asleep<W> {
         }
     }
 
-    /// The next new state has that much asleep.
+    /// Appends the sleep set of the next new state.
     #[inline]
     pub(super) fn push(&mut self, sleep: &Sleep<W>) {
         self.form.write(sleep, &mut self.next);
     }
 
-    /// The state that is expanded next; those of levels before it need not be remembered.
+    /// Advances to the next state to expand, and frees the levels before it.
     pub(super) fn go_to(&mut self, state: usize) {
         if state >= self.first + self.now.len() / self.form.size() && !self.next.is_empty() {
             self.first += self.now.len() / self.form.size();
@@ -247,13 +249,13 @@ impl<W: Word> Asleep<W> {
         }
     }
 
-    /// Something else for each of the same states, by its number.
+    /// Builds a list for the same states from a function of the state number.
     pub(super) fn like<V: Copy>(&self, thing: impl Fn(usize) -> V) -> Ahead<V> {
         let size = self.form.size();
         Ahead::of_levels(self.first, self.now.len() / size, self.next.len() / size, thing)
     }
 
-    /// The same in another layout.
+    /// Converts all sleep sets to another layout.
     pub(super) fn again<V: Word>(self, from: &Layout, to: &Layout) -> Asleep<V> {
         let (old, form) = (self.form, Form::of(to));
         let level = |bytes: Vec<u8>| {
@@ -268,7 +270,7 @@ impl<W: Word> Asleep<W> {
         Asleep { form, first, now, next, word: std::marker::PhantomData }
     }
 
-    /// The bytes it takes when so many are added.
+    /// Returns the size in bytes after `more` states are added.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         self.now.len() + self.next.len() + more * self.form.size()
     }

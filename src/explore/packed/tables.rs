@@ -1,16 +1,18 @@
-//! What is known of a system as numbers: what can happen at each slot, and where it leads.
+//! The transition tables: the actions of each slot and their outcomes, as ids.
 //!
-//! A **slot** is one node with its mail: local state, timers, up or down, clock, inbox. Nodes meet
-//! only through messages, so a global state is a tuple of slots, and everything that can happen at
-//! a node is a function of its slot. These tables hold those functions for the slots met so far,
-//! without a word of the protocol: the expansion of a state reads nothing else. What they do not
-//! know yet, a [`Miss`] asks of [`Values`](super::values::Values).
+//! A **slot** is a node's local state (protocol state, timers, up or down, clock) with the messages
+//! in flight to it. Nodes interact only through messages, so a global state is a tuple of slots,
+//! and the actions of a node are a function of its slot. The tables hold these functions for the
+//! slots seen so far. They contain no protocol values, and expansion reads nothing else. A missing
+//! entry is a [`Miss`], which [`Values`](super::values::Values) fills in.
+//!
+//! Here, `ledger` is the id of a state's budget usage, and `watches` the id of its monitors.
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::rows::{Cells, RowSpan, Rows, Slim};
 use crate::explore::packed::symmetry::least_forms::LeastForms;
 
-/// In place of an id: not known yet.
+/// Marks an id that is not known yet.
 pub(super) const UNKNOWN: u32 = u32::MAX;
 
 /// All tables of one search.
@@ -18,113 +20,114 @@ pub(super) const UNKNOWN: u32 = u32::MAX;
 pub(super) struct Tables {
     /// By node.
     pub(super) places: Vec<PlaceTable>,
-    /// What actions have to do with more than slots. Number 0 is nothing at all, 1 is [`VOID`],
-    /// 2 is [`LOOP`].
+    /// The distinct extras. Number 0 is empty, 1 is [`VOID`], and 2 is [`LOOP`].
     pub(super) extras: Vec<Extra>,
-    /// By post: where its batches begin in `batches`, and how many there are. Post 0 is empty.
+    /// By post (all that one step sends to other nodes): the start and length of its range in
+    /// `batches`. Post 0 is empty.
     pub(super) posts: Vec<(u32, u32)>,
-    /// Messages that one step sends to another node: which node, and the batch's number there.
+    /// The messages that one step sends to one other node: the receiver, and the batch's id there.
     pub(super) batches: Vec<(u32, u32)>,
-    /// What a ledger becomes by a cost: `(ledger, cost) → ledger`, or a bound that forbids it.
+    /// `(ledger, cost) → ledger`, or the bound that forbids the cost.
     pub(super) costs: Slim,
-    /// By ledger: whether it says that a handler panicked.
+    /// By ledger: whether it records a panic.
     pub(super) panicked: Vec<bool>,
-    /// Whether any ledger does, or any monitors have an invariant broken.
+    /// Whether any panic or any violation of a history invariant has been seen.
     pub(super) alarmed: bool,
-    /// By ledger and node: where the inputs that are next in their lanes and may go there begin in
-    /// `open`, and how many there are.
+    /// By ledger and node: the start and length of the range in `open` of the inputs that may go to
+    /// that node next.
     pub(super) asked: Vec<(u32, u32)>,
-    /// By ledger: a bit for each of the first 64 nodes that an input may go to; all bits where a
-    /// node beyond them is asked.
+    /// By ledger: a bit for each of the first 64 nodes that may receive an input. All bits are set
+    /// if a later node may.
     pub(super) asking: Vec<u64>,
-    /// Inputs that are next in their lanes, by number.
+    /// The ids of the inputs that are next in their client scripts.
     pub(super) open: Vec<u32>,
-    /// What monitors become by an observation: `(watches, observed) → watches`.
+    /// `(watches, observed) → watches`: the monitors after an observation.
     pub(super) observations: Rows,
-    /// By watches: whether an invariant is broken in them.
+    /// By watches: whether a monitor has found a violation.
     pub(super) broken: Vec<bool>,
-    /// How many words the assumptions on timing take: a bit for each rule and node.
+    /// The number of words in a bit set with a bit for each timing assumption and node.
     pub(super) held_words: usize,
-    /// By guard: the bits of which none may be set where the timer fires. Guard 0 is empty.
+    /// By guard: the bits that must all be clear for the timer to fire. Guard 0 is empty.
     pub(super) guards: Vec<u64>,
-    /// How many ticks clocks may be apart; none where there are no clocks.
+    /// The bound on clock skew in ticks, or `None` if there are no clocks.
     pub(super) apart: Option<u64>,
-    /// Where inputs are offered by a look at nodes or mail.
+    /// Present if the offered inputs depend on nodes or messages.
     pub(super) offers: Option<Offers>,
-    /// What states become by other names, where nodes are interchangeable.
+    /// The tables of symmetry reduction, if it is in use.
     pub(super) forms: Option<LeastForms>,
 }
 
-/// What a scenario's `offered` says, 1 for no and 2 for yes: `(tuple of local states or slots, node and
-/// input)`, or `(local state of the node it is about, input)`.
+/// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
+/// `(tuple of local states or slots, node and input)`, or
+/// `(local state of the node that the input is about, input)`.
 #[derive(Debug, Default)]
 pub(super) struct Offers {
     pub(super) tuples: Pairs,
-    /// Whether they are tuples of slots: the function sees the mail.
+    /// Whether the function reads messages in flight, so that the tuples are of slots.
     pub(super) by_mail: bool,
     pub(super) said: Rows,
-    /// How many inputs the lanes hold in all.
+    /// The total number of inputs in all client scripts.
     pub(super) inputs: u32,
-    /// By input: the one node it depends on. Empty if all of them.
+    /// By input: the one node that it depends on. Empty if inputs depend on all nodes.
     pub(super) about: Vec<u32>,
 }
 
-/// What is known of one node's slots.
+/// The tables of one node's slots.
 #[derive(Debug, Default, Hash)]
 pub(super) struct PlaceTable {
     /// By slot.
     pub(super) heads: Vec<SlotHead>,
-    /// What can happen at slots, each slot's actions side by side.
+    /// The actions, contiguous for each slot.
     pub(super) actions: Vec<Action>,
-    /// Where actions with several outcomes lead, each action's outcomes side by side: one for each answer
-    /// to its handler's choices.
+    /// The outcomes of actions that have several, contiguous for each action. There is one for each
+    /// combination of the handler's choices.
     pub(super) outcomes: Vec<ActionOutcome>,
-    /// Actions that are looked at even where a node is asleep, each slot's side by side.
+    /// The special actions, contiguous for each slot. They must be examined even if the node is
+    /// asleep.
     pub(super) specials: Vec<u32>,
-    /// What a slot becomes when a batch of messages arrives: `batch → slot`, a row a slot.
+    /// `batch → slot` after a batch of messages arrives, with a row for each slot.
     pub(super) arrivals: Cells,
-    /// What an input does at a slot: `input → 0` if nothing, or the action's number plus 1; a row a
-    /// slot.
+    /// `input → action number + 1`, or 0 if the input is not accepted, with a row for each slot.
     pub(super) inputs: Cells,
-    /// By slot, `held_words` each: the timers that its mail holds back.
+    /// By slot, `held_words` each: the timers that its messages hold back.
     pub(super) held: Vec<u64>,
     /// By slot: the node's clock, `u64::MAX` if it has none. Empty where there are no clocks.
     pub(super) clocks: Vec<u64>,
 }
 
-/// What expansion looks at first in a slot.
+/// The data of a slot that expansion reads first.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct SlotHead {
     /// Its first action; [`UNKNOWN`] until it is first expanded.
     pub(super) actions: u32,
-    /// How many actions come before its inputs, and how many after.
+    /// The number of actions before its inputs, and after them.
     pub(super) count: (u32, u32),
-    /// How many transitions its plain actions are; [`UNKNOWN`] until that is asked.
+    /// The number of transitions of its plain actions; [`UNKNOWN`] until it is needed.
     pub(super) plain: u32,
     /// Its first special action, once the plain ones are counted.
     pub(super) specials: u32,
-    /// How many special actions come before its inputs, and how many after.
+    /// The number of special actions before its inputs, and after them.
     pub(super) special: (u32, u32),
-    /// What it becomes when messages arrive.
+    /// Its row in [`PlaceTable::arrivals`].
     pub(super) arrivals: RowSpan,
-    /// What inputs do.
+    /// Its row in [`PlaceTable::inputs`].
     pub(super) inputs: RowSpan,
-    /// Whether some of its plain actions are void.
+    /// Whether any of its actions is [`VOID`].
     pub(super) voids: bool,
     /// Its local state.
     pub(super) local: u32,
     /// Whether the node is up.
     pub(super) up: bool,
-    /// Whether it has mail that it takes.
+    /// Whether a message can be delivered.
     pub(super) waiting: bool,
-    /// Whether it is up and has mail, all of which it defers.
+    /// Whether the node is up and has messages in flight, all of which it defers.
     pub(super) defers: bool,
-    /// Whether it lies past the scenario's boundary of nodes.
+    /// Whether it is outside the scenario's constraint on nodes.
     pub(super) outside: bool,
 }
 
 impl SlotHead {
-    /// A slot of which no more is known.
+    /// Creates a slot whose actions are not known yet.
     pub(super) fn new(local: u32, up: bool, outside: bool) -> SlotHead {
         SlotHead {
             actions: UNKNOWN,
@@ -147,16 +150,17 @@ impl SlotHead {
 /// Something that can happen at a slot.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Action {
-    /// What it is, whatever the slot: equal where the same happens at another slot of the node.
+    /// Identifies the action across the slots of one node.
     pub(super) what: u32,
-    /// How many outcomes it has; 0 until it is first taken.
+    /// The number of outcomes; 0 until it is first taken.
     pub(super) count: u32,
-    /// Its outcome; if there are several, where they begin among the outcomes.
+    /// Its only outcome. If there are several, `to` is the index of the first in
+    /// [`PlaceTable::outcomes`].
     pub(super) only: ActionOutcome,
 }
 
 impl Action {
-    /// It has so many outcomes, of which this is the only one, or says where they begin.
+    /// Sets the outcomes.
     pub(super) fn leads_to(&mut self, count: u32, only: ActionOutcome) {
         (self.count, self.only) = (count, only);
     }
@@ -167,61 +171,61 @@ impl Action {
 pub(super) struct ActionOutcome {
     /// The node's slot after it.
     pub(super) to: u32,
-    /// What it sends to other nodes; 0 is nothing.
+    /// The id of what it sends to other nodes, or 0.
     pub(super) post: u32,
-    /// What else there is to it; 0 is nothing.
+    /// The id of its extra, or 0.
     pub(super) extra: u32,
 }
 
-/// What an action or a move has to do with more than slots.
+/// The conditions and effects of an action or an outcome that involve more than slots.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Extra {
-    /// What the ledger is charged; 0 is nothing.
+    /// The id of its cost, or 0.
     pub(super) cost: u32,
-    /// What may hold it back: 0 nothing, [`TICKS`] the other clocks, else a guard.
+    /// What may block it: 0 for nothing, [`TICKS`] for other clocks, or else the id of a guard.
     pub(super) guard: u32,
-    /// What monitors see; 0 is nothing.
+    /// The id of what monitors observe, or 0.
     pub(super) observed: u32,
-    /// Goals seen and lines marked; 0 is nothing.
+    /// The id of its note (the goals reached and the marks hit), or 0.
     pub(super) note: u32,
-    /// Whether the handler panicked or is impure; 0 is neither. See [`Extra::panic`].
+    /// A panic (see [`Extra::panic`]) and the flags [`IMPURE`], [`OUTSIDE`] and [`UNSEEN`], or 0.
     pub(super) odd: u32,
     /// What it commutes with.
     pub(super) class: Class,
-    /// Whose steps it wakes besides: they may have become possible by it, or it by them.
+    /// Further sleep bits that it clears, for steps that it may enable or that may disable it.
     pub(super) wakes: u64,
-    /// Whether the ledger asks who came before.
+    /// Whether its cost depends on the order of steps.
     pub(super) in_turn: bool,
-    /// Whether it leaves everything as it is; only to tell [`LOOP`] from nothing.
+    /// Whether it changes nothing. This only distinguishes [`LOOP`] from the empty extra.
     pub(super) still: bool,
 }
 
-/// The extra of an action that does nothing but lead past the boundary, unseen.
+/// The extra of an action that only leaves the state constraint, and needs no check.
 pub(super) const VOID: u32 = 1;
 
-/// The extra of an action that does nothing at all.
+/// The extra of an action that has no effect.
 pub(super) const LOOP: u32 = 2;
 
-/// What a step commutes with, of the steps of other nodes. See [`sleep`](super::sleep).
+/// Determines which steps of other nodes a step commutes with. See [`sleep`](super::sleep).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub(super) enum Class {
-    /// All of them but the last class: it changes slots, and counts in the ledger at most.
+    /// Commutes with all but `Alone`. It changes only slots and budget counters.
     #[default]
     Free,
-    /// All but the next class and the last: monitors see it, but it tells them nothing new. What is
-    /// [`Seen`](Class::Seen) in one state may be known in another.
+    /// Commutes with all but `Seen` and `Alone`. Monitors observe it, but do not change. A step
+    /// that is `Seen` in one state may be `Known` in another.
     Known,
-    /// All but this class, the one before and the last: monitors see it, or the ledger asks who
-    /// came before.
+    /// Commutes with `Free` and `Tick`. Monitors observe it, or its cost depends on the order of
+    /// steps.
     Seen,
-    /// All but its own class and the last: a clock moves on, which others may wait for.
+    /// Commutes with all but `Tick` and `Alone`. It advances a clock that others may wait for.
     Tick,
-    /// None, or nobody knows.
+    /// Commutes with nothing, or is not classified yet.
     Alone,
 }
 
 impl Class {
-    /// What commutes with that much commutes with both.
+    /// Returns a class that commutes only with steps that both classes commute with.
     pub(super) fn and(self, other: Class) -> Class {
         match (self, other) {
             (Class::Free, class) | (class, Class::Free) => class,
@@ -231,20 +235,20 @@ impl Class {
     }
 }
 
-/// The guard of clocks: a node's tick waits for clocks too far behind.
+/// The guard of a tick, which waits for clocks that lag too far.
 pub(super) const TICKS: u32 = u32::MAX;
 
-/// In [`Extra::odd`]: the handler answered differently the second time.
+/// In [`Extra::odd`]: the handler is nondeterministic.
 pub(super) const IMPURE: u32 = 1 << 31;
 
-/// In [`Extra::odd`]: it leads past the boundary of nodes.
+/// In [`Extra::odd`]: the step leaves the constraint on nodes.
 pub(super) const OUTSIDE: u32 = 1 << 30;
 
-/// In [`Extra::odd`]: and nothing there needs to be looked at.
+/// In [`Extra::odd`], with [`OUTSIDE`]: the target state needs no check.
 pub(super) const UNSEEN: u32 = 1 << 29;
 
 impl Extra {
-    /// The cost that says the handler panicked, if it did.
+    /// Returns the cost that records the handler's panic, if it panicked.
     #[inline]
     pub(super) fn panic(&self) -> Option<u32> {
         match self.odd & !(IMPURE | OUTSIDE | UNSEEN) {
@@ -254,46 +258,47 @@ impl Extra {
     }
 }
 
-/// In place of a ledger: the bound with the number in the low bits forbids it.
+/// Added to a bound's number, in place of a ledger, if that bound forbids a cost.
 pub(super) const FORBIDDEN: u32 = u32::MAX - 0xFF;
 
-/// Something that expansion needs and the tables do not know yet.
+/// A table entry that expansion needs, and that is not filled in yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Miss {
-    /// What can happen at a slot.
+    /// The actions of a slot.
     Actions { node: u32, slot: u32 },
-    /// What an input does at a slot.
+    /// The action of an input at a slot.
     Input { node: u32, slot: u32, input: u32 },
-    /// What a slot's action leads to.
+    /// The outcomes of an action.
     Outcomes { node: u32, slot: u32, action: u32 },
-    /// What a batch of messages does to a slot.
+    /// The slot after a batch of messages arrives.
     Arrival { node: u32, slot: u32, batch: u32 },
-    /// What a cost does to a ledger.
+    /// The budget usage after a cost.
     Cost { ledger: u32, cost: u32 },
-    /// What monitors make of an observation.
+    /// The monitors after an observation.
     Observed { watches: u32, observed: u32 },
     /// Which of a slot's actions are plain.
     Plain { node: u32, slot: u32 },
-    /// Whether an input is offered at a node, all nodes being in these slots.
+    /// Whether an input is offered at a node in the current state.
     Offer { node: u32, input: u32 },
-    /// Of which kind a slot is: the same for all that it can be renamed to.
+    /// The kind of a slot, which is the same for all its images under renamings.
     Kind { node: u32, slot: u32 },
-    /// What a slot becomes by a renaming.
+    /// The image of a slot under a renaming.
     Renamed { node: u32, slot: u32, by: u16 },
-    /// What a ledger becomes by all of them.
+    /// The images of a ledger under all renamings.
     Ledger { ledger: u32 },
-    /// Which renamings put nodes in order whose kinds compare like this.
+    /// The renamings that sort nodes whose kinds compare as in `pattern`.
     Order { pattern: u32 },
 }
 
 impl Tables {
-    /// How many states one stands for: more than itself where nodes are interchangeable.
+    /// Returns the number of states that a stored state represents. It is 1 without symmetry
+    /// reduction.
     #[inline]
     pub(super) fn stands_for<W: Word>(&self, layout: &Layout, key: W) -> Result<u64, Miss> {
         self.forms.as_ref().map_or(Ok(1), |forms| forms.stands_for(layout, key))
     }
 
-    /// The bytes they take.
+    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
         let places = self.places.iter().map(|place| {
             place.heads.capacity() * size_of::<SlotHead>()
@@ -309,21 +314,21 @@ impl Tables {
     }
 }
 
-/// Tuples of ids of one length, as one id each: pairs of pairs, to the left.
+/// Interns tuples of ids of one length, as left-nested pairs.
 #[derive(Debug, Default)]
 pub(super) struct Pairs {
     known: indexmap::IndexSet<u64, rustc_hash::FxBuildHasher>,
 }
 
 impl Pairs {
-    /// The id of a tuple, if it is known.
+    /// Returns the id of a tuple, if it is interned.
     pub(super) fn find(&self, mut tuple: impl Iterator<Item = u32>) -> Option<u32> {
         tuple.try_fold(UNKNOWN, |left, right| {
             self.known.get_index_of(&joined(left, right)).map(|id| id as u32)
         })
     }
 
-    /// The id of a tuple; whether it is new is said, too.
+    /// Interns a tuple, and returns its id and whether it is new.
     pub(super) fn intern(&mut self, tuple: impl Iterator<Item = u32>) -> (u32, bool) {
         tuple.fold((UNKNOWN, false), |(left, _), right| {
             let (id, new) = self.known.insert_full(joined(left, right));
@@ -331,12 +336,12 @@ impl Pairs {
         })
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no tuples.
     pub(super) fn is_empty(&self) -> bool {
         self.known.is_empty()
     }
 
-    /// The bytes it takes, about.
+    /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.known.capacity() * 22
     }

@@ -1,9 +1,9 @@
-//! How several threads work on a batch, to the same result as one.
+//! Parallel expansion of a batch, with the same result as on one thread.
 //!
-//! Each worker expands a run of the batch's states with the tables as they are. What the tables lack
-//! is left over, and found out by one thread afterwards. The successors are put together in the
-//! order of their states, so that nothing that is numbered or reported depends on the threads: only
-//! the numbers of slots might, and nobody sees those.
+//! Each worker expands a range of the batch's states without changing the tables. States that need
+//! a missing entry are left over, and one thread expands them afterwards. The successors are then
+//! joined in the order of their states, so state numbers and reports do not depend on the number of
+//! threads. Only slot ids might, and those are never reported.
 
 use crate::explore::packed::candidates::{Candidates, Every};
 use crate::explore::packed::check::{CheckedState, Looked};
@@ -12,19 +12,18 @@ use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::visited::Visited;
 
-/// One of several threads.
+/// The buffers of one thread.
 pub(super) struct Worker<W> {
     pub(super) expander: Expander,
     /// The successors of its states, in order.
     pub(super) candidates: Candidates<W>,
-    /// States about which the tables lack something.
+    /// The states for which table entries were missing.
     pub(super) left_over: Vec<usize>,
-    /// New states with something in them that was never looked at, by their numbers among the new
-    /// ones of the batch.
+    /// The new states that need a check, by index among the new states of the batch.
     pub(super) news: Vec<u32>,
-    /// By successor: how many states it stands for. Empty where names count.
+    /// By successor: how many states it represents. Empty without symmetry reduction.
     pub(super) stand_for: Vec<u8>,
-    /// Room for the successors when those of the states left over come in between.
+    /// Scratch space for [`join`](Self::join).
     joined: Candidates<W>,
 }
 
@@ -40,7 +39,7 @@ impl<W: Word> Worker<W> {
         }
     }
 
-    /// Forgets the last batch.
+    /// Clears the data of the last batch.
     pub(super) fn clear(&mut self) {
         self.candidates.clear();
         self.left_over.clear();
@@ -49,7 +48,7 @@ impl<W: Word> Worker<W> {
         self.expander.outsiders = false;
     }
 
-    /// Expands these states, as far as the tables go.
+    /// Expands these states, and leaves over those for which table entries are missing.
     pub(super) fn expand(
         &mut self,
         tables: &Tables,
@@ -77,8 +76,8 @@ impl<W: Word> Worker<W> {
         }
     }
 
-    /// Puts the successors of states that were left over where they belong. `first` is the first
-    /// state of this worker, `late` what its left-over states lead to.
+    /// Merges `late`, the successors of the left-over states, into the others in state order.
+    /// `first` is this worker's first state.
     pub(super) fn join(&mut self, first: usize, late: &Candidates<W>) {
         self.joined.clear();
         let mut left_over = self.left_over.iter().enumerate().peekable();
@@ -92,8 +91,10 @@ impl<W: Word> Worker<W> {
         self.candidates.swap(&mut self.joined);
     }
 
-    /// Looks through the new states among its candidates, which are the `fresh` ones; the first
-    /// candidate stands at `place` among all, the first new state at `number` among the new ones.
+    /// Finds the new states that need a check among this worker's candidates.
+    ///
+    /// `fresh` lists its new candidates. `place` is the index of its first candidate in the batch,
+    /// and `number` the index of its first new state among the new states.
     pub(super) fn look(
         &mut self,
         (tables, layout, looked): (&Tables, &Layout, &Looked),
@@ -118,7 +119,7 @@ impl<W: Word> Worker<W> {
     }
 }
 
-/// Lets threads work on one thing each, if it is worth several threads; else one after the other.
+/// Calls `work` on each item: in parallel if `apart` is set, and otherwise in order.
 pub(super) fn together<T: Send>(
     apart: bool,
     things: impl ExactSizeIterator<Item = T>,

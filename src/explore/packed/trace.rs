@@ -1,10 +1,10 @@
-//! How a trace is rebuilt: by the parents back to a first state, and from each to its child by
-//! the first step that leads there.
+//! Rebuilds a trace: follows parents back to an initial state, then finds the first step from each
+//! state to the next.
 //!
-//! With fingerprints nothing else is remembered of the states on the way. So they are found again:
-//! each is the first successor of the one before that has its fingerprint. A trace is made of steps
-//! that were really taken, and ends in the state it was asked for; where two states with the same
-//! fingerprint lead the way astray, there is none, and that is said.
+//! With fingerprints, the states on the path are not stored, so each is found again as the first
+//! successor with the right fingerprint. A trace always consists of real steps and ends in the
+//! requested state. If a fingerprint collision prevents that, there is no trace, and the search
+//! reports it.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,36 +20,36 @@ use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::scenario::invariant::Violation;
 
-/// A step as numbers.
+/// A step as ids.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct StepNumbers {
     pub(super) node: usize,
-    /// The node's slot before it.
+    /// The node's slot before the step.
     pub(super) slot: u32,
     pub(super) action: u32,
-    /// Which of the action's outcomes it is, or [`UNCHOSEN`].
+    /// The index of the action's outcome, or [`UNCHOSEN`].
     pub(super) nth: u32,
-    /// The renaming by which it happened.
+    /// The renaming from the stored state to the state in the trace.
     pub(super) by: u16,
 }
 
 impl StepNumbers {
-    /// In place of a step: the system started in the way of that number.
+    /// Returns the pseudo-step that selects the start with this index.
     pub(super) fn begun(start: usize) -> StepNumbers {
         StepNumbers { node: start, slot: UNKNOWN, action: UNKNOWN, nth: UNCHOSEN, by: 0 }
     }
 
-    /// The number of the start, where that is what it says.
+    /// Returns the index of the start, if this is such a pseudo-step.
     pub(super) fn as_begun(self) -> Option<usize> {
         (self.action == UNKNOWN).then_some(self.node)
     }
 }
 
-/// In place of which move: the step names no choices, so that its handler takes what comes first.
+/// In place of an outcome: the step has no choices, so its handler takes the first alternatives.
 pub(super) const UNCHOSEN: u32 = u32::MAX;
 
 impl Core<'_> {
-    /// Notes that a handler called in this state is no function.
+    /// Records the violation for a nondeterministic handler that ran in state `at`.
     pub(super) fn blame<W: Word>(&mut self, visited: &Visited<W>, values: &Values<'_>, at: usize) {
         let is_impure = |_, [node, action, nth]: [u32; 3]| {
             let place = &self.tables.places[node as usize];
@@ -69,7 +69,7 @@ impl Core<'_> {
         }
     }
 
-    /// Notes a violation, by the steps to a state and on to a successor of it.
+    /// Records a violation in `key`, a successor of the state `from`.
     pub(super) fn find<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -83,7 +83,8 @@ impl Core<'_> {
         }
     }
 
-    /// Notes a violation, by the steps to a state and one more. A window leaves the steps for later.
+    /// Records a violation that `step` causes in the state `from`. In a window, the trace is
+    /// rebuilt later.
     fn trace<W: Word>(
         &mut self,
         visited: &Visited<W>,
@@ -106,7 +107,7 @@ impl Core<'_> {
         }
     }
 
-    /// Notes that a violation was found, and the way to it lost.
+    /// Records that a violation was found, but its trace cannot be rebuilt.
     fn lose(&mut self, violation: Violation) {
         let Violation { invariant, reason } = violation;
         self.lost.get_or_insert(format!(
@@ -115,8 +116,8 @@ impl Core<'_> {
         ));
     }
 
-    /// The steps from where the search began to a state that is not expanded yet, or any if keys
-    /// are exact. There is always a way then.
+    /// Returns the steps from the start of the search to a state. With fingerprints, the state must
+    /// be unexpanded and the result may be `None`. With exact keys it always succeeds.
     pub(super) fn way_to<W: Word>(
         &self,
         visited: &Visited<W>,
@@ -125,15 +126,15 @@ impl Core<'_> {
         self.way_by_names(visited, state).map(|(steps, _)| steps)
     }
 
-    /// As which state one is stored, and by which renaming it becomes that.
+    /// Returns the canonical form of a state, and the renaming that produces it.
     fn stored_as<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
         let Some(forms) = &self.tables.forms else { return Some((key, 0)) };
         let Least { key, by, .. } = forms.least_form(layout, key).ok()?;
         Some((key, by))
     }
 
-    /// The same steps, each by the names by which it happened; and by which renaming the stored state becomes the
-    /// one that they lead to.
+    /// Like [`path_to`](Self::path_to), but also returns the renaming from the stored state to the
+    /// state that the steps lead to.
     fn way_by_names<W: Word>(
         &self,
         visited: &Visited<W>,
@@ -146,8 +147,8 @@ impl Core<'_> {
         (visited.keys.get(state) == last).then_some((steps, names))
     }
 
-    /// The same for so many steps from a first state, of which the n-th leads to what `is_next` says yes to;
-    /// and the last state.
+    /// Finds `length` steps from the initial state `first`, such that `is_next` accepts the target
+    /// of each. Returns the steps, the final renaming and the last state.
     pub(super) fn way_through<W: Word>(
         &self,
         layout: &Layout,
@@ -173,7 +174,7 @@ impl Core<'_> {
         Some((steps, names, here))
     }
 
-    /// The first step of a state that is wanted, by where it leads and what it is.
+    /// Returns the first step from a state that `wanted` accepts, with its target.
     fn seek<W: Word>(
         &self,
         layout: &Layout,
@@ -181,8 +182,8 @@ impl Core<'_> {
         wanted: impl Fn(W, [u32; 3]) -> bool,
     ) -> Option<(W, StepNumbers)> {
         let mut finder = Finder { wanted: &wanted, found: None };
-        // Steps that were asleep are seen here, too. What the tables lack of them is not wanted:
-        // they lead to what was known before.
+        // This also tries steps that were asleep. Their missing table entries can be skipped,
+        // because they lead to states that were already known.
         let here = (from, Sleep::none());
         let mut expander = Expander::default();
         let mut came = expander.expand(&self.tables, layout, here, false, &mut finder);

@@ -1,15 +1,14 @@
-//! Wide keys as trees of numbered pairs.
+//! Tree compression of wide keys.
 //!
-//! Most of a wide key is as it was in the state before: a step changes a field or two. So the key
-//! is cut into pairs of limbs, each different pair gets a number, each different pair of numbers
-//! gets one, too, and so on up to the root: a pair of numbers, 64 bits, which is all that is stored
-//! of a state. It is exact: a pair has one number and a number stands for one pair, so that two
-//! roots are equal only if the keys are.
+//! A step changes only a field or two of a wide key. The key is therefore split into pairs of
+//! 64-bit limbs, and each distinct pair is interned. Pairs of the resulting ids are interned in
+//! turn, up to the root: a pair of ids in 64 bits, which is all that is stored per state. This is
+//! exact, because two roots are equal only if their keys are.
 //!
-//! Measured on nodes that count on their own to three, breadth first (the index over states, their
-//! parents and what is asleep are not counted in; they are the same either way):
+//! Measured with nodes that count to three independently, breadth first. The index, the parents and
+//! the sleep sets are excluded, because compression does not affect them:
 //!
-//! | nodes | states | bits of a key | its bytes | root and tree | pairs of a kind |
+//! | nodes | states | key bits | key bytes | bytes of root and tree | pairs of one kind |
 //! |---|---|---|---|---|---|
 //! | 70 | 3,000,000 | 140 | 18 | 9.8 | 251,988 |
 //! | 120 | 3,000,000 | 240 | 30 | 12.1 | 432,429 |
@@ -17,8 +16,8 @@
 //! | 70, of which 10 ever move | 1,048,576 | 140 | 18 | 8.1 | 2,047 |
 //! | 200, of which 10 ever move | 1,048,576 | 400 | 50 | 8.5 | 16,447 |
 //!
-//! It is of no use where most of a state lies in one pair of limbs. That would take a layout that
-//! leaves most of a word empty, and layouts spread their fields over all of it.
+//! Compression would not help if most of a state lay in one pair of limbs, but layouts spread their
+//! fields over the whole word.
 
 use crate::explore::packed::index::Index;
 use crate::explore::packed::key::{KeyList, Narrow};
@@ -28,11 +27,11 @@ use crate::explore::packed::key::{KeyList, Narrow};
 pub(super) struct Tree {
     /// Pairs of limbs.
     leaves: Numbered<u128>,
-    /// Pairs of numbers, at any height: a root says how high it is by how many limbs it has.
+    /// Pairs of ids, at any height. The number of limbs determines the height of a root.
     twigs: Numbered<u64>,
 }
 
-/// Different values, each with the number of its first coming.
+/// Distinct values, numbered in insertion order.
 #[derive(Debug)]
 struct Numbered<S> {
     values: KeyList<S>,
@@ -62,7 +61,7 @@ impl<S: Narrow> Numbered<S> {
     }
 }
 
-/// The most pairs at the bottom of a tree.
+/// The most leaves of a tree.
 const MOST: usize = 8;
 
 fn pair(low: u32, high: u32) -> u64 {
@@ -74,7 +73,8 @@ fn halves(pair: u64) -> [u32; 2] {
 }
 
 impl Tree {
-    /// The root of the tree of these limbs, at least 4 and a power of two.
+    /// Interns these limbs, and returns their root. Their number must be a power of two, and at
+    /// least 4.
     pub(super) fn fold(&mut self, limbs: &[u64]) -> u64 {
         let Tree { leaves, twigs } = self;
         let leaf = |pair| Some(leaves.number(pair));
@@ -82,12 +82,12 @@ impl Tree {
         root(limbs, leaf, twig).expect("what is not known is learned")
     }
 
-    /// The root of the tree of these limbs, if all pairs are known.
+    /// Returns the root of these limbs, if all pairs are interned.
     pub(super) fn find(&self, limbs: &[u64]) -> Option<u64> {
         root(limbs, |pair| self.leaves.find(pair), |pair| self.twigs.find(pair))
     }
 
-    /// The limbs under a root.
+    /// Writes the limbs of a root to `limbs`.
     #[inline]
     pub(super) fn unfold(&self, root: u64, limbs: &mut [u64]) {
         let (mut ids, mut count, leaves) = ([0; MOST], 2, limbs.len() / 2);
@@ -104,13 +104,13 @@ impl Tree {
         }
     }
 
-    /// How many numbers of one kind are taken.
+    /// Returns the number of leaves or of inner pairs, whichever is larger.
     pub(super) fn numbers(&self) -> usize {
         self.leaves.values.len().max(self.twigs.values.len())
     }
 
-    /// The bytes it takes when there are that many more keys, about; nothing as long as there are
-    /// none.
+    /// Returns the approximate size in bytes after `more` keys are added, or 0 if the tree is
+    /// unused.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         if self.numbers() == 0 {
             return 0;
@@ -119,7 +119,7 @@ impl Tree {
     }
 }
 
-/// The root of the tree of these limbs, by the numbers of pairs.
+/// Computes the root of these limbs, given functions that return the ids of pairs.
 #[inline]
 fn root(
     limbs: &[u64],
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn a_root_and_its_share_of_the_tree_take_less_than_the_key() {
-        // Nodes that each may be at 0 or 1, three bits apart in 210 of the 256: 27 bytes a key.
+        // Nodes with a state of 0 or 1, three bits apart in 210 of the 256 bits: 27 bytes per key.
         let mut keys = vec![[0_u64; 4]];
         let mut known: BTreeMap<[u64; 4], ()> = BTreeMap::new();
         let mut tree = Tree::default();

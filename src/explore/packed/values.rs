@@ -1,9 +1,9 @@
-//! What the numbers mean: the values behind them, and the answers the tables ask for.
+//! The values that ids refer to, and the code that fills in missing table entries.
 //!
-//! A handler is called once for each local state and each thing that happened to it, whatever the
-//! mail, the ledger, the monitors and the other nodes are: its answer is kept. It is called through
-//! [`Node::happen`] as everywhere else, and what its effects mean is asked of the same [`Mailbox`],
-//! [`Ledger`] and [`Audience`] that `World` and `Situation` are made of.
+//! A handler's result is cached by local state and cause, because it does not depend on the
+//! mailbox, the budgets, the monitors or other nodes. Handlers are called through [`Node::happen`],
+//! and their effects are applied by the same [`Mailbox`], [`Ledger`] and [`Audience`] as in `World`
+//! and `Situation`.
 
 use std::sync::Arc;
 
@@ -26,61 +26,61 @@ use crate::system::untyped::{
     AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value,
 };
 
-/// The values behind the numbers of one search.
+/// The interned values of one search.
 pub(super) struct Values<'a> {
     pub(super) scenario: &'a AnyScenario,
-    /// Whether an invariant that is asked in each state depends on messages on their way.
+    /// Whether an invariant that is checked in each state depends on messages in flight.
     pub(super) judges_mail: bool,
     pub(super) places: Vec<NodeValues>,
     pub(super) calls: Vec<Calls>,
-    /// Ledgers, and the panic that ended everything, if one did.
+    /// Budget usage, each with the panic that ended the run, if any.
     pub(super) ledgers: Interned<BudgetOrPanic>,
     pub(super) watches: Interned<Arc<Vec<AnyWatch>>>,
     pub(super) costs: Interned<Cost>,
-    /// By cost: the step that is charged, if it is one.
+    /// By cost: the step that is charged, if any.
     charged_for: Vec<Option<AnyStep>>,
     pub(super) observations: Interned<Observation>,
     pub(super) notes: Interned<(Vec<usize>, Vec<&'static str>)>,
     pub(super) posts: Interned<Vec<(u32, u32)>>,
     pub(super) guards: Interned<Vec<u64>>,
     pub(super) extras: Interned<Extra>,
-    /// Every input of every lane, in order.
+    /// The inputs of all client scripts, in order.
     pub(super) inputs: Vec<(ClientId, To, Value)>,
-    /// Calls of handlers whose answers are kept; each was made a second time, and compared.
+    /// The number of cached handler calls. Each was made twice to check for determinism.
     pub(super) handler_calls: u64,
-    /// The handlers that answered differently the second time: the local state, the step, and what differed.
+    /// The nondeterministic handler calls: the local state, the step, and the difference.
     pub(super) impure: Vec<(u32, AnyStep, String)>,
     pub(super) out: AnyOutbox,
-    /// What they become by other names, where nodes are interchangeable.
+    /// The images of values under renamings, if symmetry reduction is in use.
     pub(super) names: Option<OtherNames>,
-    /// What the tables have asked since the last checkpoint, in a search that keeps any.
+    /// The table misses since the last checkpoint, if the search writes checkpoints.
     pub(super) questions: Option<Vec<u8>>,
 }
 
-/// A ledger, and the panic that ended everything, if one did.
+/// Budget usage, and the panic that ended the run, if any.
 type BudgetOrPanic = (Arc<Ledger>, Option<(NodeId, Panicked)>);
 
-/// What handlers of one node have answered.
+/// The cached handler calls of one node.
 pub(super) struct Calls {
-    /// Everything that a handler was called for, by number.
+    /// The distinct causes of calls.
     pub(super) causes: Interned<Cause>,
-    /// `(local state, what) → answers`, by number.
+    /// `(local state, cause) → index in ranges`.
     pub(super) known: Rows,
-    /// By number: where the answers begin, and how many there are.
+    /// By call: the start and length of its range in `answers`.
     pub(super) ranges: Vec<(u32, u32)>,
     pub(super) answers: Vec<HandlerAnswer>,
-    /// By action: what happens, and the answers its outcomes stand for.
+    /// By action: what it does.
     pub(super) actions: Vec<ActionKind>,
 }
 
-/// Something that a handler is called for.
+/// The cause of a handler call.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Cause {
-    /// The letter with that number arrives.
+    /// The message with this id is delivered.
     Letter(u32),
     /// A timer fires.
     Timer(Value),
-    /// The input with that number is asked.
+    /// The input with this id is delivered.
     Input(u32),
     /// A tick, a crash or a restart.
     Other(AnyAct),
@@ -89,36 +89,36 @@ pub(super) enum Cause {
 /// What an action does to the slot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ActionKind {
-    /// A letter meets its fate.
+    /// A message is delivered, dropped or duplicated.
     Letter(MailFate, u32),
-    /// A handler is called for something else, by its number.
+    /// A handler is called for the cause with this id, which is not a message.
     Call(u32),
 }
 
-/// One answer of a handler.
+/// The result of a handler call for one combination of choices.
 #[derive(Clone, Debug)]
 pub(super) struct HandlerAnswer {
-    /// The alternatives it took.
+    /// The alternatives that the handler took.
     pub(super) choices: Box<[u32]>,
     pub(super) local: u32,
-    /// What it sent to itself: a batch plus 1, or 0.
+    /// The messages that the node sent to itself: a batch id plus 1, or 0.
     pub(super) own: u32,
     pub(super) post: u32,
     pub(super) observed: u32,
     pub(super) note: u32,
     pub(super) odd: u32,
-    /// To whom it sent which letters, in order; only noted where nodes are interchangeable.
+    /// The receiver and id of each message sent, in order. Recorded only with symmetry reduction.
     pub(super) sent: Box<[(u32, u32)]>,
 }
 
 impl HandlerAnswer {
-    /// Whether the handler panicked.
+    /// Returns whether the handler panicked.
     pub(super) fn panicked(&self) -> bool {
         self.odd & !IMPURE != 0
     }
 }
 
-/// What the ledger is charged for.
+/// What a step is charged for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Cost {
     Nothing,
@@ -131,19 +131,19 @@ pub(super) enum Cost {
     Panicked(NodeId, Panicked),
 }
 
-/// What monitors see of a step.
+/// What monitors observe of a step.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Observation {
     pub(super) node: NodeId,
-    /// The step, where monitors see it for itself.
+    /// The action, if monitors observe it in addition to its events.
     pub(super) act: Option<AnyAct>,
     pub(super) events: Vec<Value>,
-    /// The node's local state after it.
+    /// The node's local state after the step.
     pub(super) local: u32,
 }
 
 impl<'a> Values<'a> {
-    /// Nothing known but the scenario. `forgets` says whether dead mail is looked for.
+    /// Creates empty values and tables. `forgets` is whether to discard obsolete messages.
     pub(super) fn new(scenario: &'a AnyScenario, forgets: bool) -> (Self, Tables) {
         let lanes = scenario.lanes.iter().enumerate();
         let inputs = lanes.flat_map(|(client, lane)| {
@@ -190,7 +190,7 @@ impl<'a> Values<'a> {
             }),
             ..Tables::default()
         };
-        // Number 0 of each of these means nothing at all.
+        // In each of these tables, id 0 means "none".
         values.cost(Cost::Nothing, None);
         values.observations.add(Observation {
             node: NodeId(0),
@@ -210,7 +210,8 @@ impl<'a> Values<'a> {
         (values, tables)
     }
 
-    /// The ids of a situation: a slot for each node, its ledger, its monitors.
+    /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
+    /// monitors.
     pub(super) fn ids_of(&mut self, tables: &mut Tables, situation: &Situation) -> Vec<u32> {
         let Situation { world, ledger, watches, panicked } = situation;
         let mut ids = Vec::new();
@@ -225,7 +226,8 @@ impl<'a> Values<'a> {
         ids
     }
 
-    /// The situation of these ids, with its mail if that is asked for, but never with dead letters.
+    /// Unpacks the state with these ids. It has messages in flight only if `with_mail` is set, and
+    /// never has discarded ones.
     pub(super) fn situation(&self, ids: &[u32], with_mail: bool) -> Situation {
         let [slots @ .., ledger, watches] = ids else {
             unreachable!("a state has a ledger and monitors");
@@ -240,7 +242,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// The nodes in these slots, and their mail if it is asked for.
+    /// Unpacks the nodes in these slots, and their messages in flight if `with_mail` is set.
     fn world(&self, slots: &[u32], with_mail: bool) -> AnyWorld {
         let mut nodes = Vec::with_capacity(slots.len());
         let mut mail = Vec::with_capacity(if with_mail { slots.len() } else { 0 });
@@ -254,10 +256,10 @@ impl<'a> Values<'a> {
         AnyWorld { nodes, mail }
     }
 
-    /// Finds out what the tables do not know.
+    /// Fills in a missing table entry.
     ///
     /// # Errors
-    /// Where names matter, in a search that took nodes for interchangeable.
+    /// Fails if the assumed symmetry does not hold.
     pub(super) fn fill(
         &mut self,
         tables: &mut Tables,
@@ -327,7 +329,7 @@ impl<'a> Values<'a> {
         Ok(())
     }
 
-    /// The step in which something happened.
+    /// Returns the step for a cause at a node, without choices.
     pub(super) fn seen_step(&self, me: NodeId, what: u32) -> AnyStep {
         AnyStep::new(me, self.act_of(me, &self.calls[me.index()].causes[what]))
     }
@@ -347,7 +349,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// What differed when the handler of a step was called twice.
+    /// Returns the difference between the two calls of a step's nondeterministic handler.
     pub(super) fn differs(&self, step: StepNumbers) -> &str {
         let (local, _) = self.places[step.node].parts(step.slot);
         let what = self.step(StepNumbers { nth: UNCHOSEN, ..step });
@@ -355,7 +357,7 @@ impl<'a> Values<'a> {
         known.map_or("", |(_, _, differs)| differs)
     }
 
-    /// The step that numbers stand for.
+    /// Converts a step from ids to values.
     pub(super) fn step(&self, step: StepNumbers) -> AnyStep {
         let StepNumbers { node: at, slot, action, nth, .. } = step;
         let me = NodeId::at(at);
@@ -398,7 +400,7 @@ impl<'a> Values<'a> {
         self.cost_of(Cost::Act(me, act), step)
     }
 
-    /// What a step costs; 0 if nothing, whatever the ledger.
+    /// Returns the id of a step's cost, or 0 if the step is always free.
     fn cost_of(&mut self, cost: Cost, step: AnyStep) -> u32 {
         match Ledger::charge(self.scenario, &step) {
             Charge::Nothing => 0,
@@ -406,7 +408,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Whether the ledger asks who was charged before.
+    /// Returns whether a cost depends on the order of steps.
     pub(super) fn is_in_turn(&self, cost: u32) -> bool {
         let step = &self.charged_for[cost as usize];
         step.as_ref().is_some_and(|step| Ledger::charge(self.scenario, step) == Charge::InTurn)
@@ -420,7 +422,7 @@ impl<'a> Values<'a> {
         number
     }
 
-    /// What a ledger becomes by a cost, or the bound that forbids it.
+    /// Returns the budget usage after a cost, or the bound that forbids it.
     fn charged(&mut self, tables: &mut Tables, ledger: u32, cost: u32) -> u32 {
         let (spent, _) = self.ledgers[ledger].clone();
         let (cost, step) = (&self.costs[cost], &self.charged_for[cost as usize]);
@@ -472,7 +474,7 @@ impl<'a> Values<'a> {
         number
     }
 
-    /// What monitors become by an observation.
+    /// Returns the monitors after an observation.
     pub(super) fn seen_from(&mut self, tables: &mut Tables, watches: u32, observed: u32) -> u32 {
         if let Some(known) = tables.observations.get(watches, observed) {
             return known;
@@ -487,7 +489,8 @@ impl<'a> Values<'a> {
         let mut after = self.watches[watches].as_ref().clone();
         self.out.begin(node, None);
         self.out.events = events;
-        // A tick is seen by nobody; in place of a step of which only the events are seen.
+        // Monitors do not observe ticks, so a tick replaces a step of which only the events are
+        // observed.
         let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
         let state = self.places[node.index()].local(local);
         Audience::new(&self.scenario.protocol, &[], &mut after, &mut Shown::default())
@@ -527,7 +530,7 @@ impl<'a> Values<'a> {
         number
     }
 
-    /// Whether an input is offered at a node, all nodes being in these slots.
+    /// Caches whether an input is offered at a node when the nodes are in these slots.
     fn find_offer(
         &mut self,
         tables: &mut Tables,
@@ -568,13 +571,13 @@ impl<'a> Values<'a> {
         Ok(())
     }
 
-    /// How many ids each field of a key must tell apart.
+    /// Returns the number of ids for each field of a key.
     pub(super) fn counts(&self) -> impl Iterator<Item = usize> {
         let slots = self.places.iter().map(|place| place.slots.len());
         slots.chain([self.ledgers.len(), self.watches.len()])
     }
 
-    /// The bytes the values take, about.
+    /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
         let sizes = self.scenario.protocol.sizes();
         let places = self.places.iter().map(|place| place.bytes(sizes)).sum::<usize>();
@@ -603,7 +606,7 @@ impl Calls {
     }
 }
 
-/// A bound in the low bits of a cost's answer.
+/// Returns the number of a bound, as stored in the table of costs.
 pub(super) const fn number_of(bound: Bound) -> u32 {
     match bound {
         Bound::Crashes => 0,
@@ -618,7 +621,7 @@ pub(super) const fn number_of(bound: Bound) -> u32 {
     }
 }
 
-/// The bound with that number.
+/// Returns the bound with this number.
 pub(super) fn bound_of(number: usize) -> Bound {
     let single = [
         Bound::Crashes,

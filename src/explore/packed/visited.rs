@@ -1,10 +1,9 @@
-//! The visited set: what is stored of the states, in the order they were found, and an index that
-//! finds it.
+//! The visited set: the stored states in the order found, and an index over them.
 //!
-//! What is stored of a state is its key, if that is narrow; the root of its tree, if it is wide; and
-//! where fingerprints were asked for and keys are wider than those, the fingerprint only. The first
-//! two are exact. In the third, a state whose fingerprint is known counts as known, and exact keys
-//! are remembered only of the states that are not expanded yet.
+//! A narrow key is stored directly, and a wide key as the root of its tree. Both are exact. If
+//! fingerprints were requested and keys are wider than them, only the fingerprint is stored. A
+//! state with a known fingerprint then counts as visited, and exact keys are kept only for
+//! unexpanded states.
 
 use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::frontier::Ahead;
@@ -19,17 +18,17 @@ use crate::explore::packed::tree::Tree;
 pub(super) struct Visited<W: Word> {
     pub(super) layout: Layout,
     pub(super) keys: StoredAs<W>,
-    /// What is asleep in those that are not expanded yet.
+    /// The sleep sets of the unexpanded states.
     pub(super) asleep: Asleep<W>,
     index: Index,
 }
 
-/// What is kept of each state.
+/// The stored form of the states.
 #[derive(Debug)]
 pub(super) enum StoredAs<W: Word> {
-    /// All of it.
+    /// Exact keys.
     Exact { stored: KeyList<W::Stored>, tree: Tree },
-    /// A fingerprint of so many bits, and of those that are not expanded yet all of it.
+    /// Fingerprints of `bits` bits, and the exact keys of the unexpanded states.
     Prints { bits: u32, prints: KeyList<u128>, ahead: Ahead<W> },
 }
 
@@ -38,7 +37,7 @@ impl<W: Word> StoredAs<W> {
         StoredAs::Exact { stored: KeyList::new(W::stride(layout)), tree: Tree::default() }
     }
 
-    /// How many there are.
+    /// Returns the number of states.
     pub(super) fn len(&self) -> usize {
         match self {
             StoredAs::Exact { stored, .. } => stored.len(),
@@ -46,7 +45,7 @@ impl<W: Word> StoredAs<W> {
         }
     }
 
-    /// The key of a state; with fingerprints, of one that is not expanded yet.
+    /// Returns the key of a state. With fingerprints, the state must be unexpanded.
     #[inline]
     pub(super) fn get(&self, at: usize) -> W {
         match self {
@@ -55,7 +54,7 @@ impl<W: Word> StoredAs<W> {
         }
     }
 
-    /// Forgets all but the first.
+    /// Keeps only the first `len` states.
     pub(super) fn truncate(&mut self, len: usize) {
         match self {
             StoredAs::Exact { stored, .. } => stored.truncate(len),
@@ -77,19 +76,19 @@ impl<W: Word> StoredAs<W> {
 }
 
 impl<W: Word> Visited<W> {
-    /// No states, indexed for that many threads.
+    /// Creates an empty set, with an index shard for each thread.
     pub(super) fn new(layout: Layout, threads: usize) -> Visited<W> {
         let keys = StoredAs::new(&layout);
         let asleep = Asleep::new(&layout);
         Visited { layout, keys, asleep, index: Index::new(threads) }
     }
 
-    /// How many states there are.
+    /// Returns the number of states.
     pub(super) fn len(&self) -> usize {
         self.keys.len()
     }
 
-    /// How many numbers of one kind are taken: of states, or of pairs in the tree.
+    /// Returns the largest id count in use: of states, or of pairs in the tree.
     pub(super) fn numbers(&self) -> usize {
         match &self.keys {
             StoredAs::Exact { stored, tree } => stored.len().max(tree.numbers()),
@@ -97,7 +96,7 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// How many bits the fingerprints have by which states are told apart, if that is how.
+    /// Returns the width of the fingerprints, if they are in use.
     pub(super) fn print_bits(&self) -> Option<u32> {
         match &self.keys {
             StoredAs::Exact { .. } => None,
@@ -105,12 +104,12 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// Whether a state is known.
+    /// Returns whether a state was visited.
     pub(super) fn contains(&self, key: W) -> bool {
         self.find(key).is_some()
     }
 
-    /// The number of a state, if it is known.
+    /// Returns the number of a state, if it was visited.
     #[inline]
     pub(super) fn find(&self, key: W) -> Option<usize> {
         match &self.keys {
@@ -121,7 +120,7 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// Whether what is kept of a state is what would be kept of this one.
+    /// Returns whether `key` has the same stored form as state `at`.
     pub(super) fn looks_like(&self, at: usize, key: W) -> bool {
         match &self.keys {
             StoredAs::Exact { stored, tree } => key.known(tree) == Some(stored.get(at)),
@@ -131,7 +130,7 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// Adds one state, if it is new, and says whether it was.
+    /// Inserts a state, and returns whether it was new.
     pub(super) fn insert(&mut self, key: W) -> bool {
         let StoredAs::Exact { stored, tree } = &mut self.keys else {
             unreachable!("states are added one by one before there are fingerprints");
@@ -140,15 +139,15 @@ impl<W: Word> Visited<W> {
         self.index.insert(stored, key).is_ok()
     }
 
-    /// Adds a state that the search begins with. Nothing is asleep there.
+    /// Adds an initial state, with an empty sleep set.
     pub(super) fn begin_with(&mut self, key: W) {
         let is_new = self.insert(key);
         assert!(is_new, "each is there once");
         self.asleep.begin_with(Some(&Sleep::none()));
     }
 
-    /// Adds a state from the disk, with what is asleep there unless it is expanded already. It is not
-    /// found before [`Visited::index_all`].
+    /// Adds a state from disk, with its sleep set unless it is already expanded. Lookups do not
+    /// find it until [`Visited::index_all`] is called.
     pub(super) fn restore(&mut self, key: W, sleep: Option<&Sleep<W>>) {
         let StoredAs::Exact { stored, tree } = &mut self.keys else {
             unreachable!("fingerprints never go to disk");
@@ -157,7 +156,7 @@ impl<W: Word> Visited<W> {
         self.asleep.begin_with(sleep);
     }
 
-    /// Lets the index find the states that were restored.
+    /// Indexes the restored states.
     pub(super) fn index_all(&mut self) {
         let StoredAs::Exact { stored, .. } = &self.keys else {
             unreachable!("fingerprints never go to disk");
@@ -165,13 +164,13 @@ impl<W: Word> Visited<W> {
         self.index.take_over(stored);
     }
 
-    /// The bytes of a key and of what is asleep there.
+    /// Returns the size of a key and its sleep set in bytes.
     pub(super) fn bytes_of_a_state(&self) -> usize {
         self.layout.stride() + self.asleep.bytes_of_a_state()
     }
 
-    /// Adds the candidates that are new, in order, and tells each one's place among all of them.
-    /// Those that `skipped` says yes to stay out.
+    /// Inserts the new candidates in order, except skipped ones, and writes their indices to
+    /// `fresh`.
     pub(super) fn admit(
         &mut self,
         lists: &[&Candidates<W>],
@@ -213,7 +212,7 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// Books are closed up to the state that is expanded next.
+    /// Advances to the next state to expand, and frees the frontier data of earlier levels.
     pub(super) fn go_to(&mut self, state: usize) {
         self.asleep.go_to(state);
         if let StoredAs::Prints { ahead, .. } = &mut self.keys {
@@ -221,13 +220,13 @@ impl<W: Word> Visited<W> {
         }
     }
 
-    /// The bytes that keys and index will take when that many more are added.
+    /// Returns the size in bytes after `more` states are added.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         let index = self.index.bytes_with(self.len(), more);
         self.keys.bytes_with(more) + self.asleep.bytes_with(more) + index
     }
 
-    /// The same states in another layout.
+    /// Converts the states to another layout.
     pub(super) fn repacked<V: Word>(mut self, layout: Layout) -> Visited<V> {
         self.index.clear();
         let Visited { layout: old, keys, asleep, mut index } = self;
@@ -250,7 +249,7 @@ impl<W: Word> Visited<W> {
         Visited { layout, keys, asleep, index }
     }
 
-    /// The same states, from now on told apart by fingerprints of so many bits.
+    /// Replaces the stored keys with fingerprints of `bits` bits.
     pub(super) fn printed(self, bits: u32) -> Visited<W> {
         let Visited { layout, keys, asleep, mut index } = self;
         let keys = match keys {

@@ -1,12 +1,12 @@
 //! Words of more than 128 bits.
 //!
-//! They are what candidates, and the bases of what is asleep, are held in while they are worked on.
-//! What is *stored* of a state is the root of a [`Tree`], 64 bits whatever the width.
+//! They hold candidates and the bases of sleep sets during expansion. A state is *stored* as the
+//! root of a [`Tree`], which has 64 bits for any width.
 
 use crate::explore::packed::key::{Field, Layout, Word, folded};
 use crate::explore::packed::tree::Tree;
 
-/// An integer of N times 64 bits, the lowest first. N is a power of two, and at least 4.
+/// An integer of `N` 64-bit limbs, lowest first. `N` is a power of two, and at least 4.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Wide<const N: usize>([u64; N]);
 
@@ -16,7 +16,7 @@ impl<const N: usize> Default for Wide<N> {
     }
 }
 
-/// Which limb a bit lies in, and where in it.
+/// Returns the limb that contains a bit, and the bit's position in it.
 #[inline]
 fn place(bit: u32) -> (usize, u32) {
     ((bit / u64::BITS) as usize, bit % u64::BITS)
@@ -29,7 +29,7 @@ impl<const N: usize> Word for Wide<N> {
     #[inline]
     fn field(self, field: Field) -> u32 {
         let (limb, bit) = place(field.shift);
-        // A field may straddle two limbs. The shift in two steps is right for bit 0, too.
+        // A field may straddle two limbs. Shifting in two steps also works for bit 0.
         let above = self.0.get(limb + 1).map_or(0, |above| above << 1 << (63 - bit));
         (self.0[limb] >> bit | above) as u32 & field.mask
     }
@@ -58,7 +58,7 @@ impl<const N: usize> Word for Wide<N> {
     #[inline]
     fn hash(self) -> u64 {
         self.0.iter().fold(0x9E37_79B9_7F4A_7C15, |hash, &limb| {
-            // The hash goes in a second time, so that no limb can wipe out those before it.
+            // Mix the hash in again, so that no limb can cancel the earlier ones.
             folded(hash ^ limb, 0xD6E8_FEB8_6659_FD93) ^ hash.rotate_left(23)
         })
     }
@@ -118,7 +118,7 @@ mod tests {
             (self.0 >> 33) % below
         }
 
-        /// Numbers of ids whose fields take no more than that many bits in all.
+        /// Returns random id counts whose fields take at most `bits` bits in total.
         fn counts(&mut self, bits: u64) -> Vec<usize> {
             let (mut counts, mut left) = (Vec::new(), bits);
             while left > 0 && counts.len() < 40 {

@@ -1,8 +1,9 @@
 //! Decides whether a run can stay for ever in a component.
 //!
-//! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set would fire
-//! in a real system, so a livelock must cancel every timer or set it again. A deferred message waits at its
-//! node, so its delivery is strongly fair: one that is enabled again and again happens.
+//! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set
+//! would fire in a real system, so a livelock must cancel every timer or set it again. A deferred
+//! message waits at its node, so its delivery is strongly fair: one that is enabled again and again
+//! happens.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -13,13 +14,13 @@ use crate::system::calm::graph::Graph;
 use crate::system::calm::numbered::{CalmAction, Duty};
 use crate::system::calm::terms::NumberedPart;
 
-/// What the loops of a component amount to.
+/// The classification of a component's loops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Fairness {
     /// Every loop withholds a delivery or a restart, so every fair run leaves the component.
     Unfair,
-    /// Messages can flow for ever, but a timer stays set all the time. Only the rule that timers wait for
-    /// messages keeps it from firing, so the loop proves nothing.
+    /// Messages can flow for ever, but a timer stays set all the time. Only the rule that timers
+    /// wait for messages keeps it from firing, so the loop proves nothing.
     StarvesTimer,
     /// A fair run can stay for ever.
     Livelock,
@@ -52,7 +53,7 @@ fn delivered(duty: &Duty) -> Option<u32> {
 }
 
 impl Cycles {
-    /// Collects the steps between `members`, which are sorted.
+    /// Collects the steps between `members`, which must be sorted.
     pub(super) fn of(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
         let (mut steps, mut offered) = (IndexMap::default(), BTreeSet::new());
         let deferred: BTreeSet<u32> = graph.parts.waiting().into_iter().map(|it| it.1).collect();
@@ -74,8 +75,8 @@ impl Cycles {
                         *node == taken.node && graph.parts.resets(&taken, timer)
                     }
                     Duty::Action(node, action) => {
-                        // The terms of one message cannot be lowered for ever, so a loop that renumbers a
-                        // message delivers it under another number.
+                        // The terms of one message cannot be lowered for ever, so a loop that
+                        // renumbers a message delivers it under another number.
                         let renumbered = action.letter().zip(lowering.as_ref());
                         (*node, *action) == (taken.node, taken.action)
                             || renumbered.is_some_and(|(letter, by)| {
@@ -115,8 +116,8 @@ impl Cycles {
         self.steps.values().flat_map(|(_, steps)| steps).any(|step| step.served.contains(duty))
     }
 
-    /// If the component withholds deferred messages, returns the states in which none of them can be
-    /// delivered. A fair run can stay only among these.
+    /// If the component withholds deferred messages, returns the states in which none of them can
+    /// be delivered. A fair run can stay only among these.
     pub(super) fn without_withheld(&self) -> Option<Vec<u32>> {
         let mut withheld = self.offered.clone();
         withheld.retain(|letter| !self.serves(&Duty::Deferred(*letter)));
@@ -126,7 +127,8 @@ impl Cycles {
         (!withheld.is_empty()).then(|| rest.map(|(world, _)| *world).collect())
     }
 
-    /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was pending.
+    /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was
+    /// pending.
     fn duties_from(&self, first: u32) -> Vec<Duty> {
         let mut duties = match self.is_timed() {
             true => vec![Duty::Timeout],
@@ -136,7 +138,7 @@ impl Cycles {
         duties
     }
 
-    /// Judges a component that withholds no deferred message.
+    /// Classifies a component that withholds no deferred message.
     pub(super) fn fairness(&self) -> Fairness {
         let (&first, _) = self.steps.first().expect("a component has a state");
         let mut unserved = self.duties_from(first);

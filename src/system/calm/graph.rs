@@ -1,8 +1,8 @@
 //! The graph of the states after faults stop in which the system has not recovered yet.
 //!
-//! States are expanded by fewest timeouts, then by fewest messages in flight. If terms grow, an unfair
-//! schedule can pile up messages without bound. This order reaches the fair loops, which keep few messages
-//! in flight, before it is lost in the piles.
+//! States are expanded by fewest timeouts, then by fewest messages in flight. If terms grow, an
+//! unfair schedule can pile up messages without bound. This order reaches the fair loops, which
+//! keep few messages in flight, before it is lost in the piles.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -17,19 +17,19 @@ use crate::scenario::invariant::{OfNodes, held};
 use crate::system::calm::numbered::{InFlightFate, Key, NumberedParts};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
 
-/// Where a step leads, and whether a timer fires in it.
+/// The target of a step, and whether a timer fires in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Edge(u32);
 
 impl Edge {
-    /// Where all is well.
+    /// The target of a step after which the system has recovered.
     const WELL: u32 = u32::MAX >> 1;
 
     pub(super) fn new(to: u32, fires: bool) -> Edge {
         Edge(to << 1 | u32::from(fires))
     }
 
-    /// The world that it leads to; none where all is well.
+    /// Returns the target state, or `None` if the system has recovered there.
     pub(super) fn to(self) -> Option<u32> {
         (self.0 >> 1 != Edge::WELL).then_some(self.0 >> 1)
     }
@@ -50,7 +50,7 @@ pub(super) struct RecoveryOrigin {
     pub(super) depth: u32,
 }
 
-/// The limit at which a run was no longer followed.
+/// The limit that cut off a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum CutOff {
     Timeouts,
@@ -60,23 +60,24 @@ pub(super) enum CutOff {
 pub(super) struct Graph<'a> {
     pub(super) parts: NumberedParts<'a>,
     well: &'a OfNodes<AnyProtocol, Held>,
-    /// Whether all is well, by the numbers of the nodes.
+    /// Whether the invariant holds, cached by the ids of the nodes.
     pub(super) judged: IndexMap<Box<[u32]>, bool, FxBuildHasher>,
     pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
     /// The origins of the case that is being searched, by increasing depth.
     pub(super) origins: Vec<RecoveryOrigin>,
-    /// The states to expand, by timeouts and messages in flight, each with the steps that led to it.
+    /// The states to expand, by timeouts and messages in flight, each with the steps that led to
+    /// it.
     frontier: BTreeMap<(u16, usize), VecDeque<(u32, u32)>>,
     /// By state: the range of its edges, or `UNEXPANDED`.
     ranges: Vec<Range<u32>>,
     edges: Vec<Edge>,
-    /// By state: whether it also stands for one with higher terms.
+    /// By state: whether it also represents one with higher terms.
     is_merged: Vec<bool>,
-    /// The states with a step that is right only for terms as high as they really are.
+    /// The states with a step that depends on the absolute values of terms.
     absolute: Vec<u32>,
     /// The number of states that were taken from the frontier.
     pub(super) expanded: usize,
-    /// Why the first state that was not followed was cut off.
+    /// The limit that first kept a state from being expanded.
     pub(super) cut_off: Option<CutOff>,
     /// The states in which a handler panics, with its message.
     pub(super) panics: BTreeMap<u32, String>,
@@ -115,7 +116,7 @@ impl<'a> Graph<'a> {
         Graph::new(self.parts.scenario, self.parts.rules, self.well)
     }
 
-    /// Removes all states, and keeps what is known about handlers.
+    /// Removes all states, and keeps the cached handler results.
     pub(super) fn clear(&mut self) {
         self.worlds.clear();
         self.origins.clear();
@@ -150,10 +151,10 @@ impl<'a> Graph<'a> {
         self.worlds.get_index_of(normal.as_deref().unwrap_or(key)).map(|number| number as u32)
     }
 
-    /// Returns the number of a state, or `None` if the system has recovered there. A new state joins the
-    /// frontier.
+    /// Returns the number of a state, or `None` if the system has recovered there. A new state
+    /// joins the frontier.
     fn number(&mut self, key: Key, steps: u32, timeouts: u16) -> Option<u32> {
-        // Every state in here is its own normal form.
+        // Every stored state is in normal form.
         if let Some(number) = self.worlds.get_index_of(&*key) {
             return Some(number as u32);
         }
@@ -177,7 +178,7 @@ impl<'a> Graph<'a> {
         Some(number as u32)
     }
 
-    /// Lets faults stop in a state of the main search, given with its number and depth.
+    /// Adds a state of the main search, given with its number and depth, as an origin.
     pub(super) fn begin(
         &mut self,
         (state, depth): (usize, u32),
@@ -200,10 +201,10 @@ impl<'a> Graph<'a> {
         self.frontier.is_empty()
     }
 
-    /// Expands up to `count` states. `limit` is called now and then with the number of states.
+    /// Expands up to `count` states. `limit` is called periodically with the number of states.
     ///
     /// # Errors
-    /// The reason for which `limit` ended the search.
+    /// Returns the reason for which `limit` ended the search.
     pub(super) fn expand(
         &mut self,
         count: usize,
@@ -257,7 +258,8 @@ impl<'a> Graph<'a> {
         Ok(())
     }
 
-    /// Stops merging if a state that stands for higher terms leads to a step that needs the real ones.
+    /// Stops merging if a merged state leads to a step that depends on the absolute values of
+    /// terms.
     fn check_merges(&mut self) {
         if self.absolute.is_empty() {
             return;
@@ -274,8 +276,8 @@ impl<'a> Graph<'a> {
         self.is_merged = is_merged;
     }
 
-    /// Whether the invariant holds in a state that stands for others once its terms are higher. A loop through
-    /// such a state may end by itself.
+    /// Whether the invariant holds in a merged state once its terms are raised. A loop through such
+    /// a state may end by itself.
     pub(super) fn is_well_when_higher(&mut self, world: u32) -> bool {
         let mut nodes = self.worlds[world as usize][..self.parts.scenario.nodes].to_vec();
         while self.is_merged[world as usize] && self.parts.raise(&mut nodes) {

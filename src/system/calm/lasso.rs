@@ -14,7 +14,7 @@ use crate::words::many;
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
 const TRIED: usize = 60;
 
-/// How the reason of a run starts that loses no message at the moment when faults stop.
+/// The start of the violation reason if no message is lost when faults stop.
 pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
 
 const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
@@ -25,7 +25,7 @@ const NO_BOUND: &str = "timers can fire any number of times while a node takes a
 /// A run that does not recover.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LostRun {
-    /// What happens after the trace.
+    /// The steps after faults stop.
     pub(crate) steps: Vec<AnyStep>,
     /// How many of the first steps drop the messages that were in flight.
     pub(crate) dropped: usize,
@@ -35,7 +35,7 @@ pub(crate) struct LostRun {
     pub(crate) hopeless: Option<usize>,
     /// Whether some other schedule is known to recover from the last state.
     pub(crate) has_way_out: bool,
-    /// What the invariant says of the last state.
+    /// Why the invariant does not hold in the last state.
     pub(crate) wrong: String,
 }
 
@@ -182,8 +182,8 @@ impl Analysis {
     }
 }
 
-/// Returns the failing run with the fewest steps, counting those before faults stop and one round of its
-/// loop. A panic comes before all others.
+/// Returns the failing run with the fewest steps, counting those before faults stop and one round
+/// of its loop. A panic comes before all others.
 fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
     let paths = ShortestPaths::of(graph);
     let order = || paths.order.iter().copied();
@@ -229,7 +229,7 @@ impl Lasso {
         self.worlds[self.again.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
     }
 
-    /// Returns its steps from `here`, the state in which it starts, with terms as high as they really are.
+    /// Returns its steps from `here`, the state in which it starts, with the actual terms.
     pub(super) fn run(
         &self,
         graph: &mut Graph<'_>,

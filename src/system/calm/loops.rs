@@ -1,5 +1,5 @@
-//! The strongly connected components of the recovery graph: where runs can loop, and how long the others
-//! take.
+//! The strongly connected components of the recovery graph: where runs can loop, and how long the
+//! others take.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -26,7 +26,7 @@ struct Component {
     has_loop: bool,
     has_timed_loop: bool,
     prospect: Prospect,
-    /// The most timeouts until recovery, loops aside.
+    /// The most timeouts until recovery, ignoring loops.
     timeouts: u32,
 }
 
@@ -79,8 +79,8 @@ impl LoopSummary {
         self.components.iter().map(|component| component.timeouts).max().unwrap_or(0)
     }
 
-    /// Whether a state lies on a loop on which a timer fires. Unless it withholds a deferred message, such a
-    /// loop is fair, because timers fire only when nothing else is enabled.
+    /// Whether a state lies on a loop on which a timer fires. Unless it withholds a deferred
+    /// message, such a loop is fair, because timers fire only when nothing else is enabled.
     pub(super) fn is_on_timed_loop(&self, world: u32) -> bool {
         self.component(world).has_timed_loop
     }
@@ -133,7 +133,8 @@ impl LoopSummary {
     }
 }
 
-/// Returns the components with loops that remain if only `members`, which are sorted, may be visited.
+/// Returns the components with loops that remain if only `members`, which are sorted, may be
+/// visited.
 pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u32>> {
     let inner = |world: &u32| -> Vec<Edge> {
         let places =
@@ -151,8 +152,8 @@ pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u
     components.into_values().collect()
 }
 
-/// The parts of a graph whose worlds all lead to each other (Tarjan, "Depth-first search and linear graph
-/// algorithms", 1972): the part of each world, and all worlds by their parts.
+/// Finds the strongly connected components of a graph (Tarjan, "Depth-first search and linear graph
+/// algorithms", 1972). Returns the component of each state, and all states ordered by component.
 fn parts<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<u32>) {
     const NEW: u32 = u32::MAX;
     let (mut number, mut low) = (vec![NEW; count], vec![0; count]);
@@ -183,7 +184,7 @@ fn parts<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<
                 None
             });
             if let Some((edge, to)) = deeper {
-                // That step is looked at again when its world is known.
+                // This edge is examined again after its target has been visited.
                 way.extend([(world, edge), (to, 0)]);
                 continue;
             }

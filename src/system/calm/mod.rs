@@ -1,22 +1,26 @@
-//! `recovers`: after faults stop, **every** schedule must reach a state in which the invariant holds.
+//! The check behind `recovers`: after faults stop, **every** schedule must reach a state in which
+//! the invariant holds.
 //!
-//! Faults may stop in any reachable state. From then on no node crashes and no message is duplicated, and:
+//! Faults may stop in any reachable state. From then on no node crashes and no message is
+//! duplicated, and:
 //!
-//! - the messages in flight are delivered. Where the scenario allows it, a second case loses all of them;
-//! - a message to a node that is down is delivered after the restart or, where the scenario allows it, lost;
+//! - the messages in flight are delivered. Where the scenario allows it, a second case loses all of
+//!   them;
+//! - a message to a node that is down is delivered after the restart or, where the scenario allows
+//!   it, lost;
 //! - nodes that are down restart if the scenario has restarts, and otherwise never;
 //! - Byzantine nodes are silent;
 //! - a timer fires only when no message can be delivered and no node has to restart;
 //! - a timer does not fire before another that was set no later and is certainly due before it;
-//! - a timer that stays set fires before more than [`Calm::overtaken`](crate::Calm::overtaken) timeouts of
-//!   others have passed it.
+//! - a timer that stays set fires before more than [`Calm::overtaken`](crate::Calm::overtaken)
+//!   timeouts of others have passed it.
 //!
-//! Among the states that have not recovered, a run can then end or loop fairly, which is a violation.
-//! Otherwise the longest path gives the number of timeouts that recovery takes.
+//! A run that ends or loops fairly among the states that have not recovered is a violation. If
+//! there is none, the longest path gives the number of timeouts that recovery takes.
 //!
-//! - `numbered` has the rules; `terms` and `obsolete` merge states that behave alike;
-//! - `graph` is the search, `loops` finds its components, and `fairness` judges their loops;
-//! - `lasso` extracts a counterexample, and `sampling` stands in for the search in simulation.
+//! - `numbered` implements the rules; `terms` and `obsolete` merge equivalent states;
+//! - `graph` is the search, `loops` finds its components, and `fairness` classifies their loops;
+//! - `lasso` extracts a counterexample, and `sampling` replaces the search in simulation.
 
 mod fairness;
 mod graph;
@@ -44,10 +48,10 @@ use crate::words::many;
 
 pub(crate) use lasso::{LostRun, WITHOUT_LOSS};
 
-/// The most states of a search from one state alone.
+/// The state limit of a search that has a single origin.
 const MOST: usize = 2_000_000;
-/// The graph may be infinite, so the search looks for a failing run after this many states, and again
-/// each time it has doubled.
+/// The graph may be infinite, so the search looks for a failing run after this many states, and
+/// again each time it has doubled.
 const FIRST_LOOK: usize = 1 << 15;
 
 /// Whether every run recovers.
@@ -61,13 +65,13 @@ pub(crate) enum RecoveryAnswer {
     Unknown(String),
 }
 
-/// Called with the number of states now and then. Returns a reason to end the search.
+/// Called periodically with the number of states. Returns a reason to end the search.
 pub(crate) type RecoveryLimit<'l> = dyn FnMut(usize) -> Option<String> + 'l;
 
 /// Receives a state in which faults stop, with its number and its depth.
 pub(crate) type Show<'s> = dyn FnMut((usize, u32), &AnyWorld) -> Result<(), String> + 's;
 
-/// Shows the states in which faults stop, by increasing depth.
+/// Visits the states in which faults stop, by increasing depth.
 pub(crate) type Origins<'o> = dyn Fn(InFlightFate, &mut Show<'_>) -> Result<(), String> + 'o;
 
 /// The search for runs that do not recover.
@@ -84,7 +88,8 @@ impl<'a> Recovery<'a> {
         Recovery { graph: Graph::new(scenario, rules, well) }
     }
 
-    /// Returns the cases to check. The one without messages comes first, because it is much smaller.
+    /// Returns the cases to check. The one without messages comes first, because it is much
+    /// smaller.
     fn cases(&self) -> &'static [InFlightFate] {
         match self.graph.parts.rules.may_lose_all(self.graph.parts.scenario) {
             true => &[InFlightFate::Lost, InFlightFate::Delivered],
@@ -123,17 +128,17 @@ impl<'a> Recovery<'a> {
         RecoveryAnswer::Unknown(why + advice)
     }
 
-    /// After the answer [`Not`](RecoveryAnswer::Not), returns the origin from which a run fails soonest,
-    /// however long the path to it is.
+    /// After the answer [`Not`](RecoveryAnswer::Not), returns the origin from which a run fails
+    /// soonest, however long the path to it is.
     pub(crate) fn nearest_origin(&mut self) -> Option<usize> {
         self.graph.origins.iter_mut().for_each(|origin| origin.depth = 0);
         Analysis::of(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
-    /// Searches one case after the other until a run fails. Returns the last case and what it showed.
+    /// Searches the cases in order until a run fails. Returns the last case and its analysis.
     ///
     /// # Errors
-    /// Why the search ended without an answer.
+    /// Returns the reason why the search ended without an answer.
     fn search(
         &mut self,
         cases: &[InFlightFate],
@@ -202,8 +207,8 @@ impl<'a> Recovery<'a> {
         self.search(cases, &|_, show| show((0, 0), world), limit)
     }
 
-    /// Returns a short run that does not recover if faults stop in this state. Where there are too many
-    /// states to try all runs, it may be a sampled one.
+    /// Returns a short run that does not recover if faults stop in this state. Where there are too
+    /// many states to try all runs, it may be a sampled one.
     pub(crate) fn lost(&mut self, world: &AnyWorld) -> Option<LostRun> {
         let mut found = self.search_from(self.cases(), world, MOST).ok();
         if found.as_ref().is_some_and(|(_, it)| it.lasso.is_none()) && !self.flushed_soundly() {
@@ -223,7 +228,7 @@ impl<'a> Recovery<'a> {
     /// Samples schedules from a state, and returns one that does not recover.
     ///
     /// # Errors
-    /// None failed, but one was cut off.
+    /// Fails if no schedule is a counterexample, but one was cut off.
     fn sample(&mut self, world: &AnyWorld) -> Result<Option<LostRun>, Undecided> {
         let mut result = Ok(None);
         for &fate in self.cases() {
@@ -240,7 +245,7 @@ impl<'a> Recovery<'a> {
     /// Like [`lost`](Self::lost), but searches only if a sampled schedule does not recover.
     ///
     /// # Errors
-    /// A sampled schedule was cut off, and the search did not settle the question.
+    /// Fails if a sampled schedule was cut off and the search was inconclusive.
     pub(crate) fn seems_lost(&mut self, world: &AnyWorld) -> Result<Option<LostRun>, Undecided> {
         let sampled = self.sample(world);
         // The result must be the one that a replay finds, which starts with empty tables.
@@ -259,8 +264,8 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    /// Returns the steps that lose the messages in flight, if that is the case at hand. On set links, these
-    /// are the messages whose delivery would have an effect.
+    /// Returns the steps that lose the messages in flight, if `fate` loses them. On set links,
+    /// these are the messages whose delivery would have an effect.
     fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
         if fate == InFlightFate::Delivered {
             return Vec::new();
@@ -282,8 +287,8 @@ impl<'a> Recovery<'a> {
         drops
     }
 
-    /// Proves that the messages which were delivered at once could have had no effect later. If that fails,
-    /// returns false and prepares a search that delivers them in every order.
+    /// Proves that the messages which were delivered at once could have had no effect later. If
+    /// that fails, returns false and prepares a search that delivers them in every order.
     pub(crate) fn flushed_soundly(&mut self) -> bool {
         let parts = &mut self.graph.parts;
         let flushed: Vec<u32> = parts.flushed().into_iter().map(|(_, letter)| letter).collect();
@@ -305,7 +310,7 @@ impl<'a> Recovery<'a> {
         self.graph.judged.iter().map(|(nodes, is_well)| (&**nodes, *is_well))
     }
 
-    /// Whether the invariant holds of the nodes with these numbers.
+    /// Whether the invariant holds for the nodes with these ids.
     pub(crate) fn is_well(&self, nodes: &[u32]) -> bool {
         self.graph.wrong(nodes).is_ok()
     }
@@ -329,7 +334,7 @@ impl Situation {
     /// Returns the violation if a few sampled schedules show that there is one.
     ///
     /// # Errors
-    /// A sampled schedule was cut off, and a small search did not settle the question.
+    /// Fails if a sampled schedule was cut off and a small search was inconclusive.
     pub(crate) fn seems_lost(
         &self,
         scenario: &AnyScenario,

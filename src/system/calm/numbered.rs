@@ -1,5 +1,7 @@
-//! The rules of calm, on worlds by numbers: each node as it is has a number, and so has each letter. A
-//! handler is called once for each node as it is and what reaches it.
+//! The transition relation after faults stop, on interned states.
+//!
+//! Each local state and each message has an id. A handler is called once for each pair of a local
+//! state and an action.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -22,14 +24,14 @@ use crate::system::untyped::{
     AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, AnyWorld, Value,
 };
 
-/// A world: the numbers of its nodes, then how often each timer that is set was overtaken, then the
-/// numbers of the letters on their way, in a normal form.
+/// A global state in normal form: the ids of its nodes, then how often each set timer was
+/// overtaken, then the ids of the messages in flight.
 pub(super) type Key = Vec<u32>;
 
-/// Added to how often a timer was overtaken, if it was set before it was calm: nobody knows when.
+/// Added to the overtake count of a timer that was set at an unknown time before faults stopped.
 const BEFORE_CALM: u32 = 1 << 16;
 
-/// Something on its way to a node.
+/// A message or a failure report in flight to a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct InFlight {
     to: NodeId,
@@ -42,26 +44,26 @@ pub(super) enum Brings {
         from: NodeId,
         message: Value,
     },
-    /// What a perfect detector owes: that a node is down.
+    /// A perfect failure detector's report that a node is down.
     Report {
         client: ClientId,
         input: Value,
     },
 }
 
-/// What happens at a node, by numbers.
+/// An action at a node. Messages are given by id.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum CalmAction {
     Arrives(u32),
-    /// At a node that is down, or of a report that no longer applies.
+    /// The receiver is down, or the report no longer applies.
     Lost(u32),
-    /// The timer at that place among those that are set.
+    /// The timer with this index among those that are set fires.
     Fires(u32),
     Restarts,
 }
 
 impl CalmAction {
-    /// The letter that it is about.
+    /// Returns the message that the action delivers or loses.
     pub(crate) fn letter(self) -> Option<u32> {
         match self {
             CalmAction::Arrives(letter) | CalmAction::Lost(letter) => Some(letter),
@@ -69,7 +71,7 @@ impl CalmAction {
         }
     }
 
-    /// The same, about another letter.
+    /// Returns the same action with its message replaced.
     pub(crate) fn with_letter(self, other: impl Fn(u32) -> u32) -> CalmAction {
         match self {
             CalmAction::Arrives(letter) => CalmAction::Arrives(other(letter)),
@@ -79,20 +81,20 @@ impl CalmAction {
     }
 }
 
-/// What came of it: one answer to the handler's choices.
+/// The result of an action for one combination of the handler's choices.
 pub(crate) struct CalmOutcome {
     pub(crate) choices: Vec<u32>,
     pub(crate) node: u32,
     pub(crate) letters: Vec<u32>,
-    /// For each timer that is set, where it stood before, unless it was set anew.
+    /// For each timer that is set: its previous index, or `None` if the handler set it.
     pub(crate) kept: Vec<Option<u32>>,
     pub(crate) panicked: Option<String>,
 }
 
-/// A step from one world to another.
+/// A step between two global states.
 pub(super) struct WorldStep {
     pub(super) node: usize,
-    /// The node as it was, by its number.
+    /// The id of the node's local state before the step.
     pub(super) before: u32,
     pub(super) action: CalmAction,
     pub(super) choices: Vec<u32>,
@@ -135,7 +137,7 @@ pub(crate) struct NumberedParts<'a> {
     calls: IndexMap<(u32, CalmAction), Arc<[CalmOutcome]>, FxBuildHasher>,
     pub(crate) terms: TermTables,
     pub(super) obsolete: Obsolete,
-    /// By node and letter: those that waited because their node deferred them.
+    /// The pairs of a local state and a message that it deferred.
     waiting: RefCell<IndexSet<(u32, u32), FxBuildHasher>>,
     /// The nodes of the last starting state, with their numbers.
     last_nodes: Vec<Option<(Shared<AnyNode>, u32)>>,
@@ -158,7 +160,8 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
-    /// The number of a node as it is once it is calm: it hears no lies any more.
+    /// Returns the id of a local state. Byzantine nodes are silent after faults stop, so the timers
+    /// that represent their messages are removed.
     pub(crate) fn number_of_node(&mut self, me: NodeId, node: &Shared<AnyNode>) -> u32 {
         let mut node = node.clone();
         if let Some(liars) = self.scenario.protocol.liars() {
@@ -167,24 +170,24 @@ impl<'a> NumberedParts<'a> {
         self.nodes.insert_full((me, node)).0 as u32
     }
 
-    /// The number of a message to a node.
+    /// Returns the id of a message to a node.
     pub(crate) fn number_of_message(&mut self, to: NodeId, letter: &Letter<Value>) -> u32 {
         let Letter { from, message } = letter.clone();
         let what = Brings::Message { from, message };
         self.letters.insert_full(InFlight { to, what }).0 as u32
     }
 
-    /// The node with that number: who it is, and how.
+    /// Returns the node and the local state with this id.
     pub(crate) fn node_of(&self, number: u32) -> &(NodeId, Shared<AnyNode>) {
         &self.nodes[number as usize]
     }
 
-    /// To whom a letter goes.
+    /// Returns the receiver of a message.
     pub(crate) fn receiver(&self, letter: u32) -> NodeId {
         self.letters[letter as usize].to
     }
 
-    /// Those that waited because their node deferred them: the node as it was, and the letter.
+    /// Returns the pairs of a local state and a message that it deferred.
     pub(crate) fn waiting(&self) -> Vec<(u32, u32)> {
         self.waiting.borrow().iter().copied().collect()
     }
@@ -194,7 +197,7 @@ impl<'a> NumberedParts<'a> {
         !self.waiting.borrow().is_empty()
     }
 
-    /// Whether the node of that number defers a letter.
+    /// Whether the local state with this id defers a message.
     pub(crate) fn defers(&self, node: u32, letter: u32) -> bool {
         let (me, node) = self.node_of(node);
         let Brings::Message { from, message } = &self.letters[letter as usize].what else {
@@ -203,7 +206,7 @@ impl<'a> NumberedParts<'a> {
         node.up && node.defers(&self.scenario.protocol, *me, *from, message)
     }
 
-    /// Everything that handlers were called for: the node as it was, and what happened.
+    /// Returns the local state and the action of every cached handler call.
     pub(crate) fn calls(&self) -> Vec<(u32, CalmAction)> {
         self.calls.keys().copied().collect()
     }
@@ -230,7 +233,8 @@ impl<'a> NumberedParts<'a> {
         key
     }
 
-    /// Returns the numbers of the nodes. Consecutive states share most nodes, which are not hashed again.
+    /// Returns the numbers of the nodes. Consecutive states share most nodes, which are not hashed
+    /// again.
     pub(super) fn number_nodes(&mut self, world: &AnyWorld) -> Key {
         let mut numbers = Key::with_capacity(world.nodes.len());
         for (at, node) in world.nodes.iter().enumerate() {
@@ -268,7 +272,7 @@ impl<'a> NumberedParts<'a> {
         })
     }
 
-    /// What a perfect detector owes: its reports on nodes that are down.
+    /// Adds the reports of a perfect failure detector about the nodes that are down.
     fn add_reports(&self, world: &AnyWorld, letters: &mut Vec<InFlight>) {
         let scenario = self.scenario;
         for (lane, client) in scenario.lanes.iter().zip(0..) {
@@ -284,7 +288,7 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
-    /// Puts letters among those on their way. What is sent to a node that is down for good is lost.
+    /// Adds messages in flight to `key`. A message to a node that never restarts is lost.
     pub(super) fn post(&self, key: &mut Key, letters: &[u32]) {
         let first = key.len() - self.mail(key).len();
         for &letter in letters {
@@ -304,7 +308,7 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
-    /// Where a letter goes and who sent it; clients come behind all nodes.
+    /// Returns the receiver and the sender of a message. Clients sort after all nodes.
     fn link(&self, letter: u32) -> (NodeId, u16) {
         let InFlight { to, what } = &self.letters[letter as usize];
         match what {
@@ -317,12 +321,12 @@ impl<'a> NumberedParts<'a> {
         &self.nodes[key[place] as usize].1
     }
 
-    /// The nodes of a world.
+    /// Returns the nodes of a state.
     pub(super) fn nodes(&self, key: &[u32]) -> Vec<Shared<AnyNode>> {
         (0..self.scenario.nodes).map(|place| self.node(key, place).clone()).collect()
     }
 
-    /// The letters on their way.
+    /// Returns the messages in flight.
     pub(super) fn mail<'k>(&self, key: &'k [u32]) -> &'k [u32] {
         let timers: usize =
             (0..self.scenario.nodes).map(|place| self.node(key, place).timers.len()).sum();
@@ -350,20 +354,20 @@ impl<'a> NumberedParts<'a> {
         })
     }
 
-    /// Shows every step that can be taken, and the world behind it.
+    /// Calls `show` with every enabled step and the state after it.
     pub(super) fn steps(&mut self, key: &[u32], mut show: impl FnMut(WorldStep, Key)) {
         for action in self.actions(key) {
             self.take(key, action, &mut show);
         }
     }
 
-    /// What can happen next, and at which node.
+    /// Returns the enabled actions, each with its node.
     pub(super) fn actions(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
         let pending = self.pending(key);
         if pending.is_empty() { self.timeouts(key) } else { pending }
     }
 
-    /// Shows the steps that it can be, one for each answer to its handler's choices.
+    /// Takes an action, and calls `show` once for each combination of its handler's choices.
     pub(super) fn take(
         &mut self,
         key: &[u32],
@@ -382,7 +386,7 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
-    /// What happens before any timer fires: letters arrive, and nodes run again.
+    /// Returns the deliveries and restarts that must happen before any timer fires.
     fn pending(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
         let mut actions = Vec::new();
         let mut last = None;
@@ -404,7 +408,7 @@ impl<'a> NumberedParts<'a> {
         actions
     }
 
-    /// What becomes of a letter now; nothing, if its node defers it.
+    /// Returns the action that delivers or loses a message now, or `None` if the message waits.
     fn fate(&self, key: &[u32], letter: u32) -> Option<(usize, CalmAction)> {
         let InFlight { to, what } = &self.letters[letter as usize];
         let (place, protocol) = (to.index(), &self.scenario.protocol);
@@ -426,7 +430,7 @@ impl<'a> NumberedParts<'a> {
                 let about = self.scenario.about(input).expect("a report is about a node");
                 let is_true = self.scenario.offers_about(input, self.node(key, about.index()));
                 if is_true && !node.accepts(protocol, *to, input) {
-                    // It stays on offer.
+                    // The report stays pending.
                     return None;
                 }
                 is_true
@@ -435,8 +439,11 @@ impl<'a> NumberedParts<'a> {
         Some((place, if arrives { CalmAction::Arrives(letter) } else { CalmAction::Lost(letter) }))
     }
 
-    /// The timers that may fire. One that was overtaken often enough comes first, and so does one that is due
-    /// before the other can be: it was set no later if it was overtaken as often, for messages take no time.
+    /// Returns the timers that may fire.
+    ///
+    /// A timer that was overtaken too often fires first. A timer also precedes another if it was
+    /// set no later and its longest delay is below the other's shortest. Messages take no time, so
+    /// a timer was set no later if it was overtaken at least as often.
     fn timeouts(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
         let mut ages = key[self.scenario.nodes..].iter();
         let mut all = Vec::new();
@@ -460,7 +467,7 @@ impl<'a> NumberedParts<'a> {
         all.iter().filter(may_fire).map(|(.., action)| *action).collect()
     }
 
-    /// Whether the scenario assumes that a timer waits for letters that its node's cluster defers.
+    /// Whether a timing assumption makes a timer wait for a message that is deferred.
     fn is_held_back(&self, key: &[u32], place: usize, timer: &Value) -> bool {
         let scenario = self.scenario;
         let mut rules = (0..scenario.patience.len()).filter(|&it| scenario.is_held_back(it, timer));
@@ -475,7 +482,7 @@ impl<'a> NumberedParts<'a> {
         })
     }
 
-    /// What comes of it.
+    /// Returns the outcomes of an action, calling the handler if they are not cached.
     pub(crate) fn outcomes(&mut self, before: u32, action: CalmAction) -> Arc<[CalmOutcome]> {
         if let Some(known) = self.calls.get(&(before, action)) {
             return Arc::clone(known);
@@ -486,7 +493,7 @@ impl<'a> NumberedParts<'a> {
         outcomes
     }
 
-    /// Calls the handler, once for each answer to its choices.
+    /// Calls the handler once for each combination of its choices.
     pub(super) fn call(&mut self, before: u32, action: CalmAction) -> Vec<CalmOutcome> {
         let (me, node) = self.nodes[before as usize].clone();
         let (mut outcomes, mut script) = (Vec::new(), Vec::new());
@@ -540,7 +547,7 @@ impl<'a> NumberedParts<'a> {
         })
     }
 
-    /// The world behind a step.
+    /// Returns the state after a step.
     fn behind(&self, key: &[u32], node: usize, action: CalmAction, outcome: &CalmOutcome) -> Key {
         let mut next = Key::with_capacity(key.len() + outcome.kept.len() + outcome.letters.len());
         next.extend_from_slice(&key[..self.scenario.nodes]);
@@ -567,7 +574,7 @@ impl<'a> NumberedParts<'a> {
         next
     }
 
-    /// Returns a step as a trace has it, followed by the deliveries that it flushed.
+    /// Converts a step to trace steps, followed by the deliveries that it flushed.
     pub(super) fn steps_of(&self, taken: &WorldStep) -> impl Iterator<Item = AnyStep> {
         let step = self.step_of(taken.before, taken.action);
         let step = step.map(|step| Step { choices: taken.choices.clone(), ..step });

@@ -1,7 +1,8 @@
 //! Delivers obsolete messages ([`Protocol::ignores`]) at once, instead of in every order.
 //!
-//! Such a delivery is checked to have no effect, so a counterexample is a real run whatever the protocol
-//! claims. A pass also needs the message to have no effect at any later time, which `stay_obsolete` proves.
+//! Such a delivery is checked to have no effect, so a counterexample is a real run whatever the
+//! protocol claims. A pass also needs the message to have no effect at any later time, which
+//! `stay_obsolete` proves.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
@@ -61,8 +62,8 @@ impl NumberedParts<'_> {
         flushed
     }
 
-    /// Removes the obsolete messages from a state and returns them. Only those are considered that
-    /// `may_be_new` accepts, given the receiver's place and the message.
+    /// Removes the obsolete messages from a state and returns them. Considers only those that
+    /// `may_be_new` accepts, given the receiver's index and the message.
     pub(super) fn flush(
         &mut self,
         key: &mut Key,
@@ -85,11 +86,11 @@ impl NumberedParts<'_> {
         self.obsolete.known.iter().filter(|(_, flushed)| **flushed).map(|(pair, _)| *pair).collect()
     }
 
-    /// Proves that, in every local state of the search, each of these messages has no effect if it is
-    /// claimed obsolete, and that every handler call keeps the claim.
+    /// Proves that, in every local state of the search, each of these messages has no effect if it
+    /// is claimed obsolete, and that every handler call keeps the claim.
     ///
     /// # Errors
-    /// The claim that fails.
+    /// Describes the claim that fails.
     pub(crate) fn stay_obsolete(&mut self, letters: &[u32]) -> Result<(), String> {
         let mut by_receiver = vec![Vec::new(); self.scenario.nodes];
         for &letter in letters {

@@ -17,7 +17,7 @@ const SEED: u64 = 0xca1a;
 /// What sampled schedules show, from the least serious to the most.
 pub(super) enum Sample {
     Recovers,
-    /// One was followed to its limit without recovering.
+    /// A schedule reached its limit without recovering.
     CutOff,
     Fails(LostRun),
 }
@@ -46,12 +46,12 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let most_timeouts = usize::from(calm.timeouts) * nodes;
     let mut draws = stream(SEED, run, Purpose::Run);
     let (mut here, mut steps, mut timeouts) = (first.clone(), Vec::new(), 0);
-    // The states in which a timer fired. A loop without one may be unfair.
-    // By normal form: the number of steps before it, and the state as it was.
+    // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
+    // form to the number of steps before the state, and the actual state.
     let mut known: IndexMap<Key, (usize, Key), FxBuildHasher> = IndexMap::default();
     // By message: the last step that could have delivered it, and did not.
     let mut passed_over: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
-    // The last step that was right only for terms as high as they were.
+    // The last step that depended on the absolute values of terms.
     let mut absolute = None;
     loop {
         interrupt::poll();

@@ -1,5 +1,6 @@
-//! Merges states that differ only in how high their terms are, so that a run whose terms grow for ever is
-//! recognised as a loop. Every handler call is repeated with higher terms to check that this is sound.
+//! Merges states that differ only in the absolute values of their terms, so that a run whose terms
+//! grow for ever is recognised as a loop. Every handler call is repeated with higher terms to check
+//! that this is sound.
 
 use std::sync::Arc;
 
@@ -23,11 +24,11 @@ pub(crate) struct TermTables {
     /// The same node or message with its terms changed.
     moved: IndexMap<(NumberedPart, Arc<TermChange>), u32, FxBuildHasher>,
     zero: ZeroTerm,
-    /// The handler calls that are right only for terms as high as they really are, such as one that starts
-    /// again at term 1. No state may be merged from which one of them can be reached.
+    /// The handler calls that depend on the absolute values of terms, such as one that starts again
+    /// at term 1. No state may be merged from which one of them can be reached.
     absolute: IndexSet<(u32, CalmAction), FxBuildHasher>,
     merging: Merging,
-    /// Evidence that the protocol does more with terms than compare them and count on from them.
+    /// Evidence that the protocol does more with terms than compare and increment them.
     pub(crate) refuted: Option<String>,
 }
 
@@ -41,7 +42,7 @@ enum Merging {
     Off,
 }
 
-/// What a current term of 0 stands for. The search assumes "no term" until a handler counts on from 0.
+/// The meaning of a current term of 0. The search assumes "no term" until a handler increments 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum ZeroTerm {
     /// No term. Nothing depends on that yet.
@@ -63,7 +64,7 @@ impl TermTables {
         self.zero == ZeroTerm::Misjudged || self.merging == Merging::Misjudged
     }
 
-    /// Whether a handler call is right only for terms as high as they really are.
+    /// Whether a handler call depends on the absolute values of terms.
     pub(super) fn is_absolute(&self, node: u32, action: CalmAction) -> bool {
         self.absolute.contains(&(node, action))
     }
@@ -129,12 +130,13 @@ impl TermTables {
     }
 }
 
-/// What becomes of terms, 0 aside.
+/// A renumbering of the terms other than 0.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum TermChange {
-    /// Those from the first number on begin behind the others, which are given by their places: 1, 2, …
+    /// Renumbers the listed terms 1, 2, and so on, and shifts the terms from the first field upward
+    /// to follow them directly.
     Down(u64, Vec<u64>),
-    /// Those from that number on are one higher.
+    /// Adds one to this term and all higher ones.
     Up(u64),
 }
 
@@ -150,7 +152,7 @@ impl TermChange {
     }
 }
 
-/// A node as it is, or a letter, by its number.
+/// The id of a local state or a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum NumberedPart {
     Node(u32),
@@ -158,8 +160,8 @@ pub(crate) enum NumberedPart {
 }
 
 impl NumberedParts<'_> {
-    /// Returns the state that represents all that differ from this one only in how high their terms are, or
-    /// `None` if that is this one.
+    /// Returns the representative of all states that differ from this one only in the absolute
+    /// values of their terms, or `None` if this state is the representative.
     pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
         let down = self.lowering(key)?;
         let (nodes, first) = (self.scenario.nodes, key.len() - self.mail(key).len());
@@ -216,8 +218,9 @@ impl NumberedParts<'_> {
         Some(Arc::new(TermChange::Down(least, below)))
     }
 
-    /// Calls a handler again with higher terms: the answer must be the same, with higher terms. Terms are
-    /// raised from each number on from which they may be higher in a state that this one represents.
+    /// Checks that a handler gives the same result, with higher terms, when it is called with
+    /// higher terms. Tries each threshold above which terms may be higher in a state that this one
+    /// represents.
     pub(super) fn check_terms(
         &mut self,
         before: u32,
@@ -266,8 +269,8 @@ impl NumberedParts<'_> {
         }
     }
 
-    /// Whether a handler returns a term that lies below `least`, the lowest current one that it was given.
-    /// It may only go on recording those that it was `given`.
+    /// Whether a handler returns a term below `least`, the lowest current one that it was given. It
+    /// may only keep a record of such a term if that is in `given`.
     fn makes_up_term(
         &mut self,
         outcomes: &[CalmOutcome],
@@ -286,7 +289,8 @@ impl NumberedParts<'_> {
         })
     }
 
-    /// Raises the terms of these nodes by one, unless they have none or one has reached [`HIGHEST`].
+    /// Raises the terms of these nodes by one, unless they have none or one has reached
+    /// [`HIGHEST`].
     pub(super) fn raise(&mut self, nodes: &mut [u32]) -> bool {
         let highest =
             |node: &u32| self.terms_in(NumberedPart::Node(*node)).iter().map(|it| it.1).max();
@@ -319,7 +323,7 @@ impl NumberedParts<'_> {
     }
 
     fn terms_of(&mut self, part: NumberedPart) -> Box<[(TermCounting, u64)]> {
-        // Who is down for good counts no more.
+        // A node that never restarts does not increment its terms.
         let is_up = match part {
             NumberedPart::Node(node) => {
                 self.nodes[node as usize].1.up || self.scenario.faults.restarts > 0
@@ -334,7 +338,7 @@ impl NumberedParts<'_> {
         terms.into()
     }
 
-    /// The node or the letter with its terms moved.
+    /// Returns the id of a local state or a message after its terms are renumbered.
     pub(crate) fn moved(&mut self, part: NumberedPart, by: &Arc<TermChange>) -> u32 {
         if let Some(known) = self.terms.moved.get(&(part, Arc::clone(by))) {
             return *known;
@@ -344,7 +348,8 @@ impl NumberedParts<'_> {
         moved
     }
 
-    /// Shows the terms of a node or a letter, and says which it is with what comes back.
+    /// Maps the terms of a local state or a message through `see`, and returns the id of the
+    /// result.
     fn see_terms(
         &mut self,
         part: NumberedPart,
@@ -367,7 +372,8 @@ impl NumberedParts<'_> {
         }
     }
 
-    /// Whether a handler answers the same where terms are moved, with its terms moved.
+    /// Whether renumbering the terms before a handler call has the same result as renumbering them
+    /// afterwards.
     fn is_alike(
         &mut self,
         before: u32,

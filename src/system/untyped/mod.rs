@@ -1,17 +1,16 @@
-//! The seam at which a protocol ends and the engines begin.
+//! Type erasure between protocols and engines.
 //!
-//! Engines are written for any protocol, and compiled for one: [`AnyProtocol`], which stands for all
-//! others. Its values are pointers that nobody looks behind but the protocol itself, and its handlers
-//! call the protocol's, through the same [`Node::happen`] as everywhere. So exploration, shrinking,
-//! stories, files and reports are compiled once, and a protocol costs its handlers, its invariants,
-//! and what stands in `typed`.
+//! The engines are compiled for a single protocol, [`AnyProtocol`], which wraps any other. Its
+//! values are opaque pointers, and its handlers call the wrapped protocol's through
+//! [`Node::happen`]. Exploration, shrinking, rendering, files and reports are therefore compiled
+//! once. A protocol adds only its handlers, its invariants and the adapters here.
 //!
-//! - `value` are values whose type only their protocol knows;
-//! - `typed` is what stands behind the seam, the one place that knows the type;
-//! - `scenario` takes scenarios and steps through the seam, there and back;
-//! - `numbered_cluster` is a cluster that runs, as the simulator sees it; `typed_cluster` is what stands
-//!   behind its numbers;
-//! - `saved_values` reads and writes values for files.
+//! - `value` has the type-erased values.
+//! - `typed` is the adapter that knows the protocol's type.
+//! - `scenario` converts scenarios and steps.
+//! - `numbered_cluster` is the simulator's interface to a running cluster, and `typed_cluster`
+//!   implements it.
+//! - `saved_values` reads and writes values in files.
 
 pub(crate) mod numbered_cluster;
 mod protocol;
@@ -27,7 +26,7 @@ pub(crate) use scenario::{ConvertSteps, typed_steps, untyped_look, untyped_nodes
 pub(crate) use value::SavedValue;
 pub use value::{AnyState, Value};
 
-// What engines mean where they name these.
+// The type-erased forms that the engines use.
 pub(crate) type AnyAct = crate::protocol::step::Act<AnyProtocol>;
 pub(crate) type AnyInvariant = crate::scenario::invariant::Invariant<AnyProtocol>;
 pub(crate) type AnyNode = crate::protocol::node::Node<AnyProtocol>;

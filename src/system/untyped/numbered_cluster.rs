@@ -1,7 +1,7 @@
-//! A cluster that runs, known by numbers: how the simulator sees it.
+//! The simulator's interface to a running cluster.
 //!
-//! Messages on their way lie in numbered slots, and timers have numbers, too. So a run's agenda is made
-//! of numbers alone, and a step is one call.
+//! Messages in flight are kept in numbered slots, and timers are numbered too. The event queue of a
+//! run therefore holds only numbers, and a step is one dynamic call.
 
 use std::hash::{Hash, Hasher};
 
@@ -12,10 +12,10 @@ use crate::scenario::invariant::Violation;
 use crate::scenario::storm::Asked;
 use crate::system::untyped::AnyStep;
 
-/// Begins clusters of one scenario, one for each run.
+/// Creates a cluster for each run of one scenario.
 pub(crate) trait Clusters: Send + Sync {
-    /// A cluster in which nothing has happened. The streams of `seed` and `run` answer its handlers'
-    /// choices; of `only` that invariant is looked for, if one is named.
+    /// Creates a cluster in which no node has started. The handlers' choices are sampled from
+    /// `streams`, the seed and the run number. If `only` names an invariant, no other is reported.
     fn begin<'a>(
         &'a self,
         streams: (u64, u64),
@@ -29,13 +29,15 @@ pub(crate) trait Clusters: Send + Sync {
     -> Option<(crate::scenario::To, super::Value)>;
 }
 
-/// A cluster that runs.
+/// A running cluster.
 pub(crate) trait Cluster {
     /// Starts the next node.
     fn start(&mut self, me: NodeId, said: &mut StepOutput);
 
-    /// Lets something happen at a node whose clock reads that; a message that the node defers stays in its
-    /// slot. Looks at the invariants, too, if it is given whether no live node had mail waiting.
+    /// Applies an event to a node whose clock reads `clock`. A deferred message stays in its slot.
+    ///
+    /// If `calm` is given, also checks the invariants. It says whether no other message is in
+    /// flight to a node that is up.
     fn step(
         &mut self,
         me: NodeId,
@@ -45,8 +47,8 @@ pub(crate) trait Cluster {
         said: &mut StepOutput,
     ) -> StepResult;
 
-    /// Looks at the invariants and the goals: whether no live node has mail waiting that it takes is
-    /// given, and whether the protocol must settle from here.
+    /// Checks the invariants and the goals. `quiet` is whether no message can be delivered, and
+    /// `settling` whether the protocol must converge from this state.
     fn look(
         &mut self,
         since: Since,
@@ -55,85 +57,87 @@ pub(crate) trait Cluster {
         said: &mut StepOutput,
     ) -> StepResult;
 
-    /// Returns the nodes as they are, with these messages in flight: receiver, sender and slot. Set
-    /// links that may not lose all messages have every one that was sent instead, as in a replay.
+    /// Returns the global state with these messages in flight, each given as receiver, sender and
+    /// slot. Set links that may not lose all messages instead have every message that was sent, as
+    /// in a replay.
     fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> super::AnyWorld;
 
-    /// The invariant that the last look found broken, if it is one that is looked for.
+    /// Returns the violation that the last check found, unless `only` excludes it.
     fn violation(&mut self) -> Option<Violation>;
 
-    /// What to say of a handler that panicked with this sentence.
+    /// Returns the violation for a panic with this message.
     fn panicked(&mut self, sentence: &str, said: &mut StepOutput) -> Violation;
 
-    /// What a node's clock has read, if it has one.
+    /// Returns the last reading of a node's clock, if it has one.
     fn clock(&self, me: NodeId) -> Option<u64>;
 
-    /// A client asks something: who would take it now. False, if it has no more to ask.
+    /// Generates a client request, and lists in `takers` the nodes that would accept it now.
+    /// Returns `false` if the client has no more requests.
     fn ask(&mut self, request: AnyRequest, takers: &mut Vec<NodeId>) -> bool;
 
-    /// A message that is on its way to a node is on its way once more: the slot of the other.
+    /// Duplicates a message in flight, and returns the slot of the copy.
     fn double(&mut self, to: NodeId, from: NodeId, slot: u32) -> u32;
 
-    /// Whether a node takes a message that has arrived, being as it is.
+    /// Returns whether a node would handle a message now, rather than defer it.
     fn takes(&self, to: NodeId, from: NodeId, slot: u32) -> bool;
 
-    /// A message will not arrive.
+    /// Drops a message.
     fn lose(&mut self, to: NodeId, from: NodeId, slot: u32);
 
-    /// Puts a message into its receiver's mailbox, where something looks into those.
+    /// Puts a message into its receiver's mailbox. Needed only if the scenario inspects mailboxes.
     fn post(&mut self, to: NodeId, from: NodeId, slot: u32);
 
-    /// Whether an assumption holds that timer back at that node.
+    /// Returns whether a timing assumption keeps a timer from firing.
     fn holds_back(&self, me: NodeId, timer: u32) -> bool;
 
-    /// Whether that timer of that node is a lie.
+    /// Returns whether a timer represents a message from a Byzantine node.
     fn is_lie(&self, me: NodeId, timer: u32) -> bool;
 
     /// Returns whether a node has a timer that [continues work](crate::Protocol::is_work).
     fn is_working(&self) -> bool;
 
-    /// Frees the numbers of a node's timers that are done.
+    /// Frees the numbers of a node's timers that are no longer in use.
     fn forget(&mut self, me: NodeId, is_done: &dyn Fn(u32) -> bool);
 
-    /// Whether the nodes are as that goal wants them.
+    /// Returns whether the nodes satisfy a goal now.
     fn reaches(&self, goal: usize) -> bool;
 
-    /// The monitors that have noted nothing, by their places among the history invariants.
+    /// Returns the monitors that never changed, by index among the history invariants.
     fn unmoved(&self) -> &[usize];
 
-    /// What was written down.
+    /// Takes the recorded steps.
     fn journal(&mut self) -> Journal;
 }
 
-/// What happens at a node.
+/// An event at a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ClusterEvent {
-    /// The message in that slot arrives; the slot is free then.
+    /// A message is delivered, which frees its slot.
     Message {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// Where it lies.
+        /// The slot that holds the message.
         slot: u32,
     },
     /// The timer with that number fires.
     Timeout(u32),
-    /// What that client asked last is taken.
+    /// The last request of this client is delivered.
     Input(ClientId),
-    /// It stops.
+    /// The node crashes.
     Crash,
-    /// It runs again, with what it had not synced or without.
+    /// The node restarts.
     Restart {
-        /// Whether all that it had written is there.
+        /// Whether unsynced writes survive.
         keeps_unsynced: bool,
     },
-    /// It runs again with an empty disk.
+    /// The node restarts with an empty disk.
     Wiped,
 }
 
-/// What has happened since the invariants were last looked at.
+/// What has happened since the invariants were last checked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Since {
-    /// Anything may have changed: all is looked at anew.
+    /// Anything may have changed, so everything is checked again.
     Anything,
     /// A step of that node.
     Step(NodeId),
@@ -141,92 +145,92 @@ pub(crate) enum Since {
     Mail,
 }
 
-/// What a client asks.
+/// A client request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum AnyRequest {
-    /// Its k-th request, from 0.
+    /// The client's request with this zero-based number.
     Next(ClientId, u32),
-    /// One that was drawn.
+    /// A random request.
     Drawn(Asked),
 }
 
-/// What a step says.
+/// The output of a step.
 #[derive(Default, Debug)]
 pub(crate) struct StepOutput {
-    /// When it is said: the run tells the cluster.
+    /// The current time. The run sets it before the step.
     pub(crate) now: u64,
-    /// To whom messages go, and where they lie.
+    /// The receiver and the slot of each message sent.
     pub(crate) sends: Vec<(NodeId, u32)>,
     /// Timers that are set or cancelled, by number.
     pub(crate) timers: Vec<(u32, Option<Delay>)>,
-    /// Whether the node has so many timers that those that are done should be forgotten.
+    /// Whether the node has enough timer numbers that the unused ones should be freed.
     pub(crate) crowded: bool,
     /// Requests that were answered.
     pub(crate) answers: Vec<(ClientId, u32)>,
-    /// How often each of the storm's counts happened so far.
+    /// The current value of each counter in the simulation settings.
     pub(crate) counts: Vec<u64>,
-    /// Marked lines that ran.
+    /// The marks that were hit.
     pub(crate) marks: Vec<&'static str>,
-    /// What its last crash took from the node's disks.
+    /// The writes that the node's disks lost in its last crash.
     pub(crate) lost: LostWrites,
-    /// Whether the cluster has left the scenario's boundary: nobody follows it there.
+    /// Whether the cluster has left the state constraint, which ends the run.
     pub(crate) outside: bool,
-    /// Which goals were reached, that of progress behind the others.
+    /// Whether each goal was reached. The progress goal comes last.
     pub(crate) reached: Vec<bool>,
 }
 
 /// Whether all invariants hold.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum StepResult {
-    /// As far as was looked.
+    /// All that were checked hold.
     Yes,
-    /// Some do not.
+    /// At least one is violated.
     No,
-    /// Nobody looked: the node defers the message, whose slot is as it was.
+    /// Nothing was checked: the node deferred the message, which stays in its slot.
     Deferred,
 }
 
-/// How much is written down of what happens.
+/// How many steps a run records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RecordLevel {
-    /// Nothing: such a run pays nothing for it.
+    /// None, at no cost.
     Nothing,
-    /// How many steps there are, and the last.
+    /// The number of steps, and the last one.
     Last,
     /// All steps.
     All,
 }
 
-/// What was written down.
+/// The recorded steps of a run.
 #[derive(Default, Debug)]
 pub(crate) struct Journal {
-    /// How many steps there were.
+    /// The number of steps.
     pub(crate) many: u64,
     /// The steps, or the last of them.
     pub(crate) steps: Vec<AnyStep>,
 }
 
-/// Listens to a run. It knows values by their hashes.
+/// Observes a run, seeing values only through their hashes.
 pub(crate) trait Listener: Send {
-    /// Something is about to happen at a node.
+    /// Called before an event at a node.
     fn comes(&mut self, me: NodeId, what: ClusterEvent, value: Option<&dyn Hashes>);
-    /// Its handler has spoken.
+    /// Called after the node's handler has returned.
     fn came(&mut self, me: NodeId, spoken: &dyn HandlerOutput);
 }
 
-/// What a handler said, for those who listen.
+/// A handler's output, as a [`Listener`] sees it.
 pub(crate) trait HandlerOutput {
-    /// How many messages it sent.
+    /// Returns the number of messages sent.
     fn sends(&self) -> usize;
-    /// One of them.
+    /// Returns the message with this index.
     fn message(&self, at: usize) -> &dyn Hashes;
-    /// Calls for each timer, and whether it was set.
+    /// Calls `each` with every timer, and whether it was set rather than cancelled.
     fn timers(&self, each: &mut dyn FnMut(&dyn Hashes, bool));
-    /// Calls for each event.
+    /// Calls `each` with every event.
     fn events(&self, each: &mut dyn FnMut(&dyn Hashes));
 }
 
-/// A value that hashes itself into any hasher.
+/// An object-safe form of [`Hash`].
 pub(crate) trait Hashes {
     fn hash_into(&self, hasher: &mut dyn Hasher);
 }

@@ -1,4 +1,4 @@
-//! The protocol that stands for any other, and what it asks of that one.
+//! The type-erased protocol, and the trait through which it calls the protocol that it wraps.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -19,24 +19,23 @@ use crate::system::untyped::{
 
 use crate::system::untyped::numbered_cluster::Clusters;
 
-/// Any protocol: the one that the engines are compiled for.
+/// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]
 pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>);
 
-/// What engines ask of a protocol, and of the functions of its scenario, without knowing its type.
+/// The object-safe interface to a protocol and to the functions of its scenario.
 pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
-    /// The protocol's configuration.
+    /// Returns the protocol's configuration.
     fn protocol(&self) -> &dyn Any;
     fn compare(&self, other: &AnyProtocol) -> Ordering;
     fn digest(&self) -> u64;
-    /// The bytes of a node and of a message, without what they own on the heap.
+    /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
-    /// A node that starts.
+    /// Starts a node.
     fn start(&self, out: &mut AnyOutbox) -> AnyState;
-    /// Lets something happen at a node.
+    /// Calls the handler for an occurrence at a node.
     fn happen(&self, node: &mut AnyState, what: AnyOccurrence, out: &mut AnyOutbox);
-    /// Tells the protocol's own node that it has stopped, or that its clock has moved on: no handler is
-    /// called for these.
+    /// Copies crashes and clock ticks to the typed node, because no handler is called for them.
     fn update(&self, node: &mut AnyNode);
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool;
     fn defers(&self, me: NodeId, node: &AnyState, from: NodeId, message: &Value) -> bool;
@@ -44,7 +43,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn terms_in_state(&self, node: &mut AnyState, terms: &mut Terms<'_>);
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>);
     fn summarize(&self, node: &AnyState, summary: &mut Summary);
-    /// What a client of its storm may ask as the request of that number.
+    /// Returns the requests that a simulated client may send as its request `number`.
     fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
@@ -55,43 +54,44 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
     fn liars(&self) -> Option<&dyn Liars<AnyProtocol>>;
 
-    /// What begins clusters that run, in that scenario of it.
+    /// Returns the factory of simulated clusters for a scenario of this protocol.
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters>;
 
-    /// Reads and writes its values, if they are saved in files.
+    /// Returns the serializer of its values, if the protocol can be saved in files.
     fn files(&self) -> Option<&dyn Files>;
 }
 
 impl AnyProtocol {
-    /// The bytes of a node and of a message, without what they own on the heap.
+    /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     pub(crate) fn sizes(&self) -> (usize, usize) {
         self.0.sizes()
     }
 
-    /// What begins clusters that run, in that scenario of it.
+    /// Returns the factory of simulated clusters for a scenario of this protocol.
     pub(crate) fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters> {
         self.0.clusters(scenario)
     }
 
-    /// Brings what stands in the node up to date, so that whoever looks at it needs no copy.
+    /// Brings the typed node inside `node` up to date, so that invariants can read it without a
+    /// copy.
     pub(crate) fn update(&self, node: &mut AnyNode) {
         self.0.update(node);
     }
 
-    /// What a client of its storm may ask as the request of that number.
+    /// Returns the requests that a simulated client may send as its request `number`.
     pub(crate) fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
         self.0.requests(client, number)
     }
 
-    /// Whether its values are saved in files.
+    /// Returns whether its values can be saved in files.
     pub(crate) fn has_files(&self) -> bool {
         self.0.files().is_some()
     }
 
-    /// Reads and writes its values.
+    /// Returns the serializer of its values.
     ///
     /// # Panics
-    /// When they are not saved in files.
+    /// Panics if they cannot be saved in files.
     pub(crate) fn files(&self) -> &dyn Files {
         self.0.files().expect("a protocol that is saved in files")
     }
@@ -193,7 +193,7 @@ impl Protocol for AnyProtocol {
     }
 }
 
-/// It runs the protocol that it stands for inside its own handlers, at all nodes.
+/// `AnyProtocol` embeds the wrapped protocol at every node.
 impl<P: Protocol> Embeds<P> for AnyProtocol {
     fn inner(&self) -> &P {
         self.0.protocol().downcast_ref().expect("the protocol it stands for")

@@ -1,7 +1,6 @@
-//! Values as they stand in files.
+//! Serialization of type-erased values.
 //!
-//! What is generic about reading and writing is compiled once; each type of a protocol only reads its
-//! own piece of JSON, and writes it.
+//! The code for files is compiled once. Each type of a protocol only reads and writes its own JSON.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -16,7 +15,7 @@ use crate::system::untyped::AnyProtocol;
 use crate::system::untyped::typed::Typed;
 use crate::system::untyped::value::Value;
 
-/// What a value is to its protocol.
+/// The role of a value in its protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ValueRole {
     /// A message.
@@ -31,12 +30,12 @@ pub enum ValueRole {
 pub trait Files: Send + Sync {
     fn read(&self, sort: ValueRole, json: &str) -> Result<Value>;
     fn write(&self, sort: ValueRole, value: &Value) -> Result<String>;
-    /// The protocol by itself, without a scenario's functions.
+    /// Reads a protocol's configuration, without the functions of a scenario.
     fn read_protocol(&self, json: &str) -> Result<AnyProtocol>;
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String>;
 }
 
-/// Those of a protocol that is saved in files.
+/// The implementation of [`Files`] for the protocol `P`.
 pub struct Of<P>(PhantomData<fn() -> P>);
 
 impl<P: Saved> Of<P> {
@@ -80,7 +79,7 @@ impl<P: Saved> Files for Of<P> {
 }
 
 impl AnyProtocol {
-    /// A protocol without a scenario: what a file says of it.
+    /// Wraps a protocol that has no scenario, such as one read from a file.
     pub(crate) fn by_itself<P: Saved>(protocol: P) -> AnyProtocol {
         let scenario = Scenario::new("", protocol, 1);
         AnyProtocol(Arc::new(Typed { scenario, files: Some(Arc::new(Of::<P>::new())) }))

@@ -1,4 +1,4 @@
-//! Scenarios through the seam, and steps both ways.
+//! Erases the types of scenarios, and converts steps in both directions.
 
 use std::any::{Any, TypeId};
 use std::borrow::Cow;
@@ -25,7 +25,7 @@ use crate::system::untyped::{
 };
 
 impl<P: Protocol> Scenario<P> {
-    /// The scenario as the engines know it.
+    /// Returns the type-erased scenario that the engines run.
     pub(crate) fn system(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
@@ -36,7 +36,7 @@ impl<P: Protocol> Scenario<P> {
 }
 
 impl<P: Saved> Scenario<P> {
-    /// The same, of a protocol whose values are saved in files.
+    /// Like [`system`](Self::system), but the result can also read and write its values.
     pub(crate) fn saved_system(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
@@ -46,7 +46,7 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
-/// What a function says that is asked behind the seam, through `Rules`.
+/// The body of a placeholder function. The real one is called through `Rules`.
 macro_rules! behind {
     () => {
         unreachable!("it is asked behind the seam")
@@ -101,7 +101,7 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
     }
 }
 
-/// Nodes as the engines know them.
+/// Erases the type of nodes.
 pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode>> {
     let cast = |node: &Shared<Node<P>>| match (node as &dyn Any).downcast_ref::<Shared<AnyNode>>() {
         Some(same) => same.clone(),
@@ -114,7 +114,7 @@ pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode
     each(nodes, cast)
 }
 
-/// A world as the engines know it.
+/// Erases the type of a global state.
 pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
     match (world as &dyn Any).downcast_ref::<AnyWorld>() {
         Some(same) => same.clone(),
@@ -125,7 +125,7 @@ pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
     }
 }
 
-/// A look at nodes as the engines take it.
+/// Erases the type of a predicate on nodes.
 pub(crate) fn untyped_look<P: Protocol>(
     look: &Arc<OfNodes<P, Held>>,
 ) -> Arc<OfNodes<AnyProtocol, Held>> {
@@ -150,7 +150,7 @@ fn lane<P: Protocol>(lane: &Lane<P>) -> Lane<AnyProtocol> {
     Lane { inputs: each(&lane.inputs, |(to, input)| (*to, value(input))) }
 }
 
-/// What a client asks, in the words of its protocol.
+/// Restores the type of a client script.
 pub(super) fn typed_lane<P: Protocol>(lane: &Lane<AnyProtocol>) -> Lane<P> {
     Lane { inputs: each(&lane.inputs, |(to, input)| (*to, typed(input))) }
 }
@@ -201,7 +201,7 @@ fn typed<T: Data>(value: &Value) -> T {
 /// Converts steps to those of another protocol.
 pub(crate) type ConvertSteps<P, Q> = fn(&[Step<P>]) -> Vec<Step<Q>>;
 
-/// Steps as the engines know them.
+/// Erases the type of steps.
 pub(crate) fn untyped_steps<P: Protocol>(steps: &[Step<P>]) -> Vec<AnyStep> {
     let convert = |step: &Step<P>| Step {
         node: step.node,
@@ -214,7 +214,7 @@ pub(crate) fn untyped_steps<P: Protocol>(steps: &[Step<P>]) -> Vec<AnyStep> {
     }
 }
 
-/// Steps as their protocol knows them.
+/// Restores the type of steps.
 pub(crate) fn typed_steps<P: Protocol>(steps: &[AnyStep]) -> Vec<Step<P>> {
     let convert = |step: &AnyStep| Step {
         node: step.node,
@@ -227,7 +227,7 @@ pub(crate) fn typed_steps<P: Protocol>(steps: &[AnyStep]) -> Vec<Step<P>> {
     }
 }
 
-/// The same steps, where both protocols are one.
+/// Returns a copy of the steps if `P` and `Q` are the same type.
 fn as_they_are<P: Protocol, Q: Protocol>(steps: &[Step<P>]) -> Option<Vec<Step<Q>>> {
     let same = |step: &Step<P>| (step as &dyn Any).downcast_ref().cloned().expect("the same");
     (TypeId::of::<P>() == TypeId::of::<Q>()).then(|| each(steps, same))

@@ -1,4 +1,4 @@
-//! What stands behind the seam: a protocol with the functions of its scenario.
+//! The adapter from the type-erased interface to a protocol and the functions of its scenario.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -24,7 +24,7 @@ use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, ErasedProtocol,
 };
 
-/// A protocol behind the seam.
+/// A protocol with its scenario, as wrapped by [`AnyProtocol`].
 pub(super) struct Typed<P: Protocol> {
     pub(super) scenario: Scenario<P>,
     pub(super) files: Option<Arc<dyn Files>>,
@@ -36,7 +36,7 @@ impl<P: Protocol> Debug for Typed<P> {
     }
 }
 
-/// The typed node as it is now: it is not told when it stops, nor when its clock moves on.
+/// Returns the typed node, updated for crashes and clock ticks, which change only the outer node.
 pub(super) fn node<P: Protocol>(outer: &AnyNode) -> Shared<Node<P>> {
     let inner = outer.state.shared::<P>();
     let now = (outer.up, outer.clock);
@@ -48,7 +48,7 @@ pub(super) fn node<P: Protocol>(outer: &AnyNode) -> Shared<Node<P>> {
     Shared::new(inner)
 }
 
-/// Tells a typed node whether it is up, and its clock.
+/// Sets whether a typed node is up, and its clock.
 fn catch_up<P: Protocol>(inner: &mut Node<P>, now: (bool, Option<u64>)) {
     (inner.up, inner.clock) = now;
     if !inner.up {
@@ -60,7 +60,7 @@ fn nodes<P: Protocol>(outer: &AnyNodes) -> Vec<Shared<Node<P>>> {
     each(outer, |outer| node(outer))
 }
 
-/// The typed world, messages included.
+/// Returns the typed global state, including the messages in flight.
 pub(super) fn world<P: Protocol>(outer: &AnyWorld) -> World<P> {
     let mail = |mail: &Arc<Mailbox<Value>>| {
         Arc::new(mail.map(|message| message.as_typed::<P::Message>().clone()))
@@ -245,7 +245,7 @@ impl<P: Protocol> Liars<AnyProtocol> for Typed<P> {
     }
 }
 
-/// Runs a handler with an outbox of its own protocol, and says what it said in the untyped one.
+/// Runs a handler with a typed outbox, and copies its output to the type-erased one.
 fn through<P: Protocol, T>(out: &mut AnyOutbox, handler: impl FnOnce(&mut Outbox<P>) -> T) -> T {
     out.embed_telling(out.cluster(), handler, |out, event| out.emit(Value::of(event)))
 }
@@ -275,7 +275,7 @@ impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
     }
 
     fn offers(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
-        // Messages are not copied for a function that does not look at them.
+        // Copy the messages only if the function reads them.
         let inner = match self.scenario.offers_by_mail() {
             true => world(outer),
             false => World { nodes: nodes(&outer.nodes), mail: Vec::new() },

@@ -1,4 +1,5 @@
-//! A cluster that runs, behind the seam: the values that the numbers of a run stand for.
+//! The typed implementation of a simulated cluster. It holds the values that a run refers to by
+//! number.
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ use crate::system::untyped::numbered_cluster::{
 use crate::system::untyped::scenario::{untyped_steps, untyped_world};
 use crate::system::untyped::{AnyScenario, AnyWorld, Value};
 
-/// Begins clusters of a scenario, with its values and functions.
+/// Creates the clusters of a typed scenario.
 pub(super) struct TypedClusters<P: Protocol>(pub(super) Scenario<P>);
 
 impl<P: Protocol> Clusters for TypedClusters<P> {
@@ -44,34 +45,35 @@ impl<P: Protocol> Clusters for TypedClusters<P> {
     }
 }
 
-/// A cluster that runs.
+/// A running cluster.
 struct TypedCluster<'a, P: Protocol> {
     scenario: &'a Scenario<P>,
     only: Option<&'a str>,
-    /// The nodes; its mailboxes are filled only where something looks into them.
+    /// The nodes. The mailboxes are filled only if the scenario inspects them.
     world: World<P>,
     keeps_mail: bool,
     out: Outbox<P>,
     mail: Slots<P::Message>,
     /// By node.
     timers: Vec<Names<P::Timer>>,
-    /// What a client asked last.
+    /// The last client request.
     input: Option<P::Input>,
-    /// The scenario's goals, and behind them its progress goal.
+    /// The scenario's goals, followed by its progress goal.
     goals: Vec<Goal<P>>,
     watches: Vec<Watch<P>>,
     unmoved: Unmoved<P>,
     checks: Checks<'a, P>,
     shown: Shown,
-    /// Whether monitors may have seen something since they were last asked.
+    /// Whether monitors may have observed something since the last check.
     heard: bool,
-    /// Whether every invariant has held so far, those that nobody asks for included.
+    /// Whether every invariant has held so far, including those that `only` excludes.
     held: bool,
-    /// What was looked at last.
+    /// What the last check covered.
     look: Look,
-    /// Whether clocks of other nodes were moved since.
+    /// Whether the clocks of other nodes have advanced since the last check.
     moved: bool,
-    /// The step under way: where, what its clock read before, and what it is, if anybody has to know.
+    /// The node of the current step, and its clock before the step. `act` holds the action if it is
+    /// recorded or observed.
     under_way: Option<(NodeId, Option<u64>)>,
     act: Option<Act<P>>,
     keeps: RecordLevel,
@@ -125,7 +127,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         }
     }
 
-    /// Writes a step down.
+    /// Records a step.
     #[cold]
     fn note(&mut self, step: Step<P>) {
         self.many += 1;
@@ -135,7 +137,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         self.journal.push(step);
     }
 
-    /// Writes down how a node started, if it had a choice.
+    /// Records a node's initial choices, if it had any.
     fn note_start(&mut self, me: NodeId) {
         if self.keeps != RecordLevel::Nothing && !self.out.choices.taken().is_empty() {
             let choices = self.out.choices.taken();
@@ -143,7 +145,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         }
     }
 
-    /// A message arrives.
+    /// Delivers a message.
     #[inline(always)]
     fn receive(&mut self, me: NodeId, from: NodeId, slot: u32) {
         let message = self.mail.take(slot);
@@ -161,7 +163,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         node.receive(&self.scenario.protocol, me, (from, message), &mut self.out);
     }
 
-    /// A timer fires.
+    /// Fires a timer.
     #[inline(always)]
     fn wake(&mut self, me: NodeId, number: u32) {
         let timer = self.timers[me.index()].name(number).clone();
@@ -175,7 +177,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         node.wake(&self.scenario.protocol, me, timer, &mut self.out);
     }
 
-    /// Something else happens. Monitors may look at it, so it is noted for them whatever is kept.
+    /// Applies an input, a crash or a restart. Monitors observe these, so the action is kept at any
+    /// record level.
     fn react(&mut self, me: NodeId, what: ClusterEvent, act: Act<P>, occurrence: Occurrence<P>) {
         if let Some(listener) = &mut self.listener {
             let input = match &act {
@@ -189,8 +192,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         node.react(&self.scenario.protocol, me, occurrence, &mut self.out);
     }
 
-    /// Notes that the step under way is over, be it by a panic: how far clocks went, and what there was
-    /// to see. Returns whose step it was; nobody's, where it moved other clocks, too.
+    /// Finishes the current step, even after a panic: advances clocks and notifies monitors.
+    /// Returns the node that changed, or `None` if other clocks advanced too.
     #[inline(always)]
     fn come(&mut self, said: &StepOutput) -> Option<NodeId> {
         let (me, before) = self.under_way.take()?;
@@ -212,7 +215,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         changed
     }
 
-    /// Shows a step, or what its handler told, to monitors and goals, and writes it down.
+    /// Records a step, and passes it or its events to monitors and goals.
     fn show(&mut self, me: NodeId, said: &StepOutput) {
         self.heard = true;
         let step = self.act.take().map(|act| {
@@ -232,9 +235,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         });
     }
 
-    /// Notes how far a node's clock went since it was last read, and moves clocks that were not read as
-    /// far as they must have gone for the clocks to be no further apart than assumed. Says whether it
-    /// moved any.
+    /// Records the ticks of a node's clock since it was last read, and advances other clocks as far
+    /// as the bound on clock skew requires. Returns whether any other clock advanced.
     fn tick(&mut self, me: NodeId, before: u64, now: u64) -> bool {
         let mut clocks = each(&self.world.nodes, |node| node.clock);
         clocks[me.index()] = Some(before);
@@ -254,7 +256,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         moved
     }
 
-    /// Puts what a handler said into numbers.
+    /// Converts a handler's messages and timers to numbers.
     #[inline(always)]
     fn say(&mut self, me: NodeId, said: &mut StepOutput) {
         // `drain` would cost two calls for each message.
@@ -274,7 +276,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         }
     }
 
-    /// Whom events answer, and what is counted of them.
+    /// Records the requests that the emitted events answer, and updates the counters.
     fn note_events(&self, said: &mut StepOutput) {
         let storm = &self.scenario.storm;
         for event in &self.out.events {
@@ -287,12 +289,12 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         }
     }
 
-    /// What does not hold where no handler panicked, but an invariant or a goal.
+    /// Returns the violation for a panic in an invariant or a goal, rather than in a handler.
     fn asked_again(&mut self, panicked: &Panicked) -> Option<Violation> {
         if self.shown.sees.is_some() {
             let (goals, watches, shown) = (&self.goals, &mut self.watches, &mut self.shown);
             Audience::new(&self.scenario.protocol, goals, watches, shown).blame(panicked);
-            // Nothing else is known of this world.
+            // The other invariants were not evaluated in this state.
             let broken = self.watches.iter().map(|watch| watch.broken.as_ref());
             let named = self.scenario.histories().zip(broken);
             if let Some((name, Some(broken))) = named.into_iter().find(|(_, one)| one.is_some()) {
@@ -321,7 +323,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         let heard = std::mem::take(&mut self.heard);
         self.look = Look { heard, ..look };
         let (scenario, world, watches) = (self.scenario, &self.world, &self.watches);
-        // Whoever makes the run catches their panics, once for all steps.
+        // The caller catches their panics, once for all steps.
         self.held = in_system(|| {
             for (at, goal) in self.goals.iter().enumerate() {
                 if !said.reached[at]
@@ -424,7 +426,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             _ if std::mem::take(&mut self.moved) => (None, false),
             Since::Anything => (None, false),
             Since::Step(me) => (Some(me), false),
-            // Whoever looks at mail has to look again: it has changed.
+            // Invariants that read the messages in flight must be checked again.
             Since::Mail => (None, !self.keeps_mail),
         };
         self.judge(Look { quiet, settling, changed, same, heard: true }, said)
@@ -456,11 +458,11 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         said.lost = self.out.lost;
         let panicked = Panicked(sentence.to_string());
         let Some((node, _)) = self.under_way else {
-            // What holds when it is asked in full has a quicker way that panics.
+            // If the full check passes, the panic came from an incremental check.
             return self.asked_again(&panicked).unwrap_or_else(|| mistaken(sentence));
         };
         if node.index() < self.world.nodes.len() {
-            // What it told may be too much for a monitor, too.
+            // A monitor may also panic on the events that the handler emitted.
             let _ = caught(|| self.come(said));
         } else {
             self.note_start(node);
@@ -578,7 +580,7 @@ impl<P: Protocol> HandlerOutput for Outbox<P> {
     }
 }
 
-/// Messages on their way, by slot.
+/// The messages in flight, by slot.
 struct Slots<M> {
     places: Vec<Option<M>>,
     free: Vec<u32>,
@@ -606,8 +608,8 @@ impl<M> Slots<M> {
     }
 }
 
-/// Moves a node's clock on to what it read, and others as far as they must have gone for the clocks to be
-/// no further apart than assumed. Tells each tick in turn, and says whether it moved any other.
+/// Advances a node's clock to `now`, and the others as far as the bound on clock skew requires.
+/// Calls `ticks` for each tick in order, and returns whether any other clock advanced.
 fn read_clock(
     clocks: &mut [Option<u64>],
     me: NodeId,
@@ -618,7 +620,7 @@ fn read_clock(
     let least = now.saturating_sub(apart);
     let mut moved = false;
     loop {
-        // The slowest first: then no two are ever further apart than they are before or after.
+        // Advance the slowest first, so that the skew never exceeds its initial or final value.
         let others = (0..clocks.len()).filter(|at| *at != me.index());
         let slowest = others.filter_map(|at| Some((clocks[at]?, at))).min();
         let behind = slowest.filter(|(clock, _)| *clock < least);
@@ -634,10 +636,10 @@ fn read_clock(
     }
 }
 
-/// The timers of a node, by number. A few are looked through in less time than one is hashed.
+/// The timers of a node, by number. There are few, so a linear search is faster than hashing.
 struct Names<T> {
     names: Vec<Option<T>>,
-    /// From how many on those that are done should be forgotten.
+    /// The length above which unused numbers should be freed.
     many: usize,
 }
 
@@ -684,7 +686,8 @@ impl<T: PartialEq + Clone> Names<T> {
     }
 }
 
-/// A scenario of the protocol as an untyped one says it now: engines make it smaller, and wait longer.
+/// Applies the changes in a type-erased scenario to the typed one. Engines shrink scenarios and
+/// extend their timeouts.
 pub(super) fn typed<P: Protocol>(own: &Scenario<P>, now: &AnyScenario) -> Scenario<P> {
     let mut typed = own.clone();
     typed.nodes = now.nodes;

@@ -1,7 +1,6 @@
-//! Values whose type only their protocol knows.
+//! Type-erased values.
 //!
-//! Engines copy, compare, order, hash and print them. That is all they do with a value, and what
-//! [`Data`] stands for.
+//! Engines only clone, compare, hash and print values, which is what [`Data`] provides.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -22,11 +21,11 @@ use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::{Data, Protocol};
 
-/// A message, a timer, an input or an event of some protocol.
+/// A type-erased message, timer, input or event.
 #[derive(Clone)]
 pub struct Value(Arc<dyn ErasedValue>, Digest);
 
-/// What can be done with a value without knowing its type.
+/// The operations on a value of unknown type.
 trait ErasedValue: Any + Debug + Send + Sync {
     fn compare(&self, other: &Value) -> Ordering;
     fn same(&self, other: &Value) -> bool;
@@ -54,20 +53,20 @@ impl Value {
         Value(Arc::new(value), Digest::default())
     }
 
-    /// The value, where its type is known.
+    /// Downcasts to the value's type.
     #[inline]
     pub(crate) fn as_typed<T: Data>(&self) -> &T {
         let value: &dyn Any = &*self.0;
         value.downcast_ref().expect("a value of this protocol")
     }
 
-    /// The value itself; a copy, where others hold it, too.
+    /// Unwraps the value, cloning it if it is shared.
     pub(crate) fn into_typed<T: Data>(self) -> T {
         let value: Arc<dyn Any + Send + Sync> = self.0;
         Arc::unwrap_or_clone(value.downcast().expect("a value of this protocol"))
     }
 
-    /// Whether both are of the same variant.
+    /// Returns whether both values are the same enum variant.
     pub(crate) fn is_alike(&self, other: &Value) -> bool {
         self.0.is_alike(other)
     }
@@ -105,8 +104,8 @@ impl Debug for Value {
     }
 }
 
-/// A number that differs where values do, as far as 64 bits can. The hasher begins at zero, where
-/// leading zeros change nothing: so something comes before them.
+/// Returns a 64-bit hash of a value. The hasher starts at zero, where leading zeros have no effect,
+/// so a constant is written first.
 pub(super) fn digest(value: &impl Hash) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write_u64(0x9e37_79b9_7f4a_7c15);
@@ -114,8 +113,7 @@ pub(super) fn digest(value: &impl Hash) -> u64 {
     hasher.finish()
 }
 
-/// The digest of a value, once somebody has asked for it: whole situations are hashed again and again, of
-/// which a step changes little.
+/// A lazily cached hash. Whole states are hashed repeatedly, and a step changes little of them.
 #[derive(Default)]
 struct Digest(AtomicU64);
 
@@ -139,11 +137,11 @@ impl Clone for Digest {
     }
 }
 
-/// A value as it stands in a file: its JSON. Only its protocol can read it.
+/// The JSON of a value in a file. Only its protocol can parse it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct SavedValue(pub(crate) String);
 
-/// Writes a value that its protocol has written before.
+/// Writes a value that its protocol has already converted to JSON.
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let value: &dyn Any = &*self.0;
@@ -154,7 +152,7 @@ impl Serialize for Value {
     }
 }
 
-/// Takes a value as it stands there, for its protocol to read.
+/// Keeps the raw JSON for the value's protocol to parse.
 impl<'de> Deserialize<'de> for Value {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Value, D::Error> {
         let json = Box::<RawValue>::deserialize(from).map_err(D::Error::custom)?;
@@ -162,12 +160,12 @@ impl<'de> Deserialize<'de> for Value {
     }
 }
 
-/// What a node remembers: the whole node as its protocol knows it, so that nothing has to be copied
-/// for an invariant that looks at nodes.
+/// The type-erased state of a node.
 ///
-/// Two are equal where their states are. Timers, clock, and whether it is up, are those of the
-/// [`Node`] that holds it: what stands in here may be behind, for nobody is called when a node stops
-/// or its clock moves on.
+/// It holds the whole typed node, so that invariants can read it without a copy. Equality compares
+/// only the protocol's state. The enclosing [`Node`] is authoritative for the timers, the clock and
+/// whether the node is up: the copies in here may be stale, because no handler is called on a crash
+/// or a clock tick.
 #[derive(Clone)]
 pub struct AnyState(Arc<dyn ErasedNode>, Digest);
 
@@ -208,17 +206,17 @@ impl AnyState {
         node.downcast_ref().expect("a node of this protocol")
     }
 
-    /// To be changed; one that others hold, too, is copied before.
+    /// Returns the typed node for modification, cloning it first if it is shared.
     pub(super) fn as_typed_mut<P: Protocol>(&mut self) -> &mut Node<P> {
         self.as_any_mut().downcast_mut().expect("a node of this protocol")
     }
 
-    /// The typed node, for code that knows its type.
+    /// Returns the typed node, for code that knows its type.
     pub(crate) fn as_any(&self) -> &dyn Any {
         &*self.0
     }
 
-    /// The same, to be changed.
+    /// Like [`as_any`](Self::as_any), but mutable. Clones the node first if it is shared.
     #[inline]
     pub(crate) fn as_any_mut(&mut self) -> &mut dyn Any {
         if Arc::get_mut(&mut self.0).is_none() {

@@ -1,4 +1,5 @@
-//! What nodes, mailboxes, ledgers and monitors can be, and what they differ by.
+//! Summarises the distinct local states, mailboxes, budget usage and monitors, and the parts in
+//! which they differ.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use crate::explore::packed::coverage::told::{LocalTold, PlaceTold, Told};
 use crate::protocol::NodeId;
 use crate::shape::Shape;
 
-/// What each node can be. The parts of its local states are consumed.
+/// Summarises the local states and mailboxes of each node.
 pub(super) fn of_nodes(told: &Told, parts: PartsByNode) -> Vec<NodeForms> {
     let places = told.places.iter().zip(parts).enumerate();
     places
@@ -30,7 +31,7 @@ fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
     let mut table = Table::default();
     for (local, mut parts) in place.locals.iter().zip(parts) {
         let LocalTold { state: _, timers, up, clock } = local;
-        // No field has a space in its name, so that these are not taken for fields.
+        // These names contain spaces, so no field has them.
         parts.push(("its timers".to_string(), timers.clone()));
         parts.push(("up or down".to_string(), if *up { "up" } else { "down" }.to_string()));
         parts.extend(clock.map(|clock| ("its clock".to_string(), clock.to_string())));
@@ -39,7 +40,7 @@ fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
     forms(place.local_count, &table)
 }
 
-/// The ledgers, by what is spent.
+/// Summarises the budget usage.
 pub(super) fn of_ledgers(told: &Told) -> Forms {
     let mut table = Table::default();
     for (ledger, panicked) in &told.ledgers {
@@ -65,7 +66,7 @@ pub(super) fn of_ledgers(told: &Told) -> Forms {
     forms(told.ledger_count, &table)
 }
 
-/// The monitors, by invariant.
+/// Summarises the monitors, with a part for each invariant.
 pub(super) fn of_monitors(told: &Told) -> Forms {
     let mut table = Table::default();
     told.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
@@ -76,7 +77,7 @@ fn forms(count: usize, table: &Table) -> Forms {
     Forms { count, looked_at: count.min(MOST), different: table.different(), parts: table.parts() }
 }
 
-/// The mailboxes of a node, by kind of message, and the most letters in one.
+/// Summarises a node's mailboxes by kind of message. Also returns the size of the largest.
 fn of_mails(place: &PlaceTold) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
@@ -104,12 +105,12 @@ fn of_mails(place: &PlaceTold) -> (Forms, usize) {
     (Forms { count, looked_at: count.min(MOST), different, parts }, most)
 }
 
-/// By what the letters of one kind differ: the sender, fields.
+/// Returns the parts in which the messages of one kind differ: the sender, or fields.
 fn differ_by(letters: &[(NodeId, String)], kind: &str) -> Vec<String> {
     let mut table = Table::default();
     for (from, text) in letters.iter().filter(|(_, text)| reading::kind(text) == kind) {
         let sender = ("its sender".to_string(), from.to_string());
-        // Fields of fields go with what they are in.
+        // Nested fields count with their parent.
         let parts = reading::parts(&Shape::clear(text)).into_iter();
         let parts = parts.filter(|(name, _)| !name.contains('.'));
         table.add(parts.chain([sender]));

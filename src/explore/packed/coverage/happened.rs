@@ -1,4 +1,4 @@
-//! What happened, by kind and by what the node was; and what never did.
+//! Counts what happened by kind and by role, and lists what never did.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,26 +11,26 @@ use crate::explore::packed::coverage::told::{PlaceTold, Told};
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
 
-/// More variants than that are no role a node plays.
+/// An enum with more variants than this is not treated as a role.
 const ROLES: usize = 8;
 
-/// What happened.
+/// The counts of what happened.
 pub(super) struct Happened {
     pub(super) variants: Vec<String>,
     pub(super) kinds: Vec<KindCount>,
-    /// By node and local state: its number among the variants, if it was looked at and has one.
+    /// By node and local state: the index of its role, if it was analysed and has one.
     variant_of: Vec<Vec<Option<usize>>>,
-    /// By note: how many calls left it.
+    /// By note: the number of calls that produced it.
     notes: BTreeMap<u32, u64>,
-    /// The inputs that were asked, by number.
+    /// The ids of the inputs that were delivered.
     asked: BTreeSet<usize>,
 }
 
-/// The kinds there may be, in order, before it is known how often each happened.
+/// The counts of all kinds that may have happened, in order.
 type PossibleKinds = IndexMap<(Sort, String), KindCount, FxBuildHasher>;
 
 impl Happened {
-    /// Reads what handlers were called for, and what they answered.
+    /// Counts the cached handler calls.
     pub(super) fn read(told: &Told, parts: &PartsByNode) -> Happened {
         let (variants, variant_of) = variants(parts);
         let mut happened = Happened {
@@ -49,7 +49,8 @@ impl Happened {
         happened
     }
 
-    /// Every kind that may have happened, in the order of its sort and then of the protocol.
+    /// Returns zero counts for every kind that may have happened, ordered by category and then as
+    /// the protocol's types are.
     fn kinds_of(&self, told: &Told) -> PossibleKinds {
         let faults = ["drop", "duplicate"].map(|name| (Sort::Fault, name.to_string()));
         let events = told.events.iter().map(|name| (Sort::Event, name.clone()));
@@ -83,7 +84,7 @@ impl Happened {
         }
     }
 
-    /// Counts the messages that were lost and doubled at one node.
+    /// Counts the messages that were lost or duplicated at one node.
     fn lost_and_doubled(
         &self,
         told: &Told,
@@ -116,7 +117,7 @@ impl Happened {
         }
     }
 
-    /// By how many calls each goal showed.
+    /// Returns the number of calls that reached each goal.
     pub(super) fn goals(&self, told: &Told) -> Vec<(String, Option<u64>)> {
         let calls = |goal: usize| {
             let of_note = |(note, calls): (&u32, &u64)| {
@@ -128,7 +129,7 @@ impl Happened {
         goals.map(|(at, (name, seen))| ((*name).to_string(), seen.then(|| calls(at)))).collect()
     }
 
-    /// What could have happened by the scenario, and did not.
+    /// Returns what the scenario allows but never happened.
     pub(super) fn never(&self, told: &Told, goals: &[(&'static str, Option<u32>)]) -> Vec<Never> {
         let mut never = BTreeSet::new();
         let mut add = |sort: Sort, name: String, why: &str| {
@@ -168,9 +169,9 @@ impl Happened {
         never.into_iter().collect()
     }
 
-    /// Inputs that were not asked, neither in this search nor before it began.
+    /// Reports the inputs that were delivered neither in this search nor before it began.
     fn inputs_never(&self, told: &Told, add: &mut impl FnMut(Sort, String, &str)) {
-        // The first ledger is the one that the search began with.
+        // The first entry is the budget usage at the start of the search.
         let given = told.ledgers.first().map(|(ledger, _)| ledger.lanes.clone());
         let given = given.unwrap_or_default();
         let mut number = 0;
@@ -191,16 +192,17 @@ impl Happened {
     }
 }
 
-/// Of the local states of one variant: each part, and the variants it takes, if it takes no others.
+/// For the local states of one variant: the variants of each part, or `None` if the part has other
+/// values too.
 type Roles<'a> = IndexMap<&'a str, Option<BTreeSet<String>>, FxBuildHasher>;
 
-/// The variants that nodes take, and by node the variant of each local state.
+/// Returns the roles of nodes and, by node, the role of each local state.
 fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
     let own = |local: &'_ [(String, String)]| {
         let found = local.iter().find(|(name, _)| name == reading::VARIANT);
         found.map_or_else(String::new, |(_, variant)| variant.clone())
     };
-    // By variant of the state: each of its parts, and the variants that it takes, if that is all.
+    // The candidates for a role, by variant of the state.
     let mut roles: BTreeMap<String, Roles<'_>> = BTreeMap::new();
     for local in parts.iter().flatten() {
         let of_own = roles.entry(own(local)).or_default();
@@ -246,7 +248,7 @@ mod tests {
     use super::*;
     use crate::shape::Shape;
 
-    /// The variants of one node with these local states, and which is whose.
+    /// Returns the roles of a node with these local states, and the role of each.
     fn of(locals: &[&str]) -> (Vec<String>, Vec<Option<usize>>) {
         let parts = locals.iter().map(|text| reading::parts(&Shape::clear(text))).collect();
         let (names, mut variant_of) = variants(&vec![parts]);

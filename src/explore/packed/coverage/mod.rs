@@ -1,5 +1,5 @@
-//! What was covered, read from what the search remembers when it ends ([`told`]): handlers' answers
-//! ([`happened`]), and what they were called in ([`forms`]).
+//! Builds the coverage report from a [`snapshot`] of the search's tables: the handler calls
+//! ([`call_counts`]), and the values in which they ran ([`value_summaries`]).
 
 mod forms;
 mod happened;
@@ -11,11 +11,11 @@ use crate::explore::packed::values::Values;
 use crate::shape::Shape;
 use told::{PlaceTold, Told};
 
-/// By node, and by the local states that are looked at: the parts of each.
+/// By node and analysed local state: its parts.
 type PartsByNode = Vec<Vec<Vec<(String, String)>>>;
 
-/// What a search covered; its goals say at which depth each was reached. How many steps lead to where
-/// it began is not known here.
+/// Returns the coverage of a search. `goals` has the depth at which each goal was reached. The
+/// caller fills in `begun_at`.
 pub(super) fn covered(
     values: &Values<'_>,
     tables: &Tables,
@@ -55,7 +55,7 @@ mod tests {
     use crate::scenario::invariant::{Goal, Invariant, Observed};
     use crate::scenario::{Scenario, To};
 
-    /// Node 0 is asked, sends the other node an errand, and is done when the answer comes.
+    /// On an input, node 0 pings the other node, and is done when the reply arrives.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     struct Errands;
 
@@ -136,7 +136,7 @@ mod tests {
         Ok(())
     }
 
-    /// Two errands, and one firing of the timer.
+    /// Two requests, and one firing of the timer.
     fn errands() -> Scenario<Errands> {
         Scenario::new("errands", Errands, 2)
             .client([(To::Node(NodeId(0)), Ask), (To::Node(NodeId(0)), Ask)])
@@ -156,7 +156,7 @@ mod tests {
         explored.coverage.expect("the packed search knows")
     }
 
-    /// `name calls/idle at nodes [calls/idle by variant]`, a line each.
+    /// Formats each kind as `name calls/idle [nodes] calls/idle by variant`.
     fn kinds(coverage: &Coverage) -> Vec<String> {
         let arm = |Arm { calls, idle }: &Arm| format!("{calls}/{idle}");
         let kinds = coverage.kinds.iter().map(|kind| {
@@ -179,7 +179,8 @@ mod tests {
     fn calls_are_counted_by_kind_and_role() {
         let found = coverage(&errands());
         assert_eq!(found.variants, ["Free", "Busy"]);
-        // Node 0 is free at 0, 1 and 2 errands and busy at 1 and 2, each with its timer and without.
+        // Node 0 is free after 0, 1 and 2 requests and busy after 1 and 2, each with and without
+        // its timer.
         assert_eq!(
             kinds(&found),
             [
@@ -199,7 +200,7 @@ mod tests {
     fn what_each_part_makes_is_counted() {
         let found = coverage(&errands());
         let [n0, n1] = found.nodes.as_slice() else { panic!("two nodes") };
-        // Mail waits where node 0 is busy only: 10 local states without, 4 with.
+        // Node 0 has a message in flight only while busy: 10 slots without one, and 4 with one.
         assert_eq!((n0.slots, n0.locals.count, n0.mails.count, n0.most_letters), (14, 10, 2, 1));
         assert_eq!((n0.locals.looked_at, n0.locals.different), (10, 10));
         assert_eq!(
@@ -234,11 +235,11 @@ mod tests {
     fn what_was_lost_and_doubled_is_counted_and_late_answers_are_idle() {
         let found = coverage(&errands().faults(Faults { drops: 1, ..Faults::NONE }));
         let lines = kinds(&found);
-        // An answer in each of 4 slots, and the errand in one.
+        // A reply in each of 4 slots, and the ping in one.
         assert!(lines.contains(&"Fault drop 5/0 [n0, n1] 1/0 4/0".to_string()), "{lines:?}");
         let found = coverage(&errands().faults(Faults { duplicates: 1, ..Faults::NONE }));
         let lines = kinds(&found);
-        // An answer that comes once more finds node 0 free at 1 and 2 errands.
+        // A duplicate reply finds node 0 free after 1 and 2 requests.
         assert!(lines.contains(&"Message Pong 8/4 [n0] 4/4 4/0".to_string()), "{lines:?}");
     }
 
@@ -285,7 +286,7 @@ mod tests {
         let asked = vec![Step::new(NodeId(0), act)];
         let found = coverage(&errands().after("an errand", asked));
         assert_eq!(found.begun_at, 1);
-        // The second errand, with the timer and without; the first one is done in either case.
+        // The second request, with and without the timer. The first is done in both cases.
         let lines = kinds(&found);
         assert!(lines.contains(&"Input Ask 2/0 [n0] 0/0 2/0".to_string()), "{lines:?}");
         assert_eq!(found.never, []);
@@ -338,7 +339,7 @@ mod tests {
         let locals = &found.nodes[0].locals;
         assert_eq!((locals.count, locals.looked_at, locals.different), (MOST + 6, MOST, MOST));
         assert_eq!(found.variants, ["Even", "Odd"]);
-        // The kind of a number has no name; the last 5 calls are of no variant.
+        // A number has no kind name. The last 5 calls are beyond the analysed local states.
         let half = MOST / 2;
         let expected = format!("Timer  {}/0 [n0] {half}/0 {half}/0", MOST + 5);
         assert_eq!(kinds(&found), [expected]);

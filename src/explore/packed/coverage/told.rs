@@ -1,7 +1,6 @@
-//! What a search remembers when it ends, in words and numbers: all that a report is made from.
+//! A snapshot of a search's tables as text and numbers, from which the coverage report is built.
 //!
-//! Values are asked what they print, and nothing more. What is read from that is the same for every
-//! protocol, and compiled once.
+//! Values contribute only their `Debug` output, so the analysis is compiled once for all protocols.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -18,56 +17,56 @@ use crate::shape::clear;
 use crate::system::situation::MailFate;
 use crate::system::untyped::{AnyAct, Value};
 
-/// What a search remembers.
+/// A snapshot of a search's tables.
 pub(super) struct Told {
     pub(super) places: Vec<PlaceTold>,
-    /// The kinds of acts, in the order of their content.
+    /// The kinds of action, sorted by content.
     pub(super) acts: Vec<(Sort, String)>,
-    /// The kinds of events, in the order of their content.
+    /// The kinds of event, sorted by content.
     pub(super) events: Vec<String>,
     /// By observation: the kinds of its events.
     pub(super) observations: Vec<Vec<String>>,
-    /// By note: the goals it shows, by their places.
+    /// By note: the indices of its goals.
     pub(super) notes: Vec<Vec<usize>>,
-    /// The goals, and whether each shows in something seen.
+    /// The goals, each with whether an observation reaches it, as opposed to a state.
     pub(super) goals: Vec<(&'static str, bool)>,
-    /// Ledgers that are looked at, each with the panic that ended everything.
+    /// The analysed budget usage, each with the panic that ended the run, if any.
     pub(super) ledgers: Vec<(Arc<Ledger>, Option<String>)>,
     pub(super) ledger_count: usize,
-    /// Monitors that are looked at, by invariant.
+    /// The analysed states of the monitors, by invariant.
     pub(super) monitors: Vec<Vec<(String, String)>>,
     pub(super) monitor_count: usize,
-    /// The rules for timers, and whether a timer of each was ever set.
+    /// The timer rules, each with whether a matching timer was ever set.
     pub(super) rules: Vec<(String, bool)>,
     /// The kinds of the timers that were ever set.
     pub(super) timers: Vec<String>,
-    /// By lane: its inputs, in words.
+    /// By client: the text of its inputs.
     pub(super) lanes: Vec<Vec<String>>,
     pub(super) faults: Faults,
-    /// Whether links are sets, and whether clocks may move on.
+    /// Whether links are sets. `clocks` is whether clocks may advance.
     pub(super) set: bool,
     pub(super) clocks: bool,
 }
 
-/// What a search remembers of one node.
+/// A snapshot of one node's tables.
 pub(super) struct PlaceTold {
     pub(super) slots: usize,
-    /// Local states that are looked at.
+    /// The analysed local states.
     pub(super) locals: Vec<LocalTold>,
     pub(super) local_count: usize,
-    /// Letters that were ever in a mailbox: who sent each, and what its message prints.
+    /// The sender and the text of every message that was ever in a mailbox.
     pub(super) letters: Vec<(NodeId, String)>,
-    /// Mailboxes that are looked at, of the numbers of letters.
+    /// The analysed mailboxes, as message ids.
     pub(super) mails: Vec<Vec<u32>>,
     pub(super) mail_count: usize,
-    /// What its handlers were called for: of what kind each is.
+    /// The kind of each cause of a handler call.
     pub(super) causes: Vec<(Sort, String)>,
     pub(super) calls: Vec<CallTold>,
-    /// The local states in which a letter was lost or doubled, and whether it was lost.
+    /// The local states in which a message was lost (`true`) or duplicated (`false`).
     pub(super) faults: Vec<(u32, bool)>,
 }
 
-/// A local state, in words.
+/// A local state as text.
 pub(super) struct LocalTold {
     pub(super) state: String,
     pub(super) timers: String,
@@ -79,16 +78,16 @@ pub(super) struct LocalTold {
 pub(super) struct CallTold {
     pub(super) local: u32,
     pub(super) what: u32,
-    /// Whether nothing came of it.
+    /// Whether it had no effect.
     pub(super) idle: bool,
-    /// What was seen and noted, by answer.
+    /// The observation and the note of each result.
     pub(super) answers: Vec<(u32, u32)>,
-    /// The input that was asked, by its number.
+    /// The id of the input that caused it, if any.
     pub(super) input: Option<u32>,
 }
 
 impl Told {
-    /// Asks the values.
+    /// Takes the snapshot.
     pub(super) fn of(values: &Values<'_>, tables: &Tables) -> Told {
         let scenario = values.scenario;
         let timers = timers_set(values);
@@ -135,7 +134,7 @@ impl Told {
     }
 }
 
-/// What a value prints.
+/// Returns the `Debug` output of a value.
 fn debug(value: &impl Debug) -> String {
     format!("{value:?}")
 }
@@ -144,7 +143,7 @@ fn kind_of(value: &impl Debug) -> String {
     reading::kind(&debug(value))
 }
 
-/// The kinds of values, in the order of each kind's least value.
+/// Returns the kinds of these values, sorted by the least value of each.
 fn in_order<'a, T: Ord + Debug + 'a>(values: impl Iterator<Item = &'a T>) -> Vec<(String, &'a T)> {
     let mut kinds: Vec<(String, &T)> = Vec::new();
     for value in values {
@@ -164,7 +163,7 @@ fn named<T>(kinds: Vec<(String, T)>) -> impl Iterator<Item = String> {
     kinds.into_iter().map(|(name, _)| name)
 }
 
-/// The kinds of acts that handlers were called for, in the order of their sort and content.
+/// Returns the kinds of action that handlers were called for, sorted by category and content.
 fn acts(values: &Values<'_>) -> Vec<(Sort, String)> {
     let causes = || {
         values
@@ -199,7 +198,7 @@ fn acts(values: &Values<'_>) -> Vec<(Sort, String)> {
     messages.chain(timers).chain(inputs).chain(faults).collect()
 }
 
-/// What is nobody's doing, in the order of acts.
+/// The names of the environment's actions, in the order of `Act`.
 const FAULTS: [&str; 4] = ["tick", "crash", "restart", "wiped"];
 
 fn fault(act: &AnyAct) -> &'static str {
@@ -217,7 +216,7 @@ fn fault(act: &AnyAct) -> &'static str {
     }
 }
 
-/// The timers that were ever set, one of each kind after the other, in order.
+/// Returns the distinct timers that were ever set, sorted.
 fn timers_set<'m>(values: &'m Values<'_>) -> Vec<&'m Value> {
     let mut set: Vec<&Value> = Vec::new();
     let nodes = values.places.iter().flat_map(|place| place.locals.iter());
@@ -230,7 +229,7 @@ fn timers_set<'m>(values: &'m Values<'_>) -> Vec<&'m Value> {
     set
 }
 
-/// The monitors, by invariant.
+/// Returns the states of the monitors, by invariant.
 fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
     let invariants = values.scenario.invariants.iter();
     let names: Vec<&str> = invariants
@@ -246,7 +245,7 @@ fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
         .collect()
 }
 
-/// What is remembered of one node.
+/// Takes the snapshot of one node.
 fn place_told(values: &Values<'_>, tables: &Tables, at: usize) -> PlaceTold {
     let (place, calls) = (&values.places[at], &values.calls[at]);
     let locals = place.locals.iter().take(MOST).map(|node| LocalTold {
@@ -275,7 +274,7 @@ fn place_told(values: &Values<'_>, tables: &Tables, at: usize) -> PlaceTold {
     }
 }
 
-/// The calls of one node's handlers.
+/// Returns the calls of one node's handlers.
 fn calls_told(values: &Values<'_>, at: usize) -> Vec<CallTold> {
     let calls = &values.calls[at];
     let mut told = Vec::new();
@@ -299,7 +298,7 @@ fn calls_told(values: &Values<'_>, at: usize) -> Vec<CallTold> {
     told
 }
 
-/// The messages that were lost and doubled at one node.
+/// Returns the losses and duplications of messages at one node.
 fn faults_told(values: &Values<'_>, tables: &Tables, at: usize) -> Vec<(u32, bool)> {
     let place = &tables.places[at];
     let mut told = Vec::new();
@@ -316,7 +315,7 @@ fn faults_told(values: &Values<'_>, tables: &Tables, at: usize) -> Vec<(u32, boo
     told
 }
 
-/// Whether nothing came of a call. A timer that has fired is no longer set: that alone is nothing.
+/// Returns whether a call had no effect. The expiry of the timer that fired does not count.
 fn is_idle(
     values: &Values<'_>,
     at: usize,

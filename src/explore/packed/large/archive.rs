@@ -1,12 +1,13 @@
-//! The **archive**: all states of a search on disk, in the order in which they were found.
+//! The **archive**: all states of a search on disk, in the order found.
 //!
-//! It is one file that only grows: a list of records, each with its length and its checksum. A record
-//! holds a block of states or a checkpoint. A kill or a full disk leaves an incomplete last record, which
-//! costs only the work after the last checkpoint. A wrong checksum is damage, and the file is refused.
-//! So is a missing, repeated or foreign record: each checkpoint starts with a digest of all records before it.
+//! It is an append-only file of records, each with its length and checksum. A record holds a block
+//! of states or a checkpoint. A kill or a full disk leaves an incomplete last record, which loses
+//! only the work after the last checkpoint. A file with a wrong checksum is refused as damaged. So
+//! is one with a missing, repeated or foreign record: each checkpoint starts with a digest of all
+//! records before it.
 //!
-//! What is asleep in a state takes more bytes than its key, and is needed only until the state is
-//! expanded. So it stands in two files of its own, which the levels take in turn and write over.
+//! A sleep set is larger than a key, and is needed only until its state is expanded. Sleep sets are
+//! therefore kept in two separate files, which even and odd levels overwrite in turn.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -24,17 +25,17 @@ use crate::words::many;
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;
 
-/// The bytes before a record: its length, its checksum, and the checksum of those two. Without the last,
-/// a damaged length would look like an incomplete record.
+/// The bytes before a record: its length, its checksum, and the checksum of those two. Without the
+/// last, a damaged length would look like an incomplete record.
 const HEAD: u64 = 24;
 
-/// The endings of the files: that of the states, and the two of what is asleep.
+/// The file extensions: one for the states, and two for the sleep sets.
 const ENDINGS: [&str; 3] = ["states", "even", "odd"];
 
 /// A file of records.
 struct RecordFile {
     file: File,
-    /// Where the next record goes.
+    /// The offset of the next record.
     end: u64,
 }
 
@@ -58,7 +59,7 @@ fn chained(digest: u64, sum: u64) -> u64 {
 }
 
 impl RecordFile {
-    /// Writes a record, and says where it stands and what its checksum is.
+    /// Appends a record, and returns its offset and its checksum.
     fn append(&mut self, record: &[u8]) -> io::Result<(u64, u64)> {
         let (at, sum) = (self.end, checksum(record));
         self.file.seek(SeekFrom::Start(at))?;
@@ -100,7 +101,7 @@ struct ArchiveContents {
 }
 
 impl ArchiveContents {
-    /// Reads the whole file, and changes nothing. The error for a damaged file says how to go on.
+    /// Reads the whole file without changing it. The error for a damaged file says how to proceed.
     fn of(path: &Path) -> io::Result<ArchiveContents> {
         let unreadable = |error| failed("read", path, &error);
         let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
@@ -169,7 +170,7 @@ pub(super) fn verify(folder: &Path) -> io::Result<()> {
     archives_in(folder).iter().try_for_each(|path| ArchiveContents::of(path).map(drop))
 }
 
-/// Where it stands what is asleep in a block: the depth, the place, and the checksum.
+/// The location of a block's sleep sets: the depth, the offset and the checksum.
 type SleepPlace = Option<(u32, (u64, u64))>;
 
 /// All states of a search, on disk.
@@ -177,9 +178,9 @@ pub(crate) struct Archive {
     folder: PathBuf,
     records: RecordFile,
     sleep: [RecordFile; 2],
-    /// The depth of the last states of which it holds what is asleep.
+    /// The depth of the last states whose sleep sets were written.
     depth: u32,
-    /// By block: the number of its first state, and where it stands.
+    /// By block: the number of its first state, and its offset.
     blocks: Vec<(usize, u64)>,
     checkpoints: Vec<u64>,
     states: usize,
@@ -190,7 +191,7 @@ pub(crate) struct Archive {
 }
 
 impl Archive {
-    /// An empty archive. Its files have no names, so that they vanish however the process ends.
+    /// Creates an empty archive. Its files are unlinked, so they vanish however the process ends.
     pub(super) fn temporary(folder: &Path) -> io::Result<Archive> {
         Archive::of_files(folder, &|_| {
             let mut nth = 0;
@@ -205,8 +206,9 @@ impl Archive {
         })
     }
 
-    /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has none. The
-    /// work after that checkpoint stays in the file until the first write. Also returns a summary of its states.
+    /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has
+    /// none. The work after that checkpoint stays in the file until the first write. Also returns a
+    /// summary of its states.
     pub(super) fn open(folder: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
         let path = |ending: &str| folder.join(format!("{name}.{ending}"));
         let mut archive = Archive::of_files(folder, &|ending| open_or_create(&path(ending)))?;
@@ -248,17 +250,17 @@ impl Archive {
         Ok(at)
     }
 
-    /// How many states it holds.
+    /// Returns the number of states.
     pub(crate) fn len(&self) -> usize {
         self.states
     }
 
-    /// The bytes that it takes in memory.
+    /// Returns its size in memory, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.blocks.capacity() * size_of::<(usize, u64)>()
     }
 
-    /// Adds the next states, which have that depth.
+    /// Appends a block of states at the given depth.
     pub(super) fn add(&mut self, block: StateBlock, depth: u32) -> io::Result<()> {
         self.write(block, depth).map_err(|error| failed("write to", &self.folder, &error))
     }
@@ -281,7 +283,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Adds a checkpoint, and waits until the disk has it.
+    /// Appends a checkpoint, and syncs the file.
     pub(super) fn add_checkpoint(&mut self, parts: [&[u8]; 2]) -> io::Result<()> {
         let digest = self.digest.to_le_bytes();
         let written = self.append(&[&[CHECKPOINT], &digest[..], parts[0], parts[1]].concat());
@@ -290,12 +292,12 @@ impl Archive {
         Ok(())
     }
 
-    /// Its checkpoints, from the first on.
+    /// Returns the checkpoints, oldest first.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = io::Result<Vec<u8>>> {
         self.checkpoints.iter().map(|&at| Ok(self.record(at)?.split_off(1 + size_of::<u64>())))
     }
 
-    /// The blocks that hold these states, each with the number of its first one.
+    /// Returns the blocks that hold these states, each with the number of its first state.
     pub(super) fn blocks(
         &self,
         states: Range<usize>,
@@ -311,7 +313,7 @@ impl Archive {
 
     fn block(&self, at: u64, with_sleep: bool) -> io::Result<StateBlock> {
         let (mut block, place) = block_in(&self.record(at)?[1..]).expect("a checked block");
-        // A later level may have written over it before the search was killed.
+        // A later level may have overwritten it before the search was killed.
         if let Some((depth, (at, sum))) = place.filter(|_| with_sleep)
             && let Ok(RecordAt::Whole(sleep, found)) = self.sleep[depth as usize % 2].read(at)
             && found == sum
@@ -336,12 +338,12 @@ fn block_in(mut record: &[u8]) -> Option<(StateBlock, SleepPlace)> {
     Some((StateBlock::try_take(&mut record)?, try_value(&mut record)?))
 }
 
-/// Opens a file to read and to write it.
+/// Opens a file for reading and writing, and creates it if needed.
 pub(super) fn open_or_create(path: &Path) -> io::Result<File> {
     File::options().read(true).write(true).create(true).truncate(false).open(path)
 }
 
-/// An error that names the folder.
+/// Adds the operation and the folder to an error.
 pub(super) fn failed(to: &str, folder: &Path, error: &io::Error) -> io::Error {
     io::Error::other(format!("the search cannot {to} {}: {error}", folder.display()))
 }

@@ -1,4 +1,4 @@
-//! States as bytes: a **block** holds some states of one level, in the order in which they were found.
+//! Serialized states. A **block** holds states of one level, in the order found.
 
 use std::ops::Range;
 
@@ -13,18 +13,18 @@ use crate::explore::packed::wide::Wide;
 /// The most states in a block of the archive.
 pub(super) const BLOCK: usize = 1 << 12;
 
-/// Some states, as bytes.
+/// Serialized states of one level.
 pub(super) struct StateBlock {
     pub(super) states: usize,
     pub(super) keys: Vec<u8>,
-    /// By how much the number of each parent is larger than that of the one before.
+    /// The number of each state's parent, as the difference from the previous one.
     pub(super) parents: Vec<u8>,
-    /// What is asleep in each. If it is empty, all is awake, which changes nothing but the time.
+    /// The sleep set of each state. If empty, all steps are awake, which only costs time.
     pub(super) sleep: Vec<u8>,
 }
 
 impl StateBlock {
-    /// A block of these states. What is asleep and their parents may be left out.
+    /// Serializes these states. `sleep` and `parents` may be empty.
     pub(super) fn new<W: Word>(
         layout: &Layout,
         keys: &[W],
@@ -39,7 +39,8 @@ impl StateBlock {
         StateBlock { states: keys.len(), keys: write_keys(layout, keys), parents: gaps, sleep }
     }
 
-    /// A block of the states with these numbers; with what is asleep if they are `to_be_expanded`.
+    /// Serializes the states with these numbers, including their sleep sets if they are
+    /// `to_be_expanded`.
     pub(super) fn of<W: Word>(
         visited: &Visited<W>,
         states: &[usize],
@@ -52,7 +53,7 @@ impl StateBlock {
         StateBlock::new(&visited.layout, &keys, &sleep, parents)
     }
 
-    /// Each key with what is asleep there, in today's layout.
+    /// Returns each key with its sleep set, converted to `layout`.
     pub(super) fn read<W: Word>(&self, layout: &Layout) -> impl Iterator<Item = (W, Sleep<W>)> {
         let sleep = Sleep::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
         let sleep = sleep.into_iter().chain(std::iter::repeat(Sleep::none()));
@@ -67,7 +68,7 @@ impl StateBlock {
         nodes.all(|(node, slots)| all.iter().all(|it| (it.base(layout, node) as usize) < *slots))
     }
 
-    /// The number of each state's parent.
+    /// Returns the number of each state's parent.
     pub(super) fn parents(&self) -> impl Iterator<Item = usize> {
         let (mut gaps, mut parent) = (&self.parents[..], 0);
         (0..self.states).map(move |_| {
@@ -76,8 +77,8 @@ impl StateBlock {
         })
     }
 
-    /// Adds those of its states to `visited` whose numbers are `wanted`; its own begin at `first`.
-    /// The states from `waiting` on are not expanded yet.
+    /// Adds the states whose numbers are in `wanted` to `visited`. The block's numbers start at
+    /// `first`, and the states from `waiting` on are not expanded yet.
     pub(super) fn load<W: Word>(
         &self,
         first: usize,
@@ -93,7 +94,7 @@ impl StateBlock {
         }
     }
 
-    /// Writes it behind other bytes.
+    /// Appends the block to `to`.
     pub(super) fn put(&self, to: &mut Vec<u8>) {
         put_number(self.states, to);
         for part in [&self.keys, &self.parents, &self.sleep] {
@@ -119,7 +120,8 @@ impl StateBlock {
     }
 }
 
-/// Checks the blocks of a file in order, and records what the tables of a search must hold to read them.
+/// Checks the blocks of a file in order, and records what the tables of a search must hold to read
+/// them.
 #[derive(Clone, Default)]
 pub(super) struct BlockSummary {
     pub(super) states: usize,

@@ -1,5 +1,5 @@
-//! A **checkpoint**: how far a search is and what it has counted, and the questions since the last one.
-//! With the states before it in the archive, that is all that the search needs to go on.
+//! A **checkpoint** holds a search's position and counters, and the table misses since the previous
+//! checkpoint. With the states before it in the archive, this is enough to resume.
 
 use std::io;
 
@@ -20,7 +20,7 @@ use crate::protocol::node;
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
 
-/// The bytes of questions that a resumed search asks before it first checks its limits.
+/// The bytes of the miss log that a resumed search replays before it first checks its limits.
 const FIRST_QUESTIONS: usize = 1 << 18;
 
 /// The number of blocks that are loaded between two calls of the observer.
@@ -32,7 +32,7 @@ const SPARE_INDEX: usize = 3;
 /// No search counts that far, and sums of smaller counts do not overflow.
 const IMPOSSIBLE_COUNT: u64 = 1 << 56;
 
-/// What a search has counted, or one of its workers.
+/// The counters of a search, or of one of its workers.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SearchCounts {
     counted: ExpansionCounts,
@@ -48,9 +48,9 @@ pub(super) struct Checkpoint {
     levels: Vec<usize>,
     by_all_names: Vec<usize>,
     counts: SearchCounts,
-    /// Each invariant that broke, the reason, and the steps.
+    /// Each violated invariant, with the reason and the steps.
     found: Vec<(String, String, Vec<StepNumbers>)>,
-    /// The digest of the answers to all questions so far.
+    /// The digest of the tables.
     answers: u64,
 }
 
@@ -86,7 +86,7 @@ impl Core<'_> {
         self.looked.came_to_rest |= counts.came_to_rest;
     }
 
-    /// Notes the goals that have a depth here.
+    /// Records each goal that has a depth in `depths` as reached.
     pub(super) fn add_goals(&mut self, depths: &[Option<u32>]) {
         for (goal, depth) in depths.iter().enumerate() {
             if let Some(depth) = depth {
@@ -95,7 +95,7 @@ impl Core<'_> {
         }
     }
 
-    /// Whether it is time for a checkpoint.
+    /// Returns whether a checkpoint should be written now.
     pub(crate) fn checkpoint_is_due(
         &self,
         values: &Values<'_>,
@@ -105,7 +105,7 @@ impl Core<'_> {
         values.questions.is_some() && self.at > self.saved && observer.wants_checkpoint(level_ended)
     }
 
-    /// Adds the states to the archive that it lacks.
+    /// Appends the states that the archive does not have yet.
     pub(crate) fn store<W: Word>(&mut self, visited: &Visited<W>) -> io::Result<()> {
         let mut first = self.archive().len();
         let mut parents = self.parents.starting_at(first);
@@ -122,7 +122,8 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// Writes a checkpoint, if the search keeps any and has come further. The archive has all states.
+    /// Writes a checkpoint, if they are enabled and the search has advanced. The archive must have
+    /// all states.
     pub(crate) fn save(
         &mut self,
         values: &mut Values<'_>,
@@ -148,8 +149,8 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// Opens the archive in the folder of checkpoints, if there is such a folder, and goes on from its
-    /// last checkpoint. Returns the reason if a limit ends the search before its states are loaded.
+    /// Opens the archive in the checkpoint folder, if there is one, and resumes from its last
+    /// checkpoint. Returns the reason if a limit ends the search before its states are loaded.
     pub(super) fn resume(
         &mut self,
         values: &mut Values<'_>,
@@ -165,7 +166,8 @@ impl Core<'_> {
             ))
         };
         let mut last: Option<Checkpoint> = None;
-        // The bytes of questions that were asked, and the number at which the limits are checked next.
+        // The bytes of the miss log replayed so far, and the count at which the limits are checked
+        // next.
         let (mut asked, mut due) = (0, FIRST_QUESTIONS);
         for record in archive.checkpoints() {
             let mut questions = &record?[..];
@@ -257,8 +259,8 @@ impl Core<'_> {
         is_full.then(|| self.out_of_memory()).or_else(|| self.show(observer, 0..self.len()))
     }
 
-    /// One exploration may make several searches: by name, with symmetry, with dead mail. Each has an
-    /// archive of its own.
+    /// Returns the name of this search's archive. One exploration may run several searches, with
+    /// and without each reduction, and each has its own archive.
     fn archive_name(&self) -> String {
         let mail = if self.limits.full { "full-" } else { "" };
         match &self.limits.interchangeable[..] {
@@ -267,7 +269,7 @@ impl Core<'_> {
         }
     }
 
-    /// Takes all states of the archive into memory, or returns the limit that prevents it.
+    /// Loads all states of the archive into memory, or returns the limit that prevents it.
     fn load_all(
         &mut self,
         values: &Values<'_>,

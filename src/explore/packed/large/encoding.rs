@@ -1,7 +1,7 @@
 //! Numbers, keys and lists as bytes, for the disk and for other workers.
 //!
-//! The `try_` functions return `None` for malformed bytes, and serve to check a file. The others panic:
-//! they read only what has been checked, or what the same program has just written.
+//! The `try_` functions return `None` for malformed bytes, and serve to check a file. The others
+//! panic: they read only what has been checked, or what the same program has just written.
 
 use std::hash::Hasher;
 
@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::explore::packed::found_states::FoundStates;
 use crate::explore::packed::key::{Layout, Word};
 
-/// Writes a number, seven bits to a byte.
+/// Writes a number as a varint, with seven bits per byte.
 #[inline]
 pub(super) fn put_number(mut number: usize, to: &mut Vec<u8>) {
     while number >= 0x80 {
@@ -36,7 +36,7 @@ pub(super) fn try_number(bytes: &mut &[u8]) -> Option<usize> {
     None
 }
 
-/// Writes bytes behind their length.
+/// Writes a part: a length, followed by the bytes.
 pub(super) fn put_part(part: &[u8], to: &mut Vec<u8>) {
     put_number(part.len(), to);
     to.extend_from_slice(part);
@@ -53,14 +53,14 @@ pub(super) fn take_part<'b>(bytes: &mut &'b [u8]) -> &'b [u8] {
     try_part(bytes).expect("a whole part")
 }
 
-/// A part that holds a small value.
+/// Returns a part that holds a small value as JSON.
 pub(super) fn value_part(value: &impl Serialize) -> Vec<u8> {
     let mut bytes = Vec::new();
     put_part(&serde_json::to_vec(value).expect("numbers and words"), &mut bytes);
     bytes
 }
 
-/// Reads such a part.
+/// Reads a part that [`value_part`] wrote.
 pub(super) fn try_value<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     serde_json::from_slice(try_part(bytes)?).ok()
 }
@@ -70,7 +70,7 @@ pub(super) fn take_value<T: DeserializeOwned>(bytes: &mut &[u8]) -> T {
     try_value(bytes).expect("what this program wrote")
 }
 
-/// Writes keys behind their layout, so that they can be read when the layout has changed.
+/// Writes a layout followed by keys, so that they can be read after the layout has changed.
 pub(super) fn write_keys<W: Word>(layout: &Layout, keys: &[W]) -> Vec<u8> {
     let (mut bytes, stride) = (Vec::new(), layout.stride());
     put_part(&layout.widths(), &mut bytes);
@@ -79,7 +79,7 @@ pub(super) fn write_keys<W: Word>(layout: &Layout, keys: &[W]) -> Vec<u8> {
     bytes
 }
 
-/// The layout in which keys were written.
+/// Reads the layout in which keys were written.
 pub(super) fn try_layout(bytes: &mut &[u8]) -> Option<Layout> {
     let widths = try_part(bytes)?.iter().map(|width| u32::from(*width));
     let bits = widths.clone().try_fold(0, |bits, width| {
@@ -93,11 +93,11 @@ pub(super) fn take_layout(bytes: &mut &[u8]) -> Layout {
     try_layout(bytes).expect("a layout")
 }
 
-/// Reads keys, and gives them today's layout.
+/// Reads keys, and converts them to `layout`.
 pub(super) fn read_keys<W: Word>(mut bytes: &[u8], layout: &Layout) -> Vec<W> {
     let old = take_layout(&mut bytes);
     let (stride, bits) = (old.stride(), old.bits());
-    // A whole word is quicker to read than a part of one.
+    // A whole word is faster to read than part of one.
     let key = |at: usize| match bytes.get(at..at + size_of::<W>()) {
         Some(word) => W::got(word).joined(bits, W::default()),
         None => W::got(&bytes[at..at + stride]),
@@ -109,7 +109,7 @@ pub(super) fn read_keys<W: Word>(mut bytes: &[u8], layout: &Layout) -> Vec<W> {
     keys
 }
 
-/// A number that changes when the bytes do.
+/// Returns a non-cryptographic checksum.
 pub(super) fn checksum(bytes: &[u8]) -> u64 {
     let mut hasher = FxHasher::with_seed(bytes.len() + 1);
     hasher.write(bytes);

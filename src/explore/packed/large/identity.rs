@@ -1,7 +1,8 @@
-//! Which search a checkpoint or a worker belongs to.
+//! Identifies the search that a checkpoint or a worker belongs to.
 //!
-//! The program is a part of that. Handlers can be asked again, but a changed invariant would have to
-//! see every state again, and nothing but the program tells that it has changed.
+//! The identity includes the executable. Changed handlers can be detected by calling them again,
+//! but a changed invariant would have to be checked in every state, and only the executable reveals
+//! the change.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
@@ -15,20 +16,21 @@ use crate::explore::peers::{Peers, gather};
 use crate::folder::{create_folder, sync_folder};
 use crate::system::untyped::AnyScenario;
 
-/// The file that says whose checkpoints a folder holds.
+/// The file that identifies the search whose checkpoints a folder holds.
 const FILE: &str = "search.txt";
 
-/// The hold of a search on its folder of checkpoints.
+/// A search's lock on its checkpoint folder.
 pub(super) struct FolderLock(File);
 
 impl Drop for FolderLock {
-    /// To close the file is not enough: a child process that another thread is starting has it open, too.
+    /// Unlocks explicitly. Closing the file is not enough, because a child process that another
+    /// thread is starting may have it open too.
     fn drop(&mut self) {
         self.0.unlock().unwrap_or_default();
     }
 }
 
-/// All that the result of a search depends on, a line for each thing.
+/// Everything that the result of a search depends on, one item per line.
 pub(super) struct Identity(String);
 
 impl Identity {
@@ -54,7 +56,7 @@ impl Identity {
         Ok(Identity(lines.join("\n") + "\n"))
     }
 
-    /// The first line in which another differs.
+    /// Describes the first line in which `other` differs.
     fn differs_from(&self, other: &[u8]) -> Option<String> {
         let other = String::from_utf8_lossy(other);
         let mut lines = self.0.lines().zip(other.lines().chain(std::iter::repeat("")));
@@ -62,8 +64,8 @@ impl Identity {
         Some(format!("it has `{there}`, and this search has `{here}`"))
     }
 
-    /// Takes a folder for the checkpoints of this search. Nobody else can take it until the lock is dropped.
-    /// Checkpoints of another search and damaged ones are refused, and left as they are.
+    /// Locks a folder for the checkpoints of this search. Refuses, and leaves unchanged,
+    /// checkpoints that are damaged or belong to another search.
     pub(super) fn claim(&self, folder: &Path) -> Result<FolderLock, String> {
         let cannot = |error: io::Error| failed("write to", folder, &error).to_string();
         create_folder(folder).map_err(cannot)?;
@@ -90,7 +92,7 @@ impl Identity {
         Ok(lock)
     }
 
-    /// Sees to it that all workers make this search.
+    /// Checks that all workers run this search.
     pub(super) fn agree(&self, peers: &dyn Peers) -> Result<(), String> {
         let all = gather(peers, self.0.clone().into_bytes()).map_err(|error| error.to_string())?;
         for (worker, theirs) in all.iter().enumerate() {
@@ -105,16 +107,17 @@ impl Identity {
     }
 }
 
-/// Whether a search has begun to keep its checkpoints in that folder ([`Limits::checkpoint`]).
+/// Returns whether a search has started to keep checkpoints in `folder`. See
+/// [`Limits::checkpoint`].
 pub fn has_checkpoint(folder: &Path) -> bool {
     !archives_in(folder).is_empty()
 }
 
-/// The checksum of this program's file.
+/// Returns the checksum of this executable.
 fn program() -> Result<u64, String> {
     static SUM: OnceLock<io::Result<u64>> = OnceLock::new();
     let sum = SUM.get_or_init(|| {
-        // The first is there also when the program was built anew while it runs.
+        // The first path still works if the executable was rebuilt while running.
         let file =
             File::open("/proc/self/exe").or_else(|_| File::open(std::env::current_exe()?))?;
         let mut sum = 0_u64;
@@ -129,8 +132,8 @@ fn program() -> Result<u64, String> {
     sum.as_ref().copied().map_err(|error| format!("this program cannot read its own file: {error}"))
 }
 
-/// The checksum of all that a scenario prints, but for the addresses of its functions: those differ
-/// from process to process.
+/// Returns the checksum of a scenario's `Debug` output, without function addresses, which differ
+/// between processes.
 fn settings(scenario: &AnyScenario) -> u64 {
     let printed = format!("{scenario:?}");
     let parts = printed.split("0x");

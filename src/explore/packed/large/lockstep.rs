@@ -1,7 +1,7 @@
-//! How the workers keep their tables equal.
+//! Keeps the tables of all workers equal.
 //!
-//! No worker learns anything alone. It shows all others the states of which its tables lack something.
-//! Then each goes through all those states in one order, and so asks the same questions.
+//! No worker fills in a table entry alone. Each broadcasts the states for which entries are
+//! missing. All workers then process these states in the same order, and so assign the same ids.
 
 use std::io;
 
@@ -18,9 +18,9 @@ use crate::explore::packed::visited::Visited;
 use crate::explore::peers::{Peers, gather};
 
 impl Core<'_> {
-    /// Expands all states of the window as one batch, while the other workers do the same. Nothing if
-    /// ids have outgrown the layout. The inner error says where names matter, which only this worker
-    /// may have seen.
+    /// Expands all states of the window as one batch, in lockstep with the other workers. Returns
+    /// `None` if the ids have outgrown the layout. The inner error is a failure of the assumed
+    /// symmetry, which other workers may not have seen.
     pub(super) fn fill_window_in_lockstep<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
@@ -92,7 +92,7 @@ impl Core<'_> {
     }
 }
 
-/// Shows states to all workers, and returns those of each.
+/// Broadcasts a block of states, and returns the blocks of all workers.
 fn show(peers: &dyn Peers, values: &Values<'_>, own: &StateBlock) -> io::Result<Vec<StateBlock>> {
     let counts: Vec<usize> = values.counts().collect();
     let mut message = value_part(&counts);
@@ -107,7 +107,7 @@ fn show(peers: &dyn Peers, values: &Values<'_>, own: &StateBlock) -> io::Result<
     gather(peers, message)?.iter().enumerate().map(block).collect()
 }
 
-/// Sees to it that all workers got the same answers.
+/// Checks that the tables of all workers have the same digest.
 pub(super) fn compare_answers(peers: &dyn Peers, digest: u64) -> io::Result<()> {
     let all = gather(peers, digest.to_le_bytes().to_vec())?;
     let differs = all.iter().position(|other| other[..] != digest.to_le_bytes());

@@ -1,12 +1,12 @@
-//! Searches that outgrow an hour, a memory or a machine. They find the same states in the same order
-//! as any other.
+//! Checkpoints, spilling to disk, and distributed search. These find the same states in the same
+//! order as a search in memory.
 //!
-//! - [`archive`]: the states on disk, in [`block`]s; [`encoding`] has the bytes.
-//! - [`checkpoint`]: what a search needs besides to go on; [`questions`] stand for its tables, and
-//!   [`identity`] says whose it is.
-//! - [`window`]: how a search goes on when memory is full.
-//! - [`rounds`]: several workers take a window each; [`lockstep`] keeps their tables equal, and
-//!   [`owned`] divides the states among them.
+//! - [`archive`] stores the states on disk in [`block`]s, and [`encoding`] defines the bytes.
+//! - [`checkpoint`] holds the rest of what is needed to resume. [`miss_log`] restores the tables,
+//!   and [`identity`] ties a checkpoint to its search.
+//! - [`window`] continues a search when memory is full.
+//! - [`rounds`] gives each worker a window. [`lockstep`] keeps their tables equal, and [`owned`]
+//!   partitions the states among them.
 
 pub(super) mod archive;
 mod block;
@@ -37,7 +37,8 @@ use archive::Archive;
 use encoding::read_keys;
 use identity::Identity;
 
-/// The bytes of a state in memory beside its key and what is asleep: the index, and what a window needs.
+/// The bytes per state in memory for the index and for a window's own data, in addition to the key
+/// and the sleep set.
 const OVERHEAD: usize = 10;
 
 /// Explores a scenario with checkpoints, or as one of several workers.
@@ -74,7 +75,7 @@ pub(crate) fn explore(
     explored
 }
 
-/// Why a search can have neither checkpoints nor other workers.
+/// Returns the error for a search that supports neither checkpoints nor other workers.
 pub(super) fn needs_keys(why: &str) -> String {
     format!("checkpoints and several machines need each state as one exact number, but {why}")
 }
@@ -105,7 +106,7 @@ impl Core<'_> {
         };
         if self.limits.checkpoint.is_some() {
             let saved = self.store_all().and_then(|()| self.save(values, observer));
-            // A search that has its answer needs no checkpoint.
+            // A finished search does not need its checkpoint, so a failure to write it is ignored.
             if let Ended::Stopped(..) = ended {
                 saved?;
             }
@@ -113,7 +114,7 @@ impl Core<'_> {
         Ok(ended)
     }
 
-    /// Forgets a window that could not be closed.
+    /// Discards a window that could not be closed.
     pub(super) fn give_up_window(&mut self) {
         self.take_untraced();
         self.at = self.window.take().map_or(self.at, |window| window.states.start);
@@ -133,7 +134,7 @@ impl Core<'_> {
         stored
     }
 
-    /// From now on only the archive has all states.
+    /// Moves all states to the archive, and frees their memory.
     fn move_to_disk(&mut self) -> io::Result<()> {
         if self.archive.is_none() {
             let folder = self.limits.spill.clone().unwrap_or_else(std::env::temp_dir);
@@ -153,13 +154,13 @@ impl Core<'_> {
         }
     }
 
-    /// The bytes that states may take beside tables of so many. The rest is for the moments in which
-    /// keys are packed anew, or a window closes.
+    /// Returns the bytes available for states if the tables take `tables` bytes. A third is
+    /// reserved for repacking keys and closing windows.
     fn room(&self, tables: usize) -> usize {
         self.limits.bytes.map_or(usize::MAX, |most| most.saturating_sub(tables) / 3 * 2)
     }
 
-    /// How many states fit in memory; none if they are too few for a search that gets anywhere.
+    /// Returns the number of states that fit in memory, or 0 if that is too few to make progress.
     fn states_that_fit(&self, values: &Values<'_>) -> usize {
         let room = self.room(self.bytes() + values.bytes());
         let fit = room / (in_any_width!(&self.states, it => it.bytes_of_a_state()) + OVERHEAD);
@@ -167,14 +168,14 @@ impl Core<'_> {
         self.limits.in_memory.unwrap_or(if too_few { 0 } else { fit.min(MOST_IN_MEMORY) })
     }
 
-    /// Whether the states in memory have to go to disk.
+    /// Returns whether the states in memory must spill to disk.
     pub(super) fn is_full<W: Word>(&mut self, visited: &Visited<W>, values: &Values<'_>) -> bool {
         let (states, tables) = self.bytes_soon(visited, values);
         states > self.room(tables)
             || visited.numbers() >= self.limits.in_memory.unwrap_or(MOST_IN_MEMORY)
     }
 
-    /// The keys of the states from that number on, wherever they are, a block at a time.
+    /// Returns up to a block of keys, starting at state `at`, from memory or from disk.
     pub(super) fn keys_from<W: Word>(&self, visited: &Visited<W>, at: usize) -> io::Result<Vec<W>> {
         if !self.on_disk {
             let states = at..visited.len().min(at + block::BLOCK);
@@ -184,7 +185,7 @@ impl Core<'_> {
         Ok(read_keys(&block.keys, &visited.layout).split_off(at - first))
     }
 
-    /// The steps to a state of the archive, and the renaming behind them.
+    /// Returns the steps to a state of the archive, and the final renaming.
     pub(super) fn way_on_disk(&self, state: usize) -> io::Result<(Vec<StepNumbers>, u16)> {
         fn way<W: Word>(
             core: &Core<'_>,

@@ -1,4 +1,5 @@
-//! Each state has an **owner** among the workers, which keeps it in memory and says whether it is new.
+//! Each state has an **owner** among the workers, which keeps it in memory and decides whether it
+//! is new.
 
 use std::io;
 
@@ -11,16 +12,16 @@ use crate::explore::packed::level::{BATCH, MEASURED_BY, MOST_IN_MEMORY};
 use crate::explore::packed::visited::Visited;
 use crate::explore::peers::{Peers, exchange};
 
-/// Keys on their way to their owners.
+/// Keys partitioned by owner.
 pub(super) struct ByOwner {
-    /// By worker.
+    /// The serialized keys of each worker.
     pub(super) keys: Vec<Vec<u8>>,
-    /// By key.
+    /// The owner of each key.
     owners: Vec<usize>,
 }
 
 impl ByOwner {
-    /// Divides keys by their ids, and not by their bits: those change with the layout.
+    /// Partitions keys by a hash of their ids, because their bits change with the layout.
     pub(super) fn divide<W: Word>(layout: &Layout, keys: &[W], workers: usize) -> ByOwner {
         let mut lists = vec![Vec::new(); workers];
         let owner = |&key: &W| {
@@ -39,12 +40,12 @@ impl ByOwner {
 /// The states that this worker owns.
 pub(super) struct OwnedStates {
     states: FoundStates,
-    /// How many there were when the tables were last measured, and the bytes that those took.
+    /// The number of states when the tables were last measured, and their size in bytes.
     measured: (usize, usize),
 }
 
 impl OwnedStates {
-    /// None yet, of a search whose keys have that many fields.
+    /// Creates an empty set for keys with `fields` fields.
     pub(super) fn new(fields: usize, limits: &Limits) -> OwnedStates {
         let layout = Layout::tight(&vec![1; fields]);
         OwnedStates {
@@ -53,7 +54,8 @@ impl OwnedStates {
         }
     }
 
-    /// Adds lists of keys from a window like this one, and says of each key whether it was known: 1 or 0.
+    /// Inserts lists of keys that are packed like `window`. Returns 1 for each key that was known,
+    /// and 0 for each new one.
     pub(super) fn admit(&mut self, window: &FoundStates, lists: &[Vec<u8>]) -> Vec<Vec<u8>> {
         self.states.pack_like(window);
         in_any_width!(&mut self.states, visited => {
@@ -67,8 +69,8 @@ impl OwnedStates {
         })
     }
 
-    /// Asks the owners which states of a window, from that number on, were known. All workers ask at
-    /// once. Where two have the same new state, it is new to the first.
+    /// Asks the owners which states of a window, from `first` on, were known. All workers call this
+    /// together. If two have the same new state, it is new only to the first.
     pub(super) fn known(
         &mut self,
         peers: &dyn Peers,
@@ -84,7 +86,8 @@ impl OwnedStates {
         Ok(owners.iter().map(|&owner| answers[owner].next().expect("an answer") == 1).collect())
     }
 
-    /// Whether they and the tables will soon take more than so many bytes, or more numbers than there are.
+    /// Returns whether the states and the tables will soon exceed `bytes`, or run out of state
+    /// numbers.
     pub(super) fn exceed(&mut self, bytes: Option<usize>, tables: &dyn Fn() -> usize) -> bool {
         let (states, (measured_at, _)) = (self.states.len(), self.measured);
         if states > measured_at + measured_at / MEASURED_BY {

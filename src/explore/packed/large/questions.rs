@@ -1,7 +1,7 @@
-//! The tables of a search as the list of the questions that filled them.
+//! Saves the tables of a search as the log of the misses that filled them.
 //!
-//! The values behind the numbers cannot be written down: a protocol need not say how. But whoever
-//! asks the same questions in the same order gets the same numbers.
+//! The interned values cannot be saved, because a protocol need not be serializable. Filling the
+//! same misses in the same order reproduces the same ids.
 
 use std::hash::{Hash, Hasher};
 
@@ -12,7 +12,7 @@ use crate::explore::packed::tables::{Miss, Tables};
 use crate::explore::packed::values::Values;
 use crate::protocol::node::asked;
 
-/// Writes a question down; the nodes were in these slots when it came up.
+/// Appends a miss to the log. `slots` are the nodes' slots when it occurred.
 pub(crate) fn put_question(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
     let (numbers, slots): (&[u32], &[u32]) = match miss {
         Miss::Actions { node, slot } => (&[0, node, slot], &[]),
@@ -31,7 +31,8 @@ pub(crate) fn put_question(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
     numbers.iter().chain(slots).for_each(|number| put_number(*number as usize, to));
 }
 
-/// Reads the next question; and the slots, if its answer depends on them. Returns `None` if it is malformed.
+/// Reads the next miss, and the slots if its entry depends on them. Returns `None` if it is
+/// malformed.
 fn try_question(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
     let mut next = || u32::try_from(try_number(bytes)?).ok();
     let miss = match next()? {
@@ -58,13 +59,15 @@ fn try_question(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
 }
 
 impl Values<'_> {
-    /// Asks these questions again. False if they do not fit the answers to those before.
+    /// Replays a log of misses. Returns `false` if a miss does not match the entries filled before
+    /// it.
     pub(super) fn ask_again(&mut self, tables: &mut Tables, mut questions: &[u8]) -> bool {
         let all = questions.len();
         self.ask_some_again(tables, &mut questions, all)
     }
 
-    /// Like [`ask_again`](Self::ask_again), but takes only about `bytes` from the start of `questions`.
+    /// Like [`replay_misses`](Self::replay_misses), but consumes only about `bytes` from the start
+    /// of the log.
     pub(super) fn ask_some_again(
         &mut self,
         tables: &mut Tables,
@@ -75,7 +78,7 @@ impl Values<'_> {
         let rest = questions.len().saturating_sub(bytes);
         while questions.len() > rest {
             let Some(miss) = try_question(questions, &mut slots) else { return false };
-            // Behind a changed answer, a question may be about a number that nothing has.
+            // If an earlier entry has changed, a miss may refer to an id that does not exist.
             if !matches!(asked(|| self.fill(tables, miss, &slots)), Ok(Ok(()))) {
                 return false;
             }
@@ -83,7 +86,7 @@ impl Values<'_> {
         true
     }
 
-    /// A number that changes when any answer does.
+    /// Returns a digest of the tables, which changes if any handler result does.
     pub(super) fn answers_digest(&self, tables: &Tables) -> u64 {
         let hasher = &mut FxHasher::with_seed(1);
         (&tables.places, &tables.extras, &tables.posts, &tables.batches).hash(hasher);

@@ -1,9 +1,10 @@
-//! A search by several workers, in **rounds**.
+//! Distributed search, in **rounds**.
 //!
-//! Worker 0 leads: it has the archive and the findings. In a round it gives each worker, itself
-//! included, the next states of the level as a window. Each expands and checks its own, and asks the
-//! owners which successors are new. The leader enters what they report in the order of the windows,
-//! which is the order of one search. So a checkpoint needs nothing of the other workers.
+//! Worker 0 is the leader, and has the archive and the findings. In each round it gives every
+//! worker, including itself, the next states of the level as a window. Each worker expands and
+//! checks its window, and asks the owners which successors are new. The leader commits the reports
+//! in window order, which is the order of a sequential search. A checkpoint therefore needs no data
+//! from other workers.
 
 use std::io;
 use std::ops::Range;
@@ -31,25 +32,25 @@ use crate::verdict::{Evidence, Omission};
 /// The most states that a worker expands in a round.
 const SHARE: usize = 2 * BATCH;
 
-/// So many states of a checkpoint are on their way to their owners at once.
+/// The number of states of a checkpoint that are sent to their owners at once.
 const ON_THEIR_WAY: usize = 1 << 20;
 
-/// What the leader tells a worker. Bytes may follow.
+/// A message from the leader to a worker. A payload may follow it.
 #[derive(Serialize, Deserialize)]
 enum Instruction {
-    /// A search begins; one exploration may make several.
+    /// Begin a search. One exploration may run several.
     Begin { full: bool, interchangeable: Vec<[Vec<u8>; 2]> },
-    /// Ask the questions of the checkpoint that follows.
+    /// Replay the miss log of the checkpoint that follows.
     Ask,
-    /// Compare your answers with those of the others.
+    /// Compare the digest of the tables with the other workers.
     Compare,
-    /// Lay keys out for a search that has so many states.
+    /// Choose the layout for a search with this number of states.
     Pack(usize),
-    /// Own the keys that follow, and say whether you have room for more.
+    /// Store the keys that follow, and reply whether there is room for more.
     Own,
-    /// Take a window; its blocks follow.
+    /// Expand a window. Its blocks follow.
     Expand(RoundShare),
-    /// The exploration has ended so.
+    /// The exploration has ended with this result.
     End(Result<Evidence, String>),
 }
 
@@ -60,23 +61,24 @@ struct RoundShare {
     /// The number of the first state of each block.
     blocks: Vec<usize>,
     depth: u32,
-    /// What the search has found so far: its states, its goals, and the invariants that broke.
+    /// The number of states so far. The next fields hold the reached goals and the violated
+    /// invariants.
     stored: usize,
     goals: Vec<Option<u32>>,
     broken: Vec<String>,
 }
 
-/// What a worker reports of its window. The blocks of its new states follow.
+/// A worker's report on its window. The blocks of its new states follow.
 #[derive(Serialize, Deserialize)]
 struct RoundReport {
-    /// Where names matter, in a search that took nodes for interchangeable.
+    /// An error if the assumed symmetry does not hold.
     checked: Result<(), String>,
     /// The first state that it did not expand.
     at: usize,
     by_all_names: usize,
     counts: SearchCounts,
     untraced: Vec<Untraced>,
-    /// Why it cannot go on.
+    /// Why it cannot continue, if it cannot.
     stop: Option<String>,
 }
 
@@ -88,7 +90,7 @@ fn tell_all(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
     others(peers).for_each(|to| tell(peers, to, instruction, bytes));
 }
 
-/// Tells the other workers how the exploration has ended.
+/// Sends the result of the exploration to the other workers.
 pub(super) fn dismiss(peers: &dyn Peers, explored: &Result<Exploration, String>) {
     let end = explored.as_ref().map(|it| it.evidence.clone()).map_err(String::clone);
     tell_all(peers, &Instruction::End(end), &[]);
@@ -150,14 +152,15 @@ impl Core<'_> {
         }
     }
 
-    /// Sees to it that the other workers, if there are any, got the answers that this one got.
+    /// Checks that any other workers have the same tables as this one.
     pub(super) fn compare_with_others(&self, values: &Values<'_>) -> io::Result<()> {
         let Some(peers) = self.limits.peers.as_deref() else { return Ok(()) };
         tell_all(peers, &Instruction::Compare, &[]);
         compare_answers(peers, values.answers_digest(&self.tables))
     }
 
-    /// Gives the states of the archive to their owners, and says if one has no room for them.
+    /// Sends the states of the archive to their owners. Returns the reason to stop if one has no
+    /// room.
     fn hand_out(
         &mut self,
         values: &Values<'_>,
@@ -184,7 +187,7 @@ impl Core<'_> {
         Ok(stop)
     }
 
-    /// Makes one round, and says if a worker cannot go on.
+    /// Runs one round. Returns the reason to stop if a worker cannot continue.
     fn round(
         &mut self,
         values: &mut Values<'_>,
@@ -217,7 +220,7 @@ impl Core<'_> {
         Ok(stop)
     }
 
-    /// The share of a worker that expands these states, and their blocks.
+    /// Returns the share of the worker that expands these states, and their blocks.
     fn share(&self, states: Range<usize>) -> io::Result<(RoundShare, Vec<u8>)> {
         let (mut blocks, mut bytes) = (Vec::new(), Vec::new());
         for block in self.archive().blocks(states.clone(), true) {
@@ -231,7 +234,7 @@ impl Core<'_> {
         Ok((RoundShare { states, blocks, depth, stored, goals, broken }, bytes))
     }
 
-    /// Enters the report of a worker, and says if it cannot go on.
+    /// Commits a worker's report. Returns the reason to stop if the worker cannot continue.
     fn enter(&mut self, mut bytes: &[u8]) -> Result<Option<String>, Halt> {
         let report: RoundReport = take_value(&mut bytes);
         report.checked?;
@@ -246,7 +249,7 @@ impl Core<'_> {
         Ok(report.stop)
     }
 
-    /// Does what the leader says, until it begins another search or ends the exploration.
+    /// Executes the leader's instructions until it begins another search or ends the exploration.
     fn serve(
         &mut self,
         values: &mut Values<'_>,
@@ -260,13 +263,13 @@ impl Core<'_> {
                 next @ (Instruction::Begin { .. } | Instruction::End(_)) => return Ok(next),
                 Instruction::Ask => {
                     take_part(&mut bytes);
-                    // If they do not fit, the comparison shows it.
+                    // A mismatch shows when the digests are compared.
                     values.ask_again(&mut self.tables, bytes);
                 }
                 Instruction::Compare => {
                     compare_answers(peers, values.answers_digest(&self.tables))?;
                 }
-                // If no key is wide enough, the leader sees that, too.
+                // If no key is wide enough, the leader detects that too.
                 Instruction::Pack(states) => self.make_room(values, states).unwrap_or_default(),
                 Instruction::Own => {
                     owned.admit(&self.states, &[bytes.to_vec()]);
@@ -279,7 +282,7 @@ impl Core<'_> {
                     match self.take_share(values, peers, &mut owned, (share, bytes), stop) {
                         Ok(report) => peers.send(0, report),
                         Err(Halt::Failed(error)) => return Err(error),
-                        // All workers have come to that together, and the leader says what is next.
+                        // All workers get this error together, and the leader decides what follows.
                         Err(Halt::AnotherSearch(_) | Halt::Refused(_)) => {}
                     }
                 }
@@ -287,7 +290,7 @@ impl Core<'_> {
         }
     }
 
-    /// Takes over what the leader knows.
+    /// Adopts the leader's depth, goals and violations.
     fn catch_up(&mut self, share: &RoundShare) {
         self.depth = share.depth;
         self.add_goals(&share.goals);
@@ -317,14 +320,14 @@ impl Core<'_> {
             Ok(())
         })?;
         let stop = stop.or(self.owns_too_much(values, peers, owned));
-        // All this counts when the leader enters the report.
+        // The position and the counters take effect when the leader commits the report.
         let (at, counts) = (std::mem::replace(&mut self.at, states.start), self.counts());
         self.counted.clear();
         let report = RoundReport { checked, at, by_all_names, counts, untraced, stop };
         Ok([value_part(&report), new].concat())
     }
 
-    /// Says so if this worker's memory is full.
+    /// Returns the reason to stop if this worker's memory is full.
     fn owns_too_much(
         &self,
         values: &Values<'_>,

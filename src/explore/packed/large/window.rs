@@ -1,10 +1,10 @@
-//! The search of more states than memory holds, a **window** at a time.
+//! Searches more states than fit in memory, one **window** at a time.
 //!
-//! A window begins with the next states of one level, read from the archive. The usual search expands
-//! them as if there were no others, and takes some successors for new that are not. To check those
-//! again does no harm. When the window closes, it learns which were known, and the others join the
-//! archive in their order. So states have the same numbers as in a search that has all of them in
-//! memory.
+//! A window starts with the next states of one level, read from the archive. The in-memory search
+//! expands them as if there were no other states, so it treats some known successors as new;
+//! checking those again is harmless. When the window closes, the known successors are filtered out,
+//! and the others are appended to the archive in order. States therefore get the same numbers as in
+//! a search in memory.
 
 use std::io;
 use std::ops::Range;
@@ -25,16 +25,17 @@ use crate::explore::packed::visited::Visited;
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
 
-/// While a window is open, the search numbers its states from 0.
+/// The current window. While it is open, the search numbers its states from 0.
 pub(crate) struct OpenWindow {
-    /// The numbers in the archive of the states that it began with.
+    /// The numbers in the archive of the states that it started with.
     pub(crate) states: Range<usize>,
     pub(crate) untraced: Vec<Untraced>,
-    /// The successors in which the system came to rest. That counts only where they are new.
+    /// The successors in which the system became quiescent. They count only if they turn out to be
+    /// new.
     pub(crate) at_rest: Vec<usize>,
 }
 
-/// A violation of which only the last step is known yet.
+/// A violation whose trace is not rebuilt yet, except for its last step.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Untraced {
     pub(crate) invariant: String,
@@ -44,7 +45,7 @@ pub(crate) struct Untraced {
     pub(crate) step: StepNumbers,
 }
 
-/// One part in so many of a window is the states that it begins with.
+/// A window starts with one part in this many of the states that fit in memory.
 const PARTS: usize = 3;
 
 impl Core<'_> {
@@ -82,7 +83,7 @@ impl Core<'_> {
         }
     }
 
-    /// Says how the search ends here, if it does. Else it writes a checkpoint that is due.
+    /// Returns how the search ends, if it ends here. Otherwise writes a checkpoint if one is due.
     pub(super) fn between_windows(
         &mut self,
         values: &mut Values<'_>,
@@ -106,7 +107,7 @@ impl Core<'_> {
         Ok(None)
     }
 
-    /// Lends the archive out.
+    /// Runs `work` with the archive borrowed separately from the rest of the search.
     pub(super) fn with_archive<T>(&mut self, work: impl FnOnce(&mut Self, &mut Archive) -> T) -> T {
         let mut archive = self.archive.take().expect("an archive");
         let done = work(self, &mut archive);
@@ -114,7 +115,7 @@ impl Core<'_> {
         done
     }
 
-    /// Begins a window with these states, which these blocks hold.
+    /// Opens a window with these states, read from `blocks`.
     pub(super) fn open_window(
         &mut self,
         states: Range<usize>,
@@ -131,13 +132,13 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// The numbers in the archive of the states that the window began with.
+    /// Returns the numbers in the archive of the states that the window started with.
     pub(super) fn opened_with(&self) -> Range<usize> {
         self.window.as_ref().expect("a window is open").states.clone()
     }
 
-    /// Expands states until the window has to close, and says why the observer ends the search, if it
-    /// does. Nothing if ids have outgrown the layout.
+    /// Expands states until the window must close, and returns the observer's reason to stop, if
+    /// any. The outer `None` means that the ids have outgrown the layout.
     fn fill_window<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
@@ -165,7 +166,7 @@ impl Core<'_> {
         }
     }
 
-    /// The violations of the window, which leave the findings until their traces are known.
+    /// Takes the violations of the window out of the findings, until their traces are rebuilt.
     pub(super) fn take_untraced(&mut self) -> Vec<Untraced> {
         let untraced = self.window.as_mut().map(|window| std::mem::take(&mut window.untraced));
         let untraced = untraced.unwrap_or_default();
@@ -173,7 +174,7 @@ impl Core<'_> {
         untraced
     }
 
-    /// Enters violations with their traces.
+    /// Rebuilds the traces of these violations, and records them.
     pub(super) fn trace_all(&mut self, untraced: Vec<Untraced>) -> io::Result<()> {
         for Untraced { invariant, reason, from, step } in untraced {
             let violation = Violation { invariant, reason };
@@ -189,7 +190,8 @@ impl Core<'_> {
         Ok(())
     }
 
-    /// By successor in the window: whether the archive has it. This reads the whole archive.
+    /// Returns, for each successor in the window, whether the archive has it. This reads the whole
+    /// archive.
     fn known_on_disk<W: Word>(&self, visited: &Visited<W>) -> io::Result<Vec<bool>> {
         let successors = self.opened_with().len()..visited.len();
         let mut known = vec![false; successors.len()];
@@ -210,7 +212,8 @@ impl Core<'_> {
         Ok(known)
     }
 
-    /// Hands on the successors that were not `known`, and says how many they are by all names.
+    /// Passes the successors that were not `known` to `hand_on`. With symmetry reduction, returns
+    /// the number of states that they represent.
     pub(super) fn close_window(
         &mut self,
         known: &[bool],
@@ -238,7 +241,8 @@ impl Core<'_> {
     }
 }
 
-/// Tells of most keys that they are not in a set, with one read of memory. It decides nothing else.
+/// A Bloom filter that rules out most absent keys with one memory read. Matches are checked
+/// exactly.
 struct BloomFilter(Vec<u64>);
 
 impl BloomFilter {
@@ -259,9 +263,9 @@ impl BloomFilter {
         self.0[word] |= BloomFilter::bits(hash);
     }
 
-    /// The places of the hashes that may have been added.
+    /// Returns the indices of the hashes that may have been added.
     fn may_have(&self, hashes: &[u64]) -> Vec<usize> {
-        // All are read first, so that the processor waits for many at once.
+        // Read all words first, so that the cache misses overlap.
         let words: Vec<u64> = hashes.iter().map(|hash| self.0[self.word(*hash)]).collect();
         (0..hashes.len()).filter(|&at| BloomFilter::bits(hashes[at]) & !words[at] == 0).collect()
     }

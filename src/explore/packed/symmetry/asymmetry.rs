@@ -1,13 +1,15 @@
-//! Looks for evidence that two nodes behave differently, after a proof of their symmetry has failed.
+//! Looks for evidence that two nodes behave differently, after a proof of their symmetry has
+//! failed.
 //!
-//! A failed proof shows little: it guesses which states, messages, timers and choices correspond, and it
-//! also compares invariants, goals and bounds. The evidence here needs no such guess. It uses only what is
-//! visible without looking into a value: the node and kind of a step, the sender of the message that it
-//! handles, the receivers of those that it sends, the number of its events, and whether it panics.
+//! A failed proof shows little: it guesses which states, messages, timers and choices correspond,
+//! and it also compares invariants, goals and bounds. The evidence here needs no such guess. It
+//! uses only what is visible without looking into a value: the node and kind of a step, the sender
+//! of the message that it handles, the receivers of those that it sends, the number of its events,
+//! and whether it panics.
 //!
-//! If two nodes are symmetric, then every run has a mirror image: a run that looks the same with the two
-//! exchanged. This module follows random runs, each with *all* of its mirror images. A step that leaves
-//! none is the evidence.
+//! If two nodes are symmetric, then every run has a mirror image: a run that looks the same with
+//! the two exchanged. This module generates random runs, and tracks *all* mirror images of each. A
+//! step that leaves none is the evidence.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -122,8 +124,8 @@ impl MirrorSearch<'_> {
         Some(all.swap_remove(below(&mut self.random, count) as usize))
     }
 
-    /// Calls a handler with every combination of choices. Returns `None` if that is not possible: the
-    /// budget is spent, or the handler samples, so that its alternatives are unknown.
+    /// Calls a handler with every combination of choices. Returns `None` if that is not possible:
+    /// the budget is spent, or the handler samples, so that its alternatives are unknown.
     fn with_all_choices<T>(&mut self, mut call: impl FnMut(&mut AnyOutbox) -> T) -> Option<Vec<T>> {
         let (mut results, mut next) = (Vec::new(), Some(Vec::new()));
         while let Some(script) = next {
@@ -166,8 +168,8 @@ impl MirrorSearch<'_> {
         })
     }
 
-    /// Follows one random run within the scenario's bounds. If it loses all mirror images, returns its
-    /// length and its description.
+    /// Generates one random run within the scenario's bounds. If it loses all mirror images,
+    /// returns its length and its description.
     fn follow(
         &mut self,
         starts: &[Situation],
@@ -207,8 +209,9 @@ impl MirrorSearch<'_> {
     }
 }
 
-/// Returns whether a missing mirror image of the step would be due to the nodes. An input that names a
-/// node needs a counterpart in the workload. Lost and duplicated messages say nothing about nodes.
+/// Returns whether a missing mirror image of the step would be due to the nodes. An input that
+/// names a node needs a counterpart in the workload. Lost and duplicated messages say nothing about
+/// nodes.
 fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, names: &[u8]) -> bool {
     match &step.act {
         AnyAct::Drop { .. } | AnyAct::Duplicate { .. } => false,
@@ -221,8 +224,9 @@ fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, names: &[u8]) -> bool
     }
 }
 
-/// Returns every step in `mirror` that may correspond to `step`: any message from the renamed sender,
-/// any timer, or any input. Bounds and timing assumptions belong to the scenario, so they are ignored.
+/// Returns every step in `mirror` that may correspond to `step`: any message from the renamed
+/// sender, any timer, or any input. Bounds and timing assumptions belong to the scenario, so they
+/// are ignored.
 fn images(scenario: &AnyScenario, mirror: &AnyWorld, step: &AnyStep, names: &[u8]) -> Vec<AnyStep> {
     let me = NodeId(names[step.node.index()]);
     let node = &mirror.nodes[me.index()];

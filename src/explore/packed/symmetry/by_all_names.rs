@@ -1,11 +1,13 @@
-//! Handlers, monitors and invariants, asked by all names.
+//! Proves symmetry by evaluating handlers, monitors and invariants under every renaming.
 //!
-//! Nobody writes down how a state is renamed. If node n0 came from a state to the next by the answer to a
-//! question, then the next one, renamed, is what n1 comes to by the answer to the renamed question. So each
-//! handler is called by all names, which takes no more calls than to search all states. The answers say
-//! what states and messages become by other names. And they are the proof: whatever is reached in two ways
-//! must have been renamed alike. Where it is not, the proof has failed, and the search ends with an
-//! error that says where. That is no evidence that nodes differ: see [`asymmetry`](super::asymmetry).
+//! The user writes no permutation function. If a step takes n0 from state `s` to `t`, then the
+//! image of `t` is the state that the renamed step takes n1 to from the image of `s`. Each handler
+//! is therefore called under every renaming, which takes no more calls than an unreduced search.
+//!
+//! The results define the images of states and messages. They are also the proof: a value that is
+//! reached along two paths must get the same images. If it does not, the proof fails, and the
+//! search ends with an error that says where. That is no evidence that the nodes differ; see
+//! [`asymmetry`](super::asymmetry).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,15 +28,15 @@ use crate::scenario::invariant::Violation;
 use crate::system::situation::{MailFate, Situation};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
-/// What the values behind the numbers become by other names.
+/// The images of the interned values under every renaming.
 pub(crate) struct OtherNames {
     pub(crate) group: Arc<Group>,
     pub(crate) locals: Orbits,
     pub(crate) letters: Orbits,
     observations: Orbits,
-    /// Kinds of slots, by their least form: node, local state, letters.
+    /// The kinds of slot, each given by its least image: node, local state and messages.
     kinds: Interned<Vec<u32>>,
-    /// By node: the local states and letters of which it was compared whether the one takes the other.
+    /// By node: the pairs of a local state and a message for which `defers` was already compared.
     taken: Vec<Rows>,
 }
 
@@ -51,14 +53,16 @@ impl Values<'_> {
         self.names.as_ref().expect("nodes have other names")
     }
 
-    /// A node as it is here, and by each other name: who it is then, in which local state, and by which renaming.
+    /// Returns the image of a node and its local state under each renaming but the identity, with
+    /// that renaming.
     fn renamed(&self, at: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
         let OtherNames { group, locals, .. } = self.names();
         let by = 1..group.len() as u16;
         by.map(move |by| (group.node(by, at), locals.image(group, at, local, by), by))
     }
 
-    /// Begins with the first state: what a node is there, each other is by its name.
+    /// Starts the proof in the initial state, where the image of each node's local state is that of
+    /// the renamed node.
     pub(crate) fn begin_renaming(
         &mut self,
         tables: &mut Tables,
@@ -75,7 +79,7 @@ impl Values<'_> {
             kinds: Interned::default(),
             taken: (0..nodes).map(|_| Rows::default()).collect(),
         };
-        // Nothing observed stays nothing, and monitors begin alike.
+        // The empty observation and the initial monitors are their own images.
         let same = |id: u32| vec![id; group.len()];
         let fits = names.observations.learn(&group, 0, &same(0)).is_ok()
             && forms.watches.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
@@ -90,7 +94,8 @@ impl Values<'_> {
                 let other = group.node(by, node);
                 return Err(format!("n{node} and n{other} start differently"));
             }
-            // What was sent as nodes started: the n-th letter from one node to another is the n-th one.
+            // Of the messages sent at startup, the n-th on a link corresponds to the n-th on the
+            // renamed link.
             let letters = |node: usize| {
                 let mail = self.places[node].mail(self.places[node].parts(ids[node]).1).letters();
                 mail.iter().map(|letter| (letter.from.0, letter.message)).collect::<Vec<_>>()
@@ -128,7 +133,8 @@ impl Values<'_> {
         }
     }
 
-    /// Whether what the engine itself sees of a local state is the same by any name.
+    /// Checks that the timers, clock, liveness and state constraint of a local state are the same
+    /// under every renaming.
     fn look_alike(&self, at: usize, local: u32) -> Result<(), String> {
         let one = self.places[at].local(local);
         let has_names = one.timers.iter().any(|(timer, _)| names_a_node(timer));
@@ -151,7 +157,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Whether the same timers wait for a letter by any name.
+    /// Checks that a message holds back the same timers under every renaming.
     fn await_alike(&self, at: usize, letter: u32) -> Result<(), String> {
         let OtherNames { group, letters, .. } = self.names();
         let awaits = |rule: usize, me: usize, to: usize, letter: u32| {
@@ -194,7 +200,7 @@ impl Values<'_> {
         }
     }
 
-    /// Calls a handler by all names, and learns from the answers what they become.
+    /// Calls a handler under every renaming, and learns the images of its results.
     pub(crate) fn ask_by_all_names(
         &mut self,
         tables: &mut Tables,
@@ -203,7 +209,7 @@ impl Values<'_> {
         cause: u32,
     ) -> Result<(), String> {
         let group = Arc::clone(&self.names().group);
-        // By renaming: the node asked, and where its answers begin.
+        // By renaming: the node called, and the index of its first result.
         let mut asked = Vec::with_capacity(group.len());
         let (_, count) = self.answers_of(tables, at, local, cause);
         for by in 0..group.len() as u16 {
@@ -234,7 +240,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// After the same, one node does not do what the other does.
+    /// Describes a handler call whose renamed call at node `other` has a different result.
     fn differs_there(&self, at: usize, local: u32, cause: u32, other: usize, how: &str) -> String {
         let (step, before) = (self.seen_step(NodeId::at(at), cause), self.places[at].local(local));
         let who = match other == at {
@@ -244,8 +250,8 @@ impl Values<'_> {
         format!("{who} after `{step}` in {:?}: {how}", before.state)
     }
 
-    /// Learns from one answer, given by all names, what its parts become; or by which name it does not fit, and
-    /// how.
+    /// Learns images from one result under every renaming. The error has the renaming that
+    /// contradicts known images, and the difference.
     fn learn_from(
         &mut self,
         group: &Group,
@@ -261,7 +267,7 @@ impl Values<'_> {
         }
         let locals: Vec<u32> = answers.iter().map(|answer| answer.local).collect();
         let observed: Vec<u32> = answers.iter().map(|answer| answer.observed).collect();
-        // By receiver: its letters by all names, each in the place in which it was sent.
+        // For each message, by receiver and in the order sent: its image under every renaming.
         let mut letters: Vec<(usize, Vec<u32>)> = Vec::new();
         for to in 0..self.places.len() {
             let sent = |by: usize| {
@@ -287,7 +293,8 @@ impl Values<'_> {
         fits.map_err(|by| (by, "monitors see something else"))
     }
 
-    /// What monitors become by an observation, by all names.
+    /// Applies an observation to the monitors under every renaming, and learns the images of the
+    /// result.
     pub(crate) fn see_by_all_names(
         &mut self,
         tables: &mut Tables,
@@ -313,7 +320,7 @@ impl Values<'_> {
         }
     }
 
-    /// The kind of a slot: the number of the least form that it can be renamed to.
+    /// Computes the kind of a slot: the id of its least image.
     pub(crate) fn find_kind(&mut self, tables: &mut Tables, at: usize, slot: u32) {
         let (local, mail) = self.places[at].parts(slot);
         let OtherNames { group, locals, letters, .. } = self.names();
@@ -327,7 +334,7 @@ impl Values<'_> {
             let mail = self.places[at].mail(mail).letters().iter();
             form.extend(mail.map(|letter| letters.image(group, at, letter.message, by)));
             match self.scenario.links {
-                // From each sender in its order.
+                // Keep the order of each sender's messages.
                 Links::Fifo => form[2..].sort_by_key(|letter| self.places[to].letter(*letter).from),
                 Links::Unordered | Links::Set => form[2..].sort_unstable(),
             }
@@ -339,7 +346,7 @@ impl Values<'_> {
         forms_of(tables).set_kind(at, slot, kind);
     }
 
-    /// What a slot becomes by a renaming.
+    /// Computes the image of a slot under a renaming.
     pub(crate) fn find_image(
         &mut self,
         tables: &mut Tables,
@@ -372,7 +379,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// What a ledger becomes by all names: clients take each other's places.
+    /// Computes the images of a budget usage under all renamings, which permute the clients.
     pub(crate) fn find_ledgers(&mut self, tables: &mut Tables, ledger: u32) -> Result<(), String> {
         let group = Arc::clone(&self.names().group);
         let mut images = Vec::with_capacity(group.len());
@@ -390,7 +397,7 @@ impl Values<'_> {
         learned.map_err(|_| "clients are not interchangeable".to_string())
     }
 
-    /// Whether a node accepts an input as each other does by its name.
+    /// Checks that `accepts` gives the same result under every renaming.
     pub(crate) fn accept_alike(
         &self,
         at: usize,
@@ -410,7 +417,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Whether a node takes a letter, or defers it, as each other does by its name.
+    /// Checks that `defers` gives the same result under every renaming.
     pub(crate) fn take_alike(
         &mut self,
         at: usize,
@@ -434,8 +441,10 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Whether what was forgotten as dead is claimed dead by all names, in every local state; and sees to it that the
-    /// proof asks each node. See [`dead`](crate::explore::packed::dead).
+    /// Checks that `ignores` gives the same result under every renaming, for each discarded message
+    /// in every local state. Also marks the images as discarded, so that
+    /// [`obsolete_messages`](crate::explore::packed::obsolete_messages) proves the claim at every
+    /// node.
     pub(crate) fn ignore_alike(&mut self) -> Result<(), String> {
         let Some(OtherNames { group, letters, .. }) = &self.names else { return Ok(()) };
         let ignores = |at: usize, local: u32, letter: u32| {
@@ -446,7 +455,7 @@ impl Values<'_> {
         };
         let mut forgotten = Vec::new();
         for (at, place) in self.places.iter().enumerate() {
-            // What was dead as the search began has no other name: nobody else had such mail.
+            // A message that was already obsolete in the initial state has no images.
             for &letter in place.forgotten.iter().filter(|it| letters.knows(at, **it)) {
                 let image = |by: u16| letters.image(group, at, letter, by);
                 for local in 0..place.locals.len() as u32 {
@@ -467,7 +476,8 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Asks the invariants and goals of a state by all names: what was seen must be seen by each.
+    /// Checks that a state violates the same invariants and reaches the same goals under every
+    /// renaming.
     pub(crate) fn judge_alike(
         &self,
         ids: &[u32],
@@ -492,13 +502,14 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// A situation by other names; what monitors remember stays.
+    /// Returns a state with its nodes and messages renamed. The monitors are unchanged.
     fn situation_renamed(&self, ids: &[u32], by: u16) -> Situation {
         let world = self.world_renamed(&ids[..self.places.len()], by, self.judges_mail);
         Situation { world, ..self.situation(ids, false) }
     }
 
-    /// The nodes in these slots by other names, and their mail if it is asked for.
+    /// Returns the renamed nodes of these slots, and their messages in flight if `with_mail` is
+    /// set.
     fn world_renamed(&self, slots: &[u32], by: u16, with_mail: bool) -> AnyWorld {
         let (OtherNames { group, locals, letters, .. }, links) =
             (self.names(), self.scenario.links);
@@ -522,10 +533,11 @@ impl Values<'_> {
         AnyWorld { nodes: all.map(node).collect(), mail }
     }
 
-    /// What is so of a world, which must be so by all names: the function is told by which, and shown the world.
+    /// Evaluates a predicate on a global state, and on its image under every renaming. The
+    /// predicate also receives the renaming.
     ///
     /// # Errors
-    /// It is not, and what looked at the world.
+    /// Fails if the results differ. The message names the predicate as `looks`.
     pub(crate) fn same_by_all_names(
         &self,
         looks: &str,
@@ -545,7 +557,7 @@ impl Values<'_> {
         Ok(here)
     }
 
-    /// The step that numbers stand for, by the names by which it happened.
+    /// Converts a step from ids to values, with the node names that it has in the trace.
     pub(crate) fn step_renamed(&self, step: StepNumbers) -> AnyStep {
         let whole = self.step(step);
         let Some(OtherNames { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
@@ -566,7 +578,7 @@ impl Values<'_> {
         let number = self.calls[to].causes.find(&renamed).expect("it was called by all names");
         let mut there = self.seen_step(NodeId::at(to), number);
         if step.nth != UNCHOSEN {
-            // The same answer may take other choices under another name.
+            // The corresponding result may have other choices under the renaming.
             let answer = &self.known_answers(at, local, &cause)[step.nth as usize];
             let local = self.names().locals.image(group, at, local, step.by);
             let others = self.known_answers(to, local, &renamed);
@@ -577,7 +589,7 @@ impl Values<'_> {
         there
     }
 
-    /// The answers of a handler call that has been made.
+    /// Returns the results of a cached handler call.
     fn known_answers(&self, at: usize, local: u32, cause: &Cause) -> &[HandlerAnswer] {
         let calls = &self.calls[at];
         let known = calls.causes.find(cause).and_then(|cause| calls.known.get(local, cause));
@@ -585,7 +597,7 @@ impl Values<'_> {
         &calls.answers[first as usize..][..count as usize]
     }
 
-    /// Returns whether `other` is what an answer of the node `at` becomes under a renaming.
+    /// Returns whether `other` is the image of a result of the node `at` under a renaming.
     fn is_image(&self, at: usize, answer: &HandlerAnswer, by: u16, other: &HandlerAnswer) -> bool {
         let OtherNames { group, locals, letters, observations, .. } = self.names();
         let image = |&(to, letter): &(u32, u32)| {
@@ -604,7 +616,7 @@ fn forms_of(tables: &mut Tables) -> &mut LeastForms {
     tables.forms.as_mut().expect("nodes have other names")
 }
 
-/// The input of the client that takes the place of another.
+/// Returns the corresponding input of the renamed client.
 pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: u32) -> u32 {
     let first = |lane: usize| -> u32 {
         scenario.lanes[..lane].iter().map(|lane| lane.inputs.len() as u32).sum()
@@ -614,7 +626,8 @@ pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: 
     first(renaming.lanes[lane].into()) + input - first(lane)
 }
 
-/// Only one of two nodes does something; or one does it, but not if others exchange names.
+/// Describes something that only one of two nodes does, or that one node does only until others are
+/// renamed.
 fn only_one(does: &str, one: usize, other: usize) -> String {
     match one == other {
         true => format!("n{one} {does}, but no longer if others exchange names"),

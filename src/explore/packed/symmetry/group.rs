@@ -1,4 +1,4 @@
-//! Which nodes may exchange their names, and all ways to do it.
+//! The symmetry group: the permutations of nodes and clients, called **renamings**.
 
 use std::collections::BTreeSet;
 
@@ -9,17 +9,17 @@ use crate::scenario::To;
 use crate::scenario::budget::Firing;
 use crate::system::untyped::{AnyScenario, Value};
 
-/// Other names for nodes, and for the clients that go with them.
+/// A permutation of the nodes, and of the clients that go with them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Renaming {
-    /// By node: whose name it takes.
+    /// By node: its new name.
     pub(crate) nodes: Vec<u8>,
-    /// By client: whose place it takes.
+    /// By client: its new index.
     pub(crate) lanes: Vec<u8>,
 }
 
 impl Renaming {
-    /// First the other, then this one.
+    /// Returns the composition that applies `other` first, and then this one.
     fn after(&self, other: &Renaming) -> Renaming {
         let through = |by: &[u8], first: &[u8]| first.iter().map(|&at| by[at as usize]).collect();
         Renaming {
@@ -29,18 +29,17 @@ impl Renaming {
     }
 }
 
-/// All renamings of a search, by number. Number 0 changes nothing, and whatever two of them do one after the
-/// other is one of them.
+/// The numbered renamings of a search, closed under composition. Number 0 is the identity.
 #[derive(Debug)]
 pub(crate) struct Group {
     renamings: Interned<Renaming>,
-    /// By two renamings: what they do one after the other.
+    /// The composition table.
     products: Vec<u16>,
     inverses: Vec<u16>,
 }
 
 impl Group {
-    /// All renamings that these come to, one after the other; none if they are more than a search can compare.
+    /// Returns the group that `exchanges` generate, or `None` if it exceeds [`MOST_RENAMINGS`].
     pub(crate) fn of(exchanges: &[Renaming], scenario: &AnyScenario) -> Option<Group> {
         let (nodes, lanes) = (scenario.nodes as u8, scenario.lanes.len() as u8);
         let mut renamings = Interned::default();
@@ -66,7 +65,7 @@ impl Group {
         Some(Group { renamings, products, inverses })
     }
 
-    /// Whether this is one of them.
+    /// Returns whether the group contains a renaming.
     pub(crate) fn has(&self, renaming: &Renaming) -> bool {
         self.renamings.find(renaming).is_some()
     }
@@ -83,24 +82,24 @@ impl Group {
         self.renamings.iter()
     }
 
-    /// The nodes that take each other's names, together.
+    /// Returns the sets of symmetric nodes.
     pub(crate) fn interchangeable_nodes(&self) -> Vec<Vec<usize>> {
         together(self.renamings().map(|it| &it.nodes[..]))
     }
 
-    /// The clients that take each other's places though each node keeps its name, together.
+    /// Returns the sets of clients that are symmetric even if no node is renamed.
     pub(crate) fn interchangeable_clients(&self) -> Vec<Vec<usize>> {
         let own = &self.renaming(0).nodes;
         together(self.renamings().filter(|it| it.nodes == *own).map(|it| &it.lanes[..]))
     }
 
-    /// Whose name a node takes.
+    /// Returns the new name of a node under a renaming.
     #[inline]
     pub(crate) fn node(&self, number: u16, node: usize) -> usize {
         self.renaming(number).nodes[node].into()
     }
 
-    /// First `first`, then `then`.
+    /// Returns the composition that applies `first`, and then `then`.
     #[inline]
     pub(crate) fn product(&self, then: u16, first: u16) -> u16 {
         self.products[usize::from(then) * self.len() + usize::from(first)]
@@ -111,7 +110,7 @@ impl Group {
     }
 }
 
-/// Those that some renaming brings to each other's place, told once, by the first of them.
+/// Returns the orbits with more than one element, each once, ordered by their first elements.
 fn together<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<usize>> {
     let count = renamings.clone().next().map_or(0, <[u8]>::len);
     let taken = |one: usize| -> BTreeSet<usize> {
@@ -122,8 +121,8 @@ fn together<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<us
     told.map(|(_, taken)| taken.into_iter().collect()).collect()
 }
 
-/// Every two nodes, and every two clients, of which the scenario says the same: each a renaming in which they
-/// change places.
+/// Returns a renaming for every pair of nodes, and every pair of clients, that the scenario treats
+/// the same.
 pub(crate) fn exchanges(scenario: &AnyScenario) -> Vec<Renaming> {
     let exchanged = |count: usize, one: usize, other: usize| {
         let mut places: Vec<u8> = (0..count as u8).collect();
@@ -147,8 +146,8 @@ pub(crate) fn exchanges(scenario: &AnyScenario) -> Vec<Renaming> {
     nodes.chain(clients).collect()
 }
 
-/// Whether the scenario says the same of nodes by these names: who may crash, who has a clock, whose turn it
-/// is.
+/// Returns whether a renaming preserves which nodes may crash, which have clocks, and the turns of
+/// timers.
 fn fits(scenario: &AnyScenario, names: &[u8]) -> bool {
     let keeps =
         |nodes: &Vec<NodeId>| nodes.iter().all(|node| nodes.contains(&NodeId(names[node.index()])));
@@ -162,8 +161,8 @@ fn fits(scenario: &AnyScenario, names: &[u8]) -> bool {
         })
 }
 
-/// By client: the one who asks the same by these names where there is one, and else one who asks the same nodes.
-/// What the two ask for is then taken to be the same by other names, and the search proves it.
+/// Maps each client to one with the same renamed requests or, failing that, with the same renamed
+/// receivers. Their requests are then assumed to correspond, and the search proves it.
 fn lanes_renamed(scenario: &AnyScenario, names: &[u8]) -> Option<Vec<u8>> {
     let lanes = &scenario.lanes;
     let renamed = |node: NodeId| names.get(node.index()).map_or(node, |name| NodeId(*name));

@@ -1,7 +1,8 @@
-//! The least form of a state: of all that it can be renamed to, the one that is stored.
+//! The canonical form of a state: the least of its images under all renamings, which is the one
+//! stored.
 //!
-//! Slots that can be renamed to each other are of one **kind**. The least form has its nodes in the order of
-//! their kinds. Mostly only one renaming brings them there; where several do, the least ids decide.
+//! Slots that are images of each other have the same **kind**. The canonical form has its nodes
+//! sorted by kind. Usually only one renaming sorts them; if several do, the least ids decide.
 
 use std::sync::Arc;
 
@@ -14,10 +15,10 @@ use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::{Miss, UNKNOWN};
 
-/// The ids of a state: a slot for each node, the ledger, the monitors.
+/// The ids of a state: a slot for each node, the budget usage and the monitors.
 type Ids = [u32; MOST_NODES + 2];
 
-/// What slots, ledgers and monitors become by other names, as far as somebody asked.
+/// The images of slots, budget usage and monitors under renamings, filled in on demand.
 #[derive(Debug)]
 pub(crate) struct LeastForms {
     pub(crate) group: Arc<Group>,
@@ -27,21 +28,21 @@ pub(crate) struct LeastForms {
     images: Vec<Rows>,
     pub(crate) ledgers: Orbits,
     pub(crate) watches: Orbits,
-    /// Ways in which the kinds of nodes compare, and by number the renamings that put them in order.
+    /// The orderings of the nodes' kinds that occurred. `orders` has the renamings that sort each.
     patterns: Interned<u32>,
     orders: Vec<Box<[u16]>>,
 }
 
-/// A state in its least form.
+/// A state in canonical form.
 pub(crate) struct Least<W> {
     pub(crate) key: W,
     /// The renaming that led to it.
     pub(crate) by: u16,
-    /// How many states it stands for.
+    /// The number of states that it represents.
     pub(crate) stands_for: u64,
 }
 
-/// The same, and what is asleep there.
+/// A state in canonical form, with its sleep set.
 pub(crate) type LeastAsleep<W> = (Least<W>, Sleep<W>);
 
 impl LeastForms {
@@ -73,7 +74,7 @@ impl LeastForms {
         kinds[slot as usize] = kind;
     }
 
-    /// What a node's slot becomes.
+    /// Returns the image of a node's slot under a renaming.
     #[inline]
     pub(crate) fn image(&self, node: usize, slot: u32, by: u16) -> Result<u32, Miss> {
         if by == 0 {
@@ -89,7 +90,7 @@ impl LeastForms {
         }
     }
 
-    /// Finds the renamings that put nodes in order whose kinds compare like this.
+    /// Computes the renamings that sort nodes whose kinds compare as in `pattern`.
     pub(crate) fn find_order(&mut self, pattern: u32) {
         let nodes = self.kinds.len();
         let rank = |node: usize| pattern as usize / nodes.pow(node as u32) % nodes;
@@ -106,7 +107,7 @@ impl LeastForms {
         }
     }
 
-    /// The renaming that gives a state its least form, and how many others do.
+    /// Returns a renaming that makes a state canonical, and the number of renamings that do.
     #[inline]
     fn least<W: Word>(&self, layout: &Layout, key: W) -> Result<(u16, usize), Miss> {
         let nodes = layout.nodes();
@@ -133,7 +134,7 @@ impl LeastForms {
         Ok((by, same))
     }
 
-    /// The ids of a state by other names.
+    /// Returns the ids of a state's image under a renaming.
     #[inline]
     fn ids<W: Word>(&self, layout: &Layout, key: W, by: u16) -> Result<Ids, Miss> {
         let (nodes, mut ids) = (layout.nodes(), [0; MOST_NODES + 2]);
@@ -151,7 +152,7 @@ impl LeastForms {
         Ok(ids)
     }
 
-    /// A state in its least form.
+    /// Returns the canonical form of a state.
     #[inline]
     pub(crate) fn least_form<W: Word>(&self, layout: &Layout, key: W) -> Result<Least<W>, Miss> {
         let (by, same) = self.least(layout, key)?;
@@ -163,14 +164,14 @@ impl LeastForms {
         Ok(Least { key, by, stands_for })
     }
 
-    /// How many states one stands for that is stored.
+    /// Returns the number of states that a stored state represents.
     #[inline]
     pub(crate) fn stands_for<W: Word>(&self, layout: &Layout, key: W) -> Result<u64, Miss> {
         let (_, same) = self.least(layout, key)?;
         Ok((self.group.len() / same) as u64)
     }
 
-    /// A state in its least form, and what is asleep there.
+    /// Returns the canonical form of a state, with its renamed sleep set.
     #[inline]
     pub(crate) fn least_with<W: Word>(
         &self,
@@ -183,7 +184,7 @@ impl LeastForms {
         Ok((least, sleep))
     }
 
-    /// What is asleep, by other names.
+    /// Returns the image of a sleep set under a renaming.
     fn asleep<W: Word>(
         &self,
         layout: &Layout,

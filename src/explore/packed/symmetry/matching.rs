@@ -1,8 +1,9 @@
 //! Guesses which timers and which choices correspond to each other when nodes are renamed.
 //!
-//! A timer `Retry(n1)` corresponds to `Retry(n2)`, and the first alternative of `out.pick(&peers)` at one
-//! node may be the last at another. The guesses come from the node names in `Debug` output. No verdict
-//! rests on them: [`by_all_names`](super::by_all_names) checks each, and a wrong one fails the proof.
+//! A timer `Retry(n1)` corresponds to `Retry(n2)`, and the first alternative of `out.pick(&peers)`
+//! at one node may be the last at another. The guesses come from the node names in `Debug` output.
+//! No verdict depends on them: [`proof`](super::proof) checks each, and a wrong one fails the
+//! proof.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -12,8 +13,8 @@ use crate::explore::packed::values::{HandlerAnswer, Values};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
 
-/// Returns the `Debug` output of a value with its nodes renamed. Entries in braces are sorted, because
-/// renaming changes the order of sets and maps. Nodes beyond `names` keep their names.
+/// Returns the `Debug` output of a value with its nodes renamed. Entries in braces are sorted,
+/// because renaming changes the order of sets and maps. Nodes beyond `names` keep their names.
 pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
     // For each open bracket: the text up to it, and the entries after it.
@@ -63,8 +64,8 @@ pub(super) fn timer_image(timer: &Value, names: &[u8], other: &AnyNode) -> Optio
     timers.position(|it| renamed_text(it, &[]) == renamed)
 }
 
-/// Returns whether the timers of `one` correspond one to one to those of `other`, with the same delays,
-/// bounds and timing assumptions.
+/// Returns whether the timers of `one` correspond one to one to those of `other`, with the same
+/// delays, bounds and timing assumptions.
 pub(super) fn timers_match(
     scenario: &AnyScenario,
     one: &AnyNode,
@@ -104,11 +105,12 @@ fn pair_equal<K: Ord>(keys: &[K], others: &[K]) -> Option<Vec<u32>> {
 }
 
 impl Values<'_> {
-    /// Pairs the answers of one handler call with those of the same call under each renaming.
+    /// Pairs the results of one handler call with those of the same call under each renaming.
     ///
-    /// `calls` has, by renaming, the node and the number of its first answer. Each has `count` answers.
-    /// Returns, by renaming, the position of the partner of each answer of the first call. Answers are
-    /// paired by their text, or else by the receivers of their messages, or else in order.
+    /// `calls` has, by renaming, the node and the index of its first result. Each has `count`
+    /// results. Returns, by renaming, the position of the partner of each result of the first call.
+    /// Results are paired by their text, or else by the receivers of their messages, or else in
+    /// order.
     pub(super) fn pair_answers(
         &self,
         group: &Group,
@@ -137,7 +139,7 @@ impl Values<'_> {
         (0..calls.len()).map(pair).collect()
     }
 
-    /// Describes the state, timers, messages and events of an answer, with its nodes renamed.
+    /// Describes the state, timers, messages and events of a result, with its nodes renamed.
     fn answer_text(&self, at: usize, answer: &HandlerAnswer, names: &[u8]) -> String {
         let node = self.places[at].local(answer.local);
         let mut parts: Vec<String> = node.timers.iter().map(|it| renamed_text(it, names)).collect();
@@ -151,7 +153,7 @@ impl Values<'_> {
     }
 }
 
-/// The renamed receivers of an answer's messages, sorted.
+/// Returns the renamed receivers of a result's messages, sorted.
 fn receivers(answer: &HandlerAnswer, names: &[u8]) -> Vec<u8> {
     let mut receivers: Vec<u8> = answer.sent.iter().map(|(to, _)| names[*to as usize]).collect();
     receivers.sort_unstable();

@@ -1,12 +1,13 @@
-//! Symmetry: states that differ in nothing but the names of nodes are searched once.
+//! Symmetry reduction: states that differ only in the names of nodes are searched once.
 //!
-//! Nobody declares it. [`by_all_names`] asks handlers, monitors and invariants by all names, and so learns what a state
-//! becomes by other names, and proves it. [`group`] is the renamings there are, [`orbits`] what numbers
-//! become by them. A state is stored in its least form, which [`least_forms`] finds, and counts for all that it
-//! stands for: so a search says the same numbers as one that stores them all.
+//! Symmetry need not be declared. [`proof`] evaluates handlers, monitors and invariants under every
+//! renaming, which both derives the images of a state and proves the symmetry. [`group`] holds the
+//! renamings, and [`orbits`] the images of ids. Each state is stored in its [`canonical`] form and
+//! counted for all states that it represents, so the reported counts equal those of an unreduced
+//! search.
 //!
-//! Which nodes are interchangeable is found out by short searches, two nodes at a time. Where names matter
-//! only later, the search begins anew without them: nothing is lost but time.
+//! Short searches detect the symmetric nodes, one pair at a time. If the proof fails later, the
+//! search starts again without that symmetry, which only costs time.
 
 mod asymmetry;
 pub(super) mod by_all_names;
@@ -32,23 +33,23 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Violation;
 use crate::system::untyped::AnyScenario;
 
-/// The largest cluster of which states have other names.
+/// The largest cluster for which symmetry reduction is used.
 pub(super) const MOST_NODES: usize = 8;
 
-/// The most renamings of a search: five nodes have half of them. A byte holds their number.
+/// The largest symmetry group: twice that of five nodes. The size must fit in a byte.
 pub(super) const MOST_RENAMINGS: usize = 240;
 
-/// A search of fewer states is over before symmetry would gain anything.
+/// A search of fewer states ends before symmetry reduction would pay off.
 const SMALL: usize = 30_000;
 
-/// One exchange alone halves the states at best, which takes so many to be worth it.
+/// The number of states from which a single exchange pays off. It at most halves the states.
 const PAIR: usize = 300_000;
 
-/// A violation among fewer states is found again by name.
+/// A violation that is found among fewer states is searched for again without the reduction.
 const AGAIN: usize = 10_000_000;
 
-/// How many states are searched to find out whether two nodes are interchangeable; and again, more of them,
-/// where they were not.
+/// The number of states searched to test whether two nodes are symmetric: at first, and after a
+/// proof has failed.
 const PROBES: [usize; 2] = [2_000, 50_000];
 
 /// Explores a scenario, and uses its symmetry if it is large and has one.
@@ -83,7 +84,8 @@ pub(super) fn explored(
         });
     match found {
         Err(why) => Ok(told_apart(by_name(observer)?, &why)),
-        // Its trace and its numbers are to be those of a search that goes by name, if that comes so far.
+        // Prefer the trace and the counts of the unreduced search, if it finds a violation within
+        // the limits.
         Ok(found) if from > 0 && !found.found.is_empty() && found.states < AGAIN => {
             let again = by_name(observer).ok().filter(|again| !again.found.is_empty());
             Ok(again.unwrap_or(found))
@@ -92,9 +94,9 @@ pub(super) fn explored(
     }
 }
 
-/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them behave
-/// differently is a violation. If the proof merely fails, the result says why, and the caller reports
-/// that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
+/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them
+/// behave differently is a violation. If the proof merely fails, the result says why, and the
+/// caller reports that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
 pub(super) fn explored_alike(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -135,15 +137,15 @@ fn told_apart(mut explored: Exploration, why: &str) -> Exploration {
     explored
 }
 
-/// Looks on for another observer. Once a search is large, it asks which nodes are interchangeable, and ends it where some
-/// are.
+/// Wraps an observer. Once the search is large, it tests for symmetric nodes, and stops the search
+/// if there are any.
 struct Asks<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
-    /// How many states are worth it.
+    /// The number of states at which to test.
     from: usize,
     observer: &'a mut dyn Observer,
-    /// The exchanges that change nothing, or why there are none, once that was asked.
+    /// After the test: the exchanges that passed, or why there are none.
     found: Option<Result<Vec<Renaming>, String>>,
 }
 
@@ -180,7 +182,7 @@ impl Observer for Asks<'_> {
     }
 }
 
-/// Why states are told apart by the names of nodes, whatever the protocol does.
+/// Returns why symmetry reduction cannot be used for this scenario, whatever the protocol does.
 fn names_count(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
     let looks = scenario.offered.is_some() || !scenario.patience.is_empty();
     let reasons = [
@@ -197,10 +199,11 @@ fn names_count(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> 
     reasons.into_iter().find_map(|(counts, why)| counts.then_some(why))
 }
 
-/// The exchanges of nodes and of clients that change nothing, as far as searches of so many states tell.
+/// Returns the exchanges of nodes and of clients that are symmetries within the first `probe`
+/// states.
 ///
 /// # Errors
-/// Why there are none.
+/// Returns the reason why there are none.
 fn interchangeable(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -226,10 +229,10 @@ fn interchangeable(
     if found.is_empty() { Err(why) } else { Ok(found) }
 }
 
-/// Explores, with these exchanges taken to change nothing.
+/// Explores a scenario, assuming that these exchanges are symmetries.
 ///
 /// # Errors
-/// Where one does.
+/// Describes where the proof fails.
 fn explored_with(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -241,7 +244,7 @@ fn explored_with(
     by_waypoints::<Packed<'_>>(scenario, &limits, observer).map_err(|why| scenario.in_names(&why))
 }
 
-/// The renamings of a search that was told what is interchangeable.
+/// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.
 pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group> {
     let exchanges = limits.interchangeable.iter().cloned();
     let exchanges: Vec<Renaming> =
@@ -250,7 +253,8 @@ pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group
 }
 
 impl Core<'_> {
-    /// Gives each successor of a batch its least form. False if ids have outgrown the layout.
+    /// Replaces each successor of a batch with its canonical form. Returns `false` if the ids have
+    /// outgrown the layout.
     pub(super) fn rename<W: Word>(
         &mut self,
         layout: &Layout,
@@ -275,7 +279,8 @@ impl Core<'_> {
         Ok(true)
     }
 
-    /// A state in its least form, and what is asleep there. Nothing if ids have outgrown the layout.
+    /// Returns the canonical form of a state with its sleep set, or `None` if the ids have outgrown
+    /// the layout.
     #[inline(always)]
     pub(super) fn least<W: Word>(
         &mut self,
@@ -296,7 +301,7 @@ impl Core<'_> {
         }
     }
 
-    /// How many states one stands for that is stored.
+    /// Returns the number of states that a stored state represents.
     pub(super) fn stands_for<W: Word>(
         &mut self,
         layout: &Layout,

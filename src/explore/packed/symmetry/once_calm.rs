@@ -1,8 +1,9 @@
-//! Whether the system recovers by all names, if it does from the states that were stored.
+//! Extends the symmetry proof to the recovery search.
 //!
-//! Once it is calm, handlers are called in ways in which the search never called them. So each of those calls
-//! is made by all names, too, and what they lead to must be renamed alike. Then every run in calm is also
-//! one by other names, and it need not begin in states that were not stored.
+//! After faults stop, handlers are called in local states and for causes that the main search never
+//! tried. Each such call is therefore repeated under every renaming, and the results must
+//! correspond. Then every image of a recovery run is a recovery run too, so it is enough to start
+//! from the stored states.
 
 use std::sync::Arc;
 
@@ -15,14 +16,14 @@ use crate::system::calm::Recovery;
 use crate::system::calm::numbered::{CalmAction, CalmOutcome, NumberedParts};
 use crate::system::calm::terms::{NumberedPart, TermChange};
 
-/// What was asked once it was calm.
+/// A computation of the recovery search that must be repeated under every renaming.
 #[derive(Clone)]
 enum CalmQuestion {
     Handler(u32, CalmAction),
     OtherTerms(NumberedPart, Arc<TermChange>),
 }
 
-/// What nodes and letters in calm become by other names, by the numbers that they have there.
+/// The images of the recovery search's local states and messages, by their ids in that search.
 struct ByAllNames<'p, 'a> {
     group: &'p Group,
     parts: &'p mut NumberedParts<'a>,
@@ -31,10 +32,10 @@ struct ByAllNames<'p, 'a> {
 }
 
 impl Values<'_> {
-    /// Whether every run in calm that was looked at is one by all names.
+    /// Checks that every explored recovery run is also a run under every renaming.
     ///
     /// # Errors
-    /// One is not.
+    /// Describes where the proof fails.
     pub(crate) fn recover_alike(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
         let Some(names) = &self.names else { return Ok(()) };
         let group = &*names.group;
@@ -61,7 +62,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// What nodes and messages become by other names as calm begins: what they became in the search.
+    /// Copies the images of local states and messages from the main search.
     fn begin_calm(&self, alike: &mut ByAllNames<'_, '_>) -> Result<(), String> {
         let names = self.names.as_ref().expect("nodes have other names");
         let group = &*names.group;
@@ -89,7 +90,7 @@ impl Values<'_> {
 }
 
 impl ByAllNames<'_, '_> {
-    /// The same for each renaming.
+    /// Evaluates a function for each renaming.
     fn by_all<T>(&mut self, mut of: impl FnMut(&mut Self, u16) -> T) -> Vec<T> {
         (0..self.group.len() as u16).map(|by| of(self, by)).collect()
     }
@@ -109,7 +110,7 @@ impl ByAllNames<'_, '_> {
         self.letters.image(self.group, 0, letter, by)
     }
 
-    /// Notes what a node is by each name; or compares, if that is known.
+    /// Records the images of a local state, or checks them if they are known.
     fn learn_nodes(&mut self, images: &[u32]) -> Result<(), String> {
         let seen = |number: u32| {
             let (_, node) = self.parts.node_of(number);
@@ -122,13 +123,14 @@ impl ByAllNames<'_, '_> {
         learned.map_err(|_| "nodes come to other states once it is calm".to_string())
     }
 
-    /// The same of a letter.
+    /// Records the images of a message, or checks them if they are known.
     fn learn_letters(&mut self, images: &[u32]) -> Result<(), String> {
         let learned = self.letters.learn(self.group, 0, images);
         learned.map_err(|_| "nodes send other messages once it is calm".to_string())
     }
 
-    /// Asks by all names what was asked. What some of it is by other names is known only once the rest is.
+    /// Repeats every computation under every renaming. This takes several passes, because some need
+    /// images that others provide.
     fn ask_all(&mut self) -> Result<(), String> {
         let calls = self.parts.calls().into_iter();
         let calls = calls.map(|(node, what)| CalmQuestion::Handler(node, what));
@@ -192,7 +194,7 @@ impl ByAllNames<'_, '_> {
         }
     }
 
-    /// Calls a handler by all names, and learns from the answers.
+    /// Calls a handler under every renaming, and learns the images of its results.
     fn call(&mut self, node: u32, what: CalmAction) -> Result<(), String> {
         let mut answers: Vec<Arc<[CalmOutcome]>> = Vec::new();
         for by in 0..self.group.len() as u16 {
@@ -217,7 +219,8 @@ impl ByAllNames<'_, '_> {
         for (nth, outcome) in first.iter().enumerate() {
             let nodes: Vec<u32> = answers.iter().map(|answer| answer[nth].node).collect();
             self.learn_nodes(&nodes)?;
-            // By receiver: each letter by all names, in the place in which it was sent.
+            // The n-th message to a receiver corresponds to the n-th message to the renamed
+            // receiver.
             let receivers: Vec<NodeId> =
                 outcome.letters.iter().map(|letter| self.parts.receiver(*letter)).collect();
             for (place, to) in receivers.iter().enumerate() {

@@ -1,48 +1,49 @@
-//! What numbers become by other names.
+//! The images of ids under renamings.
 
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::tables::UNKNOWN;
 
-/// What numbers become by renaming: each belongs to an orbit, and is what its root becomes by some renaming.
+/// The images of ids under renamings. Each id belongs to an orbit, and is the image of the orbit's
+/// root under some renaming.
 #[derive(Debug)]
 pub(crate) struct Orbits {
-    /// By node and number: the orbit, and by which renaming the root becomes this one. What belongs to no
-    /// node stands at the first.
+    /// By node and id: the orbit, and the renaming that takes the root to this id. Ids that belong
+    /// to no node are stored under node 0.
     of: Vec<Vec<(u32, u16)>>,
-    /// By orbit and renaming: what the root becomes.
+    /// By orbit and renaming: the image of the root.
     images: Vec<u32>,
-    /// Whether numbers belong to nodes.
+    /// Whether ids belong to nodes.
     by_node: bool,
 }
 
 impl Orbits {
-    /// Of numbers that belong to so many nodes.
+    /// Creates it for ids that each belong to one of `nodes` nodes.
     pub(crate) fn of_nodes(nodes: usize) -> Orbits {
         Orbits { of: vec![Vec::new(); nodes], images: Vec::new(), by_node: true }
     }
 
-    /// Of numbers that belong to no node.
+    /// Creates it for ids that belong to no node.
     pub(crate) fn of_all() -> Orbits {
         Orbits { by_node: false, ..Orbits::of_nodes(1) }
     }
 
-    /// Whether it is known what a number becomes.
+    /// Returns whether the images of an id are known.
     #[inline]
     pub(crate) fn knows(&self, node: usize, number: u32) -> bool {
         self.of[node].get(number as usize).is_some_and(|(orbit, _)| *orbit != UNKNOWN)
     }
 
-    /// What a number becomes by a renaming.
+    /// Returns the image of an id under a renaming.
     #[inline]
     pub(crate) fn image(&self, group: &Group, node: usize, number: u32, by: u16) -> u32 {
         let (orbit, from_root) = self.of[node][number as usize];
         self.images[orbit as usize * group.len() + usize::from(group.product(by, from_root))]
     }
 
-    /// Notes what a number becomes by each renaming; or compares, if that is known.
+    /// Records the image of an id under each renaming, or checks the images if they are known.
     ///
     /// # Errors
-    /// The renaming by which it should have become something else.
+    /// Returns a renaming under which the image contradicts what is known.
     pub(crate) fn learn(&mut self, group: &Group, node: usize, images: &[u32]) -> Result<(), u16> {
         let all = 0..group.len() as u16;
         if self.knows(node, images[0]) {
@@ -60,7 +61,8 @@ impl Orbits {
             }
             match known[number] {
                 (UNKNOWN, _) => known[number] = (orbit, by),
-                // It comes to the same by two ways: whatever follows must, too.
+                // Two renamings give the same image, so they must agree after every further
+                // renaming.
                 (same, first) if same == orbit => {
                     let then = |then: u16, by: u16| images[usize::from(group.product(then, by))];
                     if all.clone().any(|next| then(next, by) != then(next, first)) {
