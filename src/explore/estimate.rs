@@ -135,7 +135,7 @@ mod tests {
             [Some(103), Some(103), Some(101)],
         ),
         (
-            "behind a long prefix",
+            "after a long prefix",
             &[
                 1, 10, 50, 175, 525, 1_570, 4_875, 14_848, 41_703, 104_794, 233_674, 463_605,
                 824_872, 1_329_574, 1_961_320, 2_671_078, 3_379_170, 3_982_579, 4_369_231,
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn guesses_come_near_what_whole_searches_came_to() {
+    fn estimates_are_close_to_the_final_counts() {
         for (name, levels, expected) in SEARCHED {
             let ends = ends(levels);
             let states = ends[ends.len() - 1];
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn no_guess_is_silly() {
+    fn estimates_are_plausible_at_every_depth() {
         for (name, levels, _) in SEARCHED {
             let ends = ends(levels);
             let states = ends[ends.len() - 1] as u64;
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_said_without_ground() {
+    fn there_is_no_estimate_without_enough_data() {
         let growing: Vec<usize> = (0..30).map(|depth| 3_usize.pow(depth)).collect();
         let flat = [10_000; 30];
         let fading = [90_000, 171_000, 307_800, 520_182, 848_937, 1_384_616, 2_257_616];
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_expected_beyond_the_depth_that_is_followed() {
+    fn estimates_respect_the_depth_bound() {
         let (_, levels, _) = SEARCHED[3];
         let ends = ends(levels);
         let known = &ends[..25];

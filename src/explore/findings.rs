@@ -53,7 +53,7 @@ pub(super) trait Search<'a>: Sized {
     ///
     /// # Errors
     /// Returns the reason why the proof failed.
-    fn recovers_alike(&self, _: &mut Recovery<'_>) -> Result<(), String> {
+    fn prove_recovery_symmetric(&self, _: &mut Recovery<'_>) -> Result<(), String> {
         Ok(())
     }
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
@@ -123,7 +123,7 @@ pub(super) struct Findings<S> {
     /// The monitors that never changed, by index among the history invariants.
     pub(super) unmoved: Vec<usize>,
     /// With symmetry reduction: the unreduced number of states at each depth.
-    pub(super) by_all_names: Vec<usize>,
+    pub(super) unreduced: Vec<usize>,
     /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
 }
@@ -141,7 +141,7 @@ impl<S> Findings<S> {
             quiet: 0,
             came_to_rest: false,
             unmoved: Vec::new(),
-            by_all_names: Vec::new(),
+            unreduced: Vec::new(),
             coverage: None,
         }
     }
@@ -159,7 +159,7 @@ impl<S> Findings<S> {
             quiet: self.quiet,
             came_to_rest: self.came_to_rest,
             unmoved: self.unmoved,
-            by_all_names: self.by_all_names,
+            unreduced: self.unreduced,
             coverage: self.coverage,
         }
     }
@@ -170,7 +170,7 @@ impl<S> Findings<S> {
         S: Clone,
     {
         for violation in violations {
-            if self.is_news(&violation) {
+            if self.is_new(&violation) {
                 self.found.push((violation, start.to_vec()));
             }
         }
@@ -201,7 +201,7 @@ impl<S> Findings<S> {
             match state.reaches(scenario, goal) {
                 Ok(true) => self.goals[index].1 = Some(depth),
                 Ok(false) => {}
-                Err(panic) if self.is_news(&panic) => panics.push(panic),
+                Err(panic) if self.is_new(&panic) => panics.push(panic),
                 Err(_) => {}
             }
         }
@@ -220,10 +220,10 @@ impl<S> Findings<S> {
         if let Some(most) = limits.states
             && states >= most
         {
-            return Some(format!("out of room: {} allowed", many(most, "state")));
+            return Some(format!("state limit reached: {} allowed", many(most, "state")));
         }
         if states >= u32::MAX as usize {
-            return Some("out of numbers for states".to_string());
+            return Some("too many states for 32-bit state numbers".to_string());
         }
         if !at.is_multiple_of(LOOK_EVERY) {
             return None;
@@ -247,7 +247,7 @@ impl<S> Findings<S> {
     }
 
     /// Returns whether this is the first violation of its invariant.
-    pub(super) fn is_news(&self, violation: &Violation) -> bool {
+    pub(super) fn is_new(&self, violation: &Violation) -> bool {
         self.found.iter().all(|(known, _)| known.invariant != violation.invariant)
     }
 
@@ -258,8 +258,8 @@ impl<S> Findings<S> {
 
     /// Returns the number of states at each depth.
     fn per_level(&self, states: usize) -> Vec<usize> {
-        if !self.by_all_names.is_empty() {
-            return self.by_all_names.clone();
+        if !self.unreduced.is_empty() {
+            return self.unreduced.clone();
         }
         let ends = self.levels[1..].iter().copied().chain([states]);
         self.levels.iter().zip(ends).map(|(first, end)| end - first).collect()
@@ -381,8 +381,8 @@ fn report<'a, S: Search<'a>>(
     findings.put_in_order(scenario, &way);
     let odds = searched.fingerprint.map(|bits| odds(states, bits));
     let states_in_words = format!("{}{}", many(states, "state"), searched.symmetry.in_words());
-    let told_apart = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
-    let mut evidence = evidence(scenario, limits, &findings, ended, told_apart);
+    let size = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
+    let mut evidence = evidence(scenario, limits, &findings, ended, size);
     if let (Some(Omission::Stopped(why)), Some(grows)) = (evidence.omitted.first_mut(), grows) {
         why.push_str("; ");
         why.push_str(&grows);
@@ -413,7 +413,7 @@ fn report<'a, S: Search<'a>>(
     let levels = findings.per_level(states);
     let found: Vec<Found> = findings.found.into_iter().map(whole).collect();
     let mut marks = findings.marks;
-    for line in found.iter().flat_map(|found| lines_behind(scenario, found)) {
+    for line in found.iter().flat_map(|found| continuation_marks(scenario, found)) {
         *marks.entry(line).or_default() += 1;
     }
     Exploration {
@@ -441,7 +441,7 @@ fn report<'a, S: Search<'a>>(
 
 /// Returns the marks that are hit in the continuation of a `settles` or `recovers` violation. The
 /// continuation comes after the trace, so the search did not count its steps.
-fn lines_behind(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
+fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
     match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
         Some(Scope::Settles(within, well)) => {
@@ -500,11 +500,11 @@ fn evidence(
             }
             let within = match odds {
                 "" => "exhaustively within these bounds",
-                _ => "within these bounds, but for what fingerprints may have missed",
+                _ => "within these bounds, unless fingerprints collided",
             };
             let after = match scenario.prefix {
                 None => "",
-                Some(_) => " behind the prefix and waypoints named",
+                Some(_) => " after the named prefix and waypoints",
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
         }
@@ -525,18 +525,18 @@ fn evidence(
 fn odds(states: usize, bits: u32) -> String {
     let pairs = states as f64 * (states as f64 + 1.0) / 2.0;
     let one_in = 2_f64.powi(bits as i32) / pairs;
-    let told_apart =
-        format!("; states told apart by {bits}-bit fingerprints: the odds that one was missed are");
+    let intro =
+        format!("; states compared by {bits}-bit fingerprints: the odds that one was missed are");
     match one_in {
         none if none < 2.0 => {
-            format!("{told_apart} high, for there are too many states for so few bits")
+            format!("{intro} high, because there are too many states for so few bits")
         }
-        few if few < 10_000.0 => format!("{told_apart} at most 1 in {}", few.floor()),
+        few if few < 10_000.0 => format!("{intro} at most 1 in {}", few.floor()),
         many => {
             // Two digits, rounded down.
             let exponent = many.log10().floor() as i32;
             let digits = (many / 10_f64.powi(exponent - 1)).floor() / 10.0;
-            format!("{told_apart} at most 1 in {digits:.1}e{exponent}")
+            format!("{intro} at most 1 in {digits:.1}e{exponent}")
         }
     }
 }
@@ -546,7 +546,7 @@ fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> 
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
     let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
     if let (Some(name), 0) = (scenario.waits_for_quiet(), findings.quiet) {
-        missing.push(format!("a quiet world, where `{name}` is checked"));
+        missing.push(format!("a quiescent state, where `{name}` is checked"));
     }
     missing
 }
@@ -562,7 +562,7 @@ mod tests {
             (10_000_000, 64, "are at most 1 in 3.6e5"),
             (1_000_000_000, 128, "are at most 1 in 6.8e20"),
             (100, 16, "are at most 1 in 12"),
-            (200, 8, "are high, for there are too many states for so few bits"),
+            (200, 8, "are high, because there are too many states for so few bits"),
             (1, 64, "are at most 1 in 1.8e19"),
         ] {
             let odds = odds(states, bits);

@@ -94,12 +94,12 @@ fn by_best_search(
     {
         return Ok(explored);
     }
-    let search = if limits.needs_keys() { packed::large::explore } else { by_numbers };
+    let search = if limits.needs_keys() { packed::large::explore } else { packed_search };
     search(system, limits, observer)
 }
 
 /// Runs the packed search, and records an omission if the declared symmetry was not proved.
-fn by_numbers(
+fn packed_search(
     system: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
@@ -111,7 +111,9 @@ fn by_numbers(
     {
         let why = match &explored.searched.symmetry {
             Symmetry::None { why } => why,
-            Symmetry::Unsought | Symmetry::Found { .. } => "this search tells all states apart",
+            Symmetry::Unsought | Symmetry::Found { .. } => {
+                "this search does not use symmetry reduction"
+            }
         };
         let omission = Omission::Symmetry(why.to_string());
         explored.amend(|evidence| evidence.omitted.push(omission));
@@ -412,7 +414,7 @@ impl Symmetry {
     fn in_words(&self) -> String {
         let Symmetry::Found { interchangeable, states } = self else { return String::new() };
         let names: Vec<String> = interchangeable.iter().map(|these| these.join(", ")).collect();
-        format!(" ({states} but for the names of {})", names.join(" and of "))
+        format!(" ({states} up to symmetry of {})", names.join(" and of "))
     }
 }
 
@@ -437,8 +439,9 @@ pub enum DeadMail {
         /// The number of checks in the proof.
         checks: u64,
     },
-    /// The protocol's claim that a message is obsolete is false. A result that holds or is violated
-    /// comes from a search that kept all messages.
+    /// The protocol's claim that a message is obsolete is false. If a violation was found or a
+    /// known bug is enabled, the search was repeated with all messages. Otherwise the result is
+    /// inconclusive.
     Refuted {
         /// A description of where the claim fails.
         why: String,

@@ -47,7 +47,7 @@ pub(crate) fn steadiest(
         return None;
     }
     let scenario = &watching(scenario, &like.invariant);
-    let order = steadiest_way(scenario, &own, Situation::behind(scenario, begun).0, like)?;
+    let order = steadiest_path(scenario, &own, Situation::behind(scenario, begun).0, like)?;
     let mut own: Vec<_> = own.into_iter().map(Vec::into_iter).collect();
     let steps = order.into_iter().filter_map(|node| own[node.index()].next());
     let steps: Vec<AnyStep> = steps.collect();
@@ -78,7 +78,7 @@ fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
 
 /// Searches the interleavings layer by layer. For each state and last node, only the steadiest path
 /// can begin the steadiest order, so the others are dropped.
-fn steadiest_way(
+fn steadiest_path(
     scenario: &AnyScenario,
     own: &[Vec<AnyStep>],
     first: Situation,

@@ -67,7 +67,7 @@ pub(super) fn recovered<'a>(
             if !matches!(answer, RecoveryAnswer::Within(_)) {
                 break answer;
             }
-            search.recovers_alike(&mut recovery)?;
+            search.prove_recovery_symmetric(&mut recovery)?;
             if recovery.flushed_soundly() {
                 break answer;
             }
@@ -77,7 +77,8 @@ pub(super) fn recovered<'a>(
             && !discarded.is_empty()
             && let Err(why) = recovery.parts().stay_obsolete(&discarded)
         {
-            let why = format!("after faults stop, {why}; --full searches without the claim");
+            let why =
+                format!("after faults stop, {why}; --keep-obsolete searches without the claim");
             recovered.unknown.push(Omission::UnsoundReduction(why));
             continue;
         }
@@ -103,7 +104,7 @@ pub(super) fn recovered<'a>(
                 if found.is_none() {
                     // The trace may lead to a permutation of the stored state, which may behave
                     // differently now.
-                    search.recovers_alike(&mut recovery)?;
+                    search.prove_recovery_symmetric(&mut recovery)?;
                     // Or the shortest run takes more timeouts after faults stop than a replay
                     // allows.
                     found = recovery.nearest_origin().filter(|it| *it != start).and_then(witness);
@@ -134,7 +135,7 @@ fn limit<'l>(
     move |worlds| {
         let states = states + worlds;
         if let Some(most) = limits.states.filter(|most| states >= *most) {
-            return Some(format!("out of room: {} allowed", many(most, "state")));
+            return Some(format!("state limit reached: {} allowed", many(most, "state")));
         }
         observer.recovering(invariant, worlds);
         let levels = &[0];

@@ -187,7 +187,7 @@ impl Plain<'_> {
             let mut in_doubt = act.act.is_handled() && !self.findings.found.iter().any(known);
             here.outcomes(scenario, &act, out, |step, next, (shown, said)| {
                 if std::mem::take(&mut in_doubt)
-                    && let Some(differs) = self.answers_otherwise(&here, &step, &next, said)
+                    && let Some(differs) = self.second_call_differs(&here, &step, &next, said)
                 {
                     let mut trace = self.trace_to(at);
                     trace.push(act.clone());
@@ -226,7 +226,7 @@ impl Plain<'_> {
             && next.world.nodes[step.node.index()].up
             && !self.states[from].world.is_at_rest(scenario);
         for violation in next.violations(scenario, Some(step.node)) {
-            if self.findings.is_news(&violation) {
+            if self.findings.is_new(&violation) {
                 let mut trace = self.trace_to(from);
                 trace.push(step.clone());
                 self.findings.found.push((violation, trace));
@@ -256,7 +256,7 @@ impl Plain<'_> {
     }
 
     /// Calls the handler of a step again, and describes any difference in its result.
-    fn answers_otherwise(
+    fn second_call_differs(
         &mut self,
         here: &Situation,
         step: &AnyStep,

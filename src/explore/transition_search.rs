@@ -47,7 +47,7 @@ fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
 }
 
 /// The reason to fall back to a search that calls each handler separately, and can name the step.
-const IMPURE: &str = "`next` answers differently when it is asked again";
+const IMPURE: &str = "`next` is nondeterministic";
 
 pub(super) struct TransitionStates<'a> {
     scenario: &'a AnyScenario,
@@ -77,7 +77,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             here.panicked.is_none() && here.world.nodes.first().is_some_and(|node| node.up)
         };
         if !starts.iter().all(runs) {
-            return Err("it does not run at first".to_string());
+            return Err("its node is not running in the initial state".to_string());
         }
         let system = system(scenario).expect("a transition system");
         let mut search = TransitionStates {
@@ -149,7 +149,7 @@ impl TransitionStates<'_> {
     /// Returns the reason to end the search before it expands state `at`, if a limit is reached.
     fn limit(&self, at: usize, observer: &mut dyn Observer) -> Option<String> {
         if self.space.is_full() {
-            return Some("out of numbers for states".to_string());
+            return Some("too many states for 32-bit state numbers".to_string());
         }
         // Few states have more than a thousand new successors.
         if let Some(most) = self.limits.bytes.filter(|most| self.bytes(1_000) > *most) {
@@ -189,7 +189,7 @@ impl TransitionStates<'_> {
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
         asked(|| self.space.read_successor(successor, node)).map_err(|panic| panic.0)?;
         for violation in self.here.violations(self.scenario, Some(NodeId(0))) {
-            if self.findings.is_news(&violation) {
+            if self.findings.is_new(&violation) {
                 let mut trace = self.checked_trace(parent.state as usize)?;
                 trace.push(self.step(parent, &self.here.world.nodes[0].state)?);
                 self.findings.found.push((violation, trace));

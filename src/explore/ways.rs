@@ -19,16 +19,16 @@ use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
 /// What distinguishes counterexamples: the reason without its values, and the kinds of step.
-struct WayKind {
+struct CounterexampleKind {
     reason: String,
     steps: BTreeSet<String>,
 }
 
 /// The distinct counterexamples found so far.
-struct Ways<'a> {
+struct DistinctCounterexamples<'a> {
     scenario: &'a AnyScenario,
     invariant: &'a str,
-    kinds: Vec<WayKind>,
+    kinds: Vec<CounterexampleKind>,
     found: Vec<Found>,
 }
 
@@ -54,14 +54,16 @@ pub(crate) fn add_ways(
         // Checking single states finds neither recovery violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC && held.all(|held| held.looks_at() != "recovers");
         if explored.begun_at > 0 || !is_seen {
-            explored.untested.push(format!("other ways to break `{name}` were not looked for"));
+            explored
+                .untested
+                .push(format!("other counterexamples to `{name}` were not searched for"));
             explored.found.push(first);
             continue;
         }
         let (found, ended) = ways(scenario, (&name, Some(first)), limits.ways, limits, observer)?;
         explored.found.extend(found);
         if let Some(why) = ended {
-            let note = format!("there may be more ways to break `{name}`: {why}");
+            let note = format!("there may be more counterexamples to `{name}`: {why}");
             explored.untested.push(note);
         }
     }
@@ -80,7 +82,8 @@ pub(super) fn ways(
     scenario.validate()?;
     scenario.promised(invariant)?;
     let prefix = replay::prefix(scenario)?;
-    let mut ways = Ways { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
+    let mut ways =
+        DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
     if let Some(Found { reason, trace, .. }) = known {
         ways.note(&reason, trace);
     }
@@ -103,7 +106,7 @@ pub(super) fn ways(
         let reached = (at, passed.states.len());
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(at) >= depth);
         ended = match too_deep {
-            true => Some("no deeper ones were looked for".to_string()),
+            true => Some("the depth bound was reached".to_string()),
             false => findings.limit(scenario, limits, reached, observer),
         };
         if ended.is_some() {
@@ -114,7 +117,7 @@ pub(super) fn ways(
             here.outcomes(scenario, &act, &mut out, |step, next, _| {
                 match next.violation(scenario, Some(step.node), Some(invariant)) {
                     Some(broken) => {
-                        let trace = [passed.way_to(at), vec![step]].concat();
+                        let trace = [passed.path_to(at), vec![step]].concat();
                         ways.note(&broken.reason, trace);
                     }
                     None if next.panicked.is_none() && scenario.includes(&next.world) => {
@@ -137,7 +140,7 @@ impl Passed {
         }
     }
 
-    fn way_to(&self, state: usize) -> Vec<AnyStep> {
+    fn path_to(&self, state: usize) -> Vec<AnyStep> {
         let (mut at, mut last) = (state, Vec::new());
         loop {
             match &self.before[at] {
@@ -154,14 +157,15 @@ impl Passed {
     }
 }
 
-impl Ways<'_> {
+impl DistinctCounterexamples<'_> {
     /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
     /// kinds of step.
     fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> = trace.iter().map(|step| self.kind_of(step)).collect();
-        let kind = WayKind { reason: kind_of(reason, self.scenario), steps };
-        let is_known =
-            |known: &WayKind| known.reason == kind.reason && known.steps.is_subset(&kind.steps);
+        let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };
+        let is_known = |known: &CounterexampleKind| {
+            known.reason == kind.reason && known.steps.is_subset(&kind.steps)
+        };
         if !self.kinds.iter().any(is_known) {
             self.kinds.push(kind);
             let (invariant, reason) = (self.invariant.to_string(), reason.to_string());

@@ -101,7 +101,9 @@ impl<P: Protocol> World<P> {
                 when(node.clock.is_some(), || format!("{me} has no clock"))?;
                 when(self.may_tick(scenario, me), || {
                     let apart = many(scenario.clocks.apart, "tick");
-                    format!("{me}'s clock is {apart} ahead of the slowest, the most assumed")
+                    format!(
+                        "{me}'s clock is {apart} ahead of the slowest, which is the assumed maximum"
+                    )
                 })
             }
             Act::Crash => {

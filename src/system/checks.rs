@@ -28,7 +28,7 @@ struct Check<'a, P: Protocol> {
     /// Its incremental check, if it has one.
     quicker: Option<Box<dyn Quicker<P>>>,
     /// How often the incremental check has passed.
-    yeses: u32,
+    passes: u32,
 }
 
 impl<'a, P: Protocol> Checks<'a, P> {
@@ -39,7 +39,7 @@ impl<'a, P: Protocol> Checks<'a, P> {
             let quicker = invariant.still.as_ref().map(Begins::begin);
             match &invariant.scope {
                 Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) => {
-                    checks.always.push(Check { invariant, quicker, yeses: 0 });
+                    checks.always.push(Check { invariant, quicker, passes: 0 });
                 }
                 Scope::Quiet(_) => checks.quiet.push(invariant),
                 Scope::Settles(..) => checks.settling.push(invariant),
@@ -72,16 +72,19 @@ impl<'a, P: Protocol> Checks<'a, P> {
 impl<P: Protocol> Check<'_, P> {
     #[inline]
     fn still_holds(&mut self, scenario: &Scenario<P>, world: &World<P>, look: Look) -> bool {
-        let Check { invariant, quicker, yeses } = self;
+        let Check { invariant, quicker, passes } = self;
         if let (Some(quicker), Some(changed)) = (quicker, look.changed)
             && quicker.holds(&scenario.protocol, &world.nodes, changed)
         {
-            *yeses = yeses.wrapping_add(1);
+            *passes = passes.wrapping_add(1);
             // Cross-check often enough to expose a wrong incremental check, and rarely enough to be
             // cheap.
-            let is_tried = yeses.is_power_of_two() || yeses.is_multiple_of(1_024);
+            let is_tried = passes.is_power_of_two() || passes.is_multiple_of(1_024);
             if is_tried && !holds(invariant, scenario, world, look.changed) {
-                mistaken(&format!("`{}` holds still, it says, and does not", invariant.name));
+                mistaken(&format!(
+                    "the incremental check of `{}` passes, but the full check fails",
+                    invariant.name
+                ));
             }
             return true;
         }

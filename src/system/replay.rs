@@ -152,7 +152,10 @@ pub(crate) fn go_on<P: Protocol>(
     here.take(scenario, step, out);
     let taken: Vec<u32> = out.choices.taken();
     if here.panicked.is_none() && taken != step.choices {
-        return Err(format!("its handler chooses {taken:?}, the step says {:?}", step.choices));
+        return Err(format!(
+            "its handler chooses {taken:?}, but the step records {:?}",
+            step.choices
+        ));
     }
     Ok(())
 }
@@ -235,18 +238,18 @@ pub fn walk<P: Protocol>(
 }
 
 fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<AnyStep> {
-    let mut draws = stream(seed, run, Purpose::Run);
+    let mut random = stream(seed, run, Purpose::Run);
     let mut out = scenario.outbox();
     let first = |_| vec![Start::of_trace(scenario, &[])];
     let mut starts = can_try_all(scenario).map_or_else(first, |()| Start::all(scenario));
     let drawn = match starts.len() {
         1 => 0,
-        several => below(&mut draws, several as u64) as usize,
+        several => below(&mut random, several as u64) as usize,
     };
     let Start { mut steps, mut here, .. } = starts.swap_remove(drawn);
     let most = most + steps.len();
     while steps.len() < most
-        && let Some((step, after)) = drawn_step(scenario, &here, &mut draws, &mut out)
+        && let Some((step, after)) = drawn_step(scenario, &here, &mut random, &mut out)
     {
         steps.push(step);
         here = after;
@@ -259,7 +262,7 @@ fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<A
 pub(crate) fn drawn_step(
     scenario: &AnyScenario,
     here: &Situation,
-    draws: &mut ChaCha8Rng,
+    random: &mut ChaCha8Rng,
     out: &mut AnyOutbox,
 ) -> Option<(AnyStep, Situation)> {
     let mut next = Vec::new();
@@ -270,7 +273,7 @@ pub(crate) fn drawn_step(
     next.retain(|(_, after)| within(after));
     match next.len() {
         0 => None,
-        possible => Some(next.swap_remove(below(draws, possible as u64) as usize)),
+        possible => Some(next.swap_remove(below(random, possible as u64) as usize)),
     }
 }
 

@@ -36,8 +36,10 @@ pub(crate) fn starts_in<P: Protocol>(trace: &[Step<P>]) -> usize {
 
 /// Returns the initial choices of each node in a trace. They are empty for a node without a record.
 pub(crate) fn taken_in<P: Protocol>(trace: &[Step<P>]) -> impl Fn(NodeId) -> Vec<u32> {
-    let told = &trace[..starts_in(trace)];
-    |me| told.iter().find(|step| step.node == me).map_or(Vec::new(), |step| step.choices.clone())
+    let recorded = &trace[..starts_in(trace)];
+    |me| {
+        recorded.iter().find(|step| step.node == me).map_or(Vec::new(), |step| step.choices.clone())
+    }
 }
 
 /// The most initial states that a search tries.
@@ -50,7 +52,8 @@ pub(crate) fn can_try_all<P: Protocol>(scenario: &Scenario<P>) -> Result<(), Str
     }
     Err(format!(
         "the system can start in more than {MOST} ways, since its nodes choose as they start \
-         (Outbox::choose): let them choose among fewer, or choose later; simulated runs draw one"
+         (Outbox::choose): give them fewer alternatives, or let them choose later; a simulation \
+         samples one initial state"
     ))
 }
 
@@ -86,8 +89,8 @@ impl<P: Protocol> Start<P> {
         trace: &[Step<P>],
     ) -> Result<Start<P>, (usize, String)> {
         let start = Start::of_trace(scenario, trace);
-        let told = trace[..starts_in(trace)].iter();
-        match told.enumerate().find(|(_, step)| !start.steps.contains(step)) {
+        let recorded = trace[..starts_in(trace)].iter();
+        match recorded.enumerate().find(|(_, step)| !start.steps.contains(step)) {
             Some((at, step)) => {
                 let why = format!("{} has no such choice as it starts", step.node);
                 Err((at, why))

@@ -37,7 +37,7 @@ pub(crate) fn untested<P: Protocol>(
 ) -> Vec<String> {
     let mut untested = Vec::new();
     if scenario.invariants.is_empty() {
-        untested.push("there is no invariant: only goals and panics were looked for".to_string());
+        untested.push("there is no invariant: only goals and panics were checked".to_string());
     }
     if scenario.goals.is_empty() && scenario.storm.progress.is_none() {
         let hint =
@@ -48,15 +48,15 @@ pub(crate) fn untested<P: Protocol>(
     let idle: Vec<&str> = idle.map(|(_, name)| name).collect();
     match &idle[..] {
         [] => {}
-        [one] => untested.push(format!("perhaps not tested: {one} (its monitor noted nothing)")),
+        [one] => untested.push(format!("perhaps not tested: {one} (its monitor recorded nothing)")),
         several => untested.push(format!(
-            "perhaps not tested: {} (their monitors noted nothing)",
+            "perhaps not tested: {} (their monitors recorded nothing)",
             several.join(", ")
         )),
     }
     if let Some(name) = scenario.waits_for_quiet().filter(|_| !came_to_rest) {
         untested.push(format!(
-            "{name} is asked where no message is on its way, and after a message no new state was like that"
+            "{name} is checked only in quiescent states, and no delivery led to a new one"
         ));
     }
     untested

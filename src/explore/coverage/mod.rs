@@ -233,8 +233,9 @@ impl Coverage {
         if let Some(NodeForms { node, locals, .. }) = alike.max_by_key(|node| node.locals.looked_at)
         {
             return Some(format!(
-                "what varies most is what the states of {node} do not print: {} of them look like {}. An async \
-                 service can merge such histories (Async::merge)",
+                "what varies most is data that the states of {node} do not print: {} states have \
+                 only {} distinct Debug outputs. An async service can merge such histories \
+                 (Async::merge)",
                 locals.looked_at, locals.different
             ));
         }
@@ -256,19 +257,19 @@ impl Coverage {
                 };
                 format!(
                     "what varies most {what}{says}: bound it (Scenario::node_boundary), \
-                     or how often timers fire that change it (Scenario::timer)"
+                     or limit the timers that change it (Scenario::timer)"
                 )
             }
             LeverOf::Messages => format!(
-                "what varies most are the messages {name}{gap}on their way: bound how often timers fire \
-                 that send them (Scenario::timer), or the faults (Scenario::faults)"
+                "what varies most are the messages {name}{gap}in flight: limit the timers that \
+                 send them (Scenario::timer), or the faults (Scenario::faults)"
             ),
             LeverOf::Budget => {
-                format!("what varies most is how much is spent of `{name}`: allow less of it")
+                format!("what varies most is the usage of the budget `{name}`: lower it")
             }
             LeverOf::Monitor => format!(
-                "what varies most is what the monitor of `{name}` remembers: let it forget what no \
-                 longer matters"
+                "what varies most is the state of the monitor of `{name}`: discard what it no \
+                 longer needs"
             ),
         })
     }
@@ -330,14 +331,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_printed_is_told_before_any_bound() {
+    fn unprinted_data_is_reported_before_any_bound() {
         let locals = |looked_at| Forms { looked_at, ..forms(10, &[("term", 1)]) };
         let grows = |looked_at| {
             let nodes = vec![node(0, locals(looked_at), Forms::default())];
             Coverage { nodes, ..Coverage::default() }.grows().expect("something varies")
         };
         assert!(grows(39).contains("`term`"));
-        assert!(grows(4_000).contains("of n0 do not print: 4000 of them look like 10."));
+        assert!(grows(4_000).contains("do not print: 4000 states have only 10 distinct"));
     }
 
     #[test]

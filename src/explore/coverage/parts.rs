@@ -70,11 +70,11 @@ impl Table {
     fn part(&self, name: &str, columns: &[usize]) -> Part {
         // In a group, the column with the group's name holds the variant.
         let named = columns.iter().find(|&&column| self.name(column) == name);
-        let told = match (named, columns) {
+        let described = match (named, columns) {
             (Some(&column), _) | (None, &[column]) => Some(column),
             (None, _) => None,
         };
-        let says = told.and_then(|column| {
+        let says = described.and_then(|column| {
             let absent = self.rows.iter().any(|row| value(row, column) == ABSENT);
             in_words(self.columns[column].iter().map(String::as_str), absent)
         });

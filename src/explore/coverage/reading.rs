@@ -3,7 +3,7 @@
 use crate::shape::Shape;
 
 /// A list of values is shown only if it has fewer characters than this.
-const TOLD: usize = 40;
+const LONGEST_LIST: usize = 40;
 
 /// The name of the part that holds a value's variant. It contains a space, so no field has this
 /// name.
@@ -122,10 +122,10 @@ pub(super) fn in_words<'a>(
     if let Some(longest) = lengths.and_then(|lengths| lengths.into_iter().max()) {
         return Some(format!("up to {longest} long"));
     }
-    let mut told: Vec<&str> = values.collect();
-    told.sort_unstable();
-    let told = told.join(", ");
-    (told.chars().count() < TOLD).then_some(told)
+    let mut text: Vec<&str> = values.collect();
+    text.sort_unstable();
+    let text = text.join(", ");
+    (text.chars().count() < LONGEST_LIST).then_some(text)
 }
 
 /// Parses a number, ignoring newtypes around it.
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_told_by_range_length_or_one_by_one() {
+    fn values_are_summarised_by_range_length_or_list() {
         for (values, absent, expected) in [
             (vec!["3", "1"], false, Some("1 to 3")),
             (vec!["Index(3)", "Index(10)"], false, Some("3 to 10")),
@@ -212,8 +212,8 @@ mod tests {
             (vec!["true", "false"], false, Some("false, true")),
             (vec!["Aaaaaaaaaaaaaaaaaaaa", "Bbbbbbbbbbbbbbbbbbbb"], false, None),
         ] {
-            let told = in_words(values.iter().copied(), absent);
-            assert_eq!(told.as_deref(), expected, "{values:?}");
+            let text = in_words(values.iter().copied(), absent);
+            assert_eq!(text.as_deref(), expected, "{values:?}");
         }
     }
 

@@ -38,7 +38,7 @@ impl Values<'_> {
             for &letter in &letters {
                 if fate == MailFate::Deliver {
                     let takes = self.places[at].takes(self.scenario, &node, letter);
-                    self.take_alike(at, local, letter, takes)?;
+                    self.check_defers_symmetric(at, local, letter, takes)?;
                     if !takes {
                         continue;
                     }
@@ -91,7 +91,7 @@ impl Values<'_> {
         let (local, _) = self.places[at].parts(slot);
         let node = self.places[at].local(local);
         let accepts = node.accepts(&self.scenario.protocol, me, &asked);
-        self.accept_alike(at, local, input, accepts)?;
+        self.check_accepts_symmetric(at, local, input, accepts)?;
         if !accepts {
             return Ok(0);
         }
@@ -318,7 +318,7 @@ impl Values<'_> {
         what: u32,
     ) -> Result<(u32, u32), String> {
         if self.names.is_some() && self.calls[at].known.get(local, what).is_none() {
-            self.ask_by_all_names(tables, at, local, what)?;
+            self.call_under_renamings(tables, at, local, what)?;
         }
         Ok(self.answers_of(tables, at, local, what))
     }

@@ -20,11 +20,11 @@ pub(super) struct Candidates<W> {
     pub(super) impure: Vec<usize>,
     /// A cache of recent keys, indexed by hash, because most successors recur soon. Empty cells
     /// hold zero, the key of the first state, which is always known.
-    lately: Vec<W>,
+    recent: Vec<W>,
 }
 
 /// The size of the cache of recent keys.
-const LATELY: usize = 1 << 14;
+const RECENT_KEYS: usize = 1 << 14;
 
 impl<W: Word> Candidates<W> {
     pub(super) fn new() -> Candidates<W> {
@@ -34,7 +34,7 @@ impl<W: Word> Candidates<W> {
             sleep: Vec::new(),
             ends: Vec::new(),
             impure: Vec::new(),
-            lately: vec![W::default(); LATELY],
+            recent: vec![W::default(); RECENT_KEYS],
         }
     }
 
@@ -46,7 +46,7 @@ impl<W: Word> Candidates<W> {
             sleep: Vec::new(),
             ends: Vec::new(),
             impure: Vec::new(),
-            lately: Vec::new(),
+            recent: Vec::new(),
         }
     }
 
@@ -66,7 +66,7 @@ impl<W: Word> Candidates<W> {
     /// Removes the successors from index `from` on.
     pub(super) fn take_back(&mut self, from: usize) {
         for key in self.keys.drain(from..) {
-            self.lately[key.hash() as usize % LATELY] = W::default();
+            self.recent[key.hash() as usize % RECENT_KEYS] = W::default();
         }
         self.via.truncate(from);
         self.sleep.truncate(from);
@@ -75,7 +75,7 @@ impl<W: Word> Candidates<W> {
     /// Swaps the successors with those of `other`. Each keeps its cache of recent keys.
     pub(super) fn swap(&mut self, other: &mut Candidates<W>) {
         std::mem::swap(self, other);
-        std::mem::swap(&mut self.lately, &mut other.lately);
+        std::mem::swap(&mut self.recent, &mut other.recent);
     }
 
     /// Appends the successors of the state with index `state` in `other`.
@@ -92,7 +92,7 @@ impl<W: Word> Candidates<W> {
 impl<W: Word> Sink<W> for Candidates<W> {
     #[inline]
     fn add(&mut self, key: W, [node, ..]: [u32; 3], sleep: Sleep<W>) {
-        let place = &mut self.lately[key.hash() as usize % LATELY];
+        let place = &mut self.recent[key.hash() as usize % RECENT_KEYS];
         if *place != key {
             *place = key;
             self.keys.push(key);

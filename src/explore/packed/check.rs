@@ -15,7 +15,7 @@ use crate::system::untyped::AnyScenario;
 
 /// The parts of states that were already checked.
 #[derive(Debug)]
-pub(super) struct Looked {
+pub(super) struct CheckedParts {
     /// By node and local state.
     locals: Vec<Vec<bool>>,
     /// By the id of the monitors.
@@ -91,10 +91,10 @@ pub(super) fn is_quiet<W: Word>(tables: &Tables, layout: &Layout, key: W) -> boo
         && places.all(|(at, place)| !place.heads[key.field(layout.field(at)) as usize].waiting)
 }
 
-impl Looked {
-    pub(super) fn new(scenario: &AnyScenario) -> Looked {
+impl CheckedParts {
+    pub(super) fn new(scenario: &AnyScenario) -> CheckedParts {
         let settles = scenario.has_invariant_on("settles");
-        Looked {
+        CheckedParts {
             locals: vec![Vec::new(); scenario.nodes],
             watches: Vec::new(),
             panics: Vec::new(),
@@ -116,7 +116,7 @@ impl Looked {
     }
 
     /// Returns whether a state has a part that was never checked.
-    pub(super) fn may_be_news<W: Word>(
+    pub(super) fn may_need_check<W: Word>(
         &self,
         tables: &Tables,
         state: &CheckedState<'_, W>,
@@ -143,7 +143,7 @@ impl Looked {
     }
 
     /// Returns whether a state has a part that was never checked, and marks its parts as checked.
-    pub(super) fn is_news<W: Word>(
+    pub(super) fn is_new<W: Word>(
         &mut self,
         tables: &Tables,
         state: &CheckedState<'_, W>,
@@ -252,16 +252,16 @@ impl Tuples {
 }
 
 /// Returns whether `number` is marked.
-fn known(looked: &[bool], number: usize) -> bool {
-    looked.get(number).is_some_and(|looked| *looked)
+fn known(checked_parts: &[bool], number: usize) -> bool {
+    checked_parts.get(number).is_some_and(|checked_parts| *checked_parts)
 }
 
 /// Marks `number`, and returns whether it was unmarked.
-fn first(looked: &mut Vec<bool>, number: usize) -> bool {
-    if looked.len() <= number {
-        looked.resize(number + 1, false);
+fn first(checked_parts: &mut Vec<bool>, number: usize) -> bool {
+    if checked_parts.len() <= number {
+        checked_parts.resize(number + 1, false);
     }
-    !std::mem::replace(&mut looked[number], true)
+    !std::mem::replace(&mut checked_parts[number], true)
 }
 
 /// Returns the indices of the goals on the nodes.

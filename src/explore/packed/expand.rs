@@ -116,7 +116,7 @@ impl ExpansionCounts {
 
 /// The result of expanding a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Came {
+pub(super) enum ExpansionResult {
     /// Every successor was emitted. `acts` is whether any step was enabled, and `impure` whether a
     /// handler was nondeterministic.
     Whole { acts: bool, impure: bool },
@@ -149,7 +149,7 @@ impl Expander {
         (key, sleep): (W, Sleep<W>),
         only_acts: bool,
         sink: &mut impl Successors<W>,
-    ) -> Came {
+    ) -> ExpansionResult {
         let nodes = tables.places.len();
         self.slots.clear();
         self.slots.extend((0..nodes).map(|at| key.field(layout.field(at))));
@@ -159,7 +159,7 @@ impl Expander {
         self.next = 0;
         self.misses.clear();
         if tables.panicked[key.field(layout.field(nodes)) as usize] {
-            return Came::Whole { acts: false, impure: false };
+            return ExpansionResult::Whole { acts: false, impure: false };
         }
         self.look_at_mail(tables);
         self.resume(tables, layout, (key, sleep), only_acts, sink)
@@ -173,7 +173,7 @@ impl Expander {
         (key, sleep): (W, Sleep<W>),
         only_acts: bool,
         sink: &mut impl Successors<W>,
-    ) -> Came {
+    ) -> ExpansionResult {
         let nodes = tables.places.len();
         let ledger = key.field(layout.field(nodes));
         let watches = key.field(layout.field(nodes + 1));
@@ -191,7 +191,7 @@ impl Expander {
                 self.here = before;
                 self.notes_here.truncate(before.notes);
                 sink.take_back(count);
-                return Came::Short;
+                return ExpansionResult::Short;
             }
             self.here.notes = self.notes_here.len();
             self.next += 1;
@@ -202,10 +202,10 @@ impl Expander {
             Err(_) if self.next > nodes => {}
             Err(miss) => {
                 self.misses.push(miss);
-                return Came::Short;
+                return ExpansionResult::Short;
             }
         }
-        Came::Whole { acts: self.here.acts, impure: self.here.impure }
+        ExpansionResult::Whole { acts: self.here.acts, impure: self.here.impure }
     }
 
     /// Skips the node for which table entries were missing.
@@ -476,7 +476,7 @@ impl Expander {
             if key == here.key {
                 return;
             }
-            let sleep = here.sleep.behind(here.layout, here.key, node, Class::Free, 0);
+            let sleep = here.sleep.after_step(here.layout, here.key, node, Class::Free, 0);
             sink.add(key, step, sleep);
         }
     }
@@ -522,11 +522,11 @@ impl Expander {
             count => &place.outcomes[action.only.to as usize..][..count as usize],
         };
         // A step that leaves the monitors unchanged stays asleep until another step changes them.
-        let tells = |extra: &Extra| match here.tables.observations.get(here.watches, extra.observed)
-        {
-            Some(after) => after != here.watches,
-            None => true,
-        };
+        let changes_monitors =
+            |extra: &Extra| match here.tables.observations.get(here.watches, extra.observed) {
+                Some(after) => after != here.watches,
+                None => true,
+            };
         let asleep = !awake
             && (here.sleep.has(node, extra.class)
                 || extra.class == Class::Seen
@@ -534,14 +534,14 @@ impl Expander {
                     && here.sleep.has(node, Class::Known)
                     && outcomes.iter().all(|moved| {
                         let extra = &here.tables.extras[moved.extra as usize];
-                        extra.observed == 0 || !tells(extra)
+                        extra.observed == 0 || !changes_monitors(extra)
                     }));
         for (nth, moved) in outcomes.iter().enumerate() {
             let extra = &here.tables.extras[moved.extra as usize];
             if asleep {
                 self.note(extra);
                 self.here.transitions += 1;
-            } else if let Some(key) = self.moved_dearly(here, node, ledger, moved, extra) {
+            } else if let Some(key) = self.moved_with_extra(here, node, ledger, moved, extra) {
                 let step = [node as u32, number, nth as u32];
                 let (nodes, wakes) = (self.slots.len(), extra.wakes);
                 let watches = key.field(here.layout.field(nodes + 1));
@@ -549,7 +549,7 @@ impl Expander {
                     Class::Seen if watches == here.watches && !extra.in_turn => Class::Known,
                     class => class,
                 };
-                let sleep = here.sleep.behind(here.layout, here.key, node, class, wakes);
+                let sleep = here.sleep.after_step(here.layout, here.key, node, class, wakes);
                 sink.add(key, step, sleep);
             }
         }
@@ -579,7 +579,7 @@ impl Expander {
     }
 
     /// Like [`moved`](Self::moved), but also updates the budget usage and the monitors.
-    fn moved_dearly<W: Word>(
+    fn moved_with_extra<W: Word>(
         &mut self,
         here: &mut Here<'_, W>,
         node: usize,

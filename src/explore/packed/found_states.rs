@@ -48,7 +48,7 @@ impl FoundStates {
     /// Stores the initial states, in a layout without spare room.
     pub(super) fn first(states: &[(usize, Vec<u32>)], limits: &Limits) -> FoundStates {
         let (_, first) = &states[0];
-        assert!(first.iter().all(|&id| id == 0), "what is met first has the first number");
+        assert!(first.iter().all(|&id| id == 0), "the first values have id 0");
         let most = |field: usize| states.iter().map(|(_, ids)| ids[field] as usize + 1).max();
         let counts: Vec<usize> = (0..first.len()).filter_map(most).collect();
         let layout = Layout::tight(&counts);
@@ -110,19 +110,20 @@ impl FoundStates {
         let bits = if early { width } else { late };
         let ample = Layout::ample(counts, bits);
         let layout = if ample.bits() <= width { ample } else { tight };
-        tracing::debug!(bits = layout.bits(), width, "keys are packed anew");
-        let print_bits = limits.fingerprint.map(|print| print.bits()).filter(|&bits| bits < width);
-        self.repack(layout, width, print_bits);
+        tracing::debug!(bits = layout.bits(), width, "repacking keys");
+        let fingerprint_bits =
+            limits.fingerprint.map(|print| print.bits()).filter(|&bits| bits < width);
+        self.repack(layout, width, fingerprint_bits);
         true
     }
 
-    fn repack(&mut self, layout: Layout, width: u32, print_bits: Option<u32>) {
+    fn repack(&mut self, layout: Layout, width: u32, fingerprint_bits: Option<u32>) {
         let states = std::mem::replace(self, FoundStates::none());
         *self = in_any_width!(states, visited => match width {
-            u64::BITS => FoundStates::Narrow(again(visited, layout, print_bits)),
-            u128::BITS => FoundStates::Double(again(visited, layout, print_bits)),
-            <Wide<4>>::BITS => FoundStates::Wide(again(visited, layout, print_bits)),
-            _ => FoundStates::Widest(again(visited, layout, print_bits)),
+            u64::BITS => FoundStates::Narrow(again(visited, layout, fingerprint_bits)),
+            u128::BITS => FoundStates::Double(again(visited, layout, fingerprint_bits)),
+            <Wide<4>>::BITS => FoundStates::Wide(again(visited, layout, fingerprint_bits)),
+            _ => FoundStates::Widest(again(visited, layout, fingerprint_bits)),
         });
     }
 }
@@ -131,9 +132,9 @@ impl FoundStates {
 fn again<W: Word, V: Word>(
     visited: Visited<W>,
     layout: Layout,
-    print_bits: Option<u32>,
+    fingerprint_bits: Option<u32>,
 ) -> Visited<V> {
-    match print_bits {
+    match fingerprint_bits {
         Some(bits) => visited.printed(bits).repacked(layout),
         None => visited.repacked(layout),
     }

@@ -434,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn a_print_stands_for_the_ids_in_any_layout() {
+    fn a_fingerprint_is_independent_of_the_layout() {
         let (narrow, wide) = (Layout::tight(&[16, 100, 3]), Layout::tight(&[1 << 30; 3]));
         let mut prints = std::collections::BTreeSet::new();
         for ids in (0..4_800).map(|at| [at % 16, at / 16 % 100, at / 1_600]) {

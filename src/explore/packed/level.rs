@@ -16,8 +16,8 @@ use std::ops::Range;
 use crate::explore::Limits;
 use crate::explore::findings::{Ended, Findings};
 use crate::explore::packed::candidates::{Candidates, Every, Finder, Outsiders};
-use crate::explore::packed::check::{Looked, Tuples, goals_of_nodes};
-use crate::explore::packed::expand::{Came, ExpansionCounts, Successors};
+use crate::explore::packed::check::{CheckedParts, Tuples, goals_of_nodes};
+use crate::explore::packed::expand::{ExpansionCounts, ExpansionResult, Successors};
 use crate::explore::packed::found_states::{EARLY, FoundStates, in_any_width};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::archive::Archive;
@@ -57,7 +57,7 @@ pub(super) struct Core<'a> {
     pub(super) parents: Parents,
     /// The initial states, each with the index of its start and its ids.
     pub(super) first: Vec<(usize, Vec<u32>)>,
-    pub(super) looked: Looked,
+    pub(super) checked_parts: CheckedParts,
     /// The goals on the nodes that were not reached yet.
     pub(super) goals_open: Vec<usize>,
     pub(super) findings: Findings<StepNumbers>,
@@ -135,7 +135,7 @@ impl<W: Word> BatchRoom<W> {
 /// Statistics about the stored states.
 pub(super) struct Stored {
     pub(super) key_bits: u32,
-    pub(super) print_bits: Option<u32>,
+    pub(super) fingerprint_bits: Option<u32>,
     pub(super) bytes: usize,
 }
 
@@ -155,7 +155,7 @@ impl<'a> Core<'a> {
             states: FoundStates::first(&first, limits),
             parents: Parents::of_search(first.len()),
             first,
-            looked: Looked::new(scenario),
+            checked_parts: CheckedParts::new(scenario),
             goals_open: goals_of_nodes(scenario),
             findings,
             noted: Vec::new(),
@@ -177,7 +177,7 @@ impl<'a> Core<'a> {
     /// Prepares the layout for expansion, and records the goals that the initial states reach.
     pub(super) fn begin(&mut self, values: &Values<'_>, reached: &[usize]) {
         if self.tables.forms.is_some() {
-            self.findings.by_all_names.push(self.first.len());
+            self.findings.unreduced.push(self.first.len());
         }
         // If no key is wide enough, expanding the first state reports it.
         self.make_room(values, self.len()).unwrap_or_default();
@@ -227,9 +227,9 @@ impl<'a> Core<'a> {
     /// Returns the steps from the start of the search to a state, if they can be rebuilt.
     pub(super) fn trace_to(&self, state: usize) -> Option<Vec<StepNumbers>> {
         if self.on_disk {
-            return Some(self.way_on_disk(state).expect("the states that were just read").0);
+            return Some(self.path_on_disk(state).expect("the states that were just read").0);
         }
-        in_any_width!(&self.states, visited => self.way_to(visited, state))
+        in_any_width!(&self.states, visited => self.path_to(visited, state))
     }
 
     /// Returns the number of stored states.
@@ -239,7 +239,7 @@ impl<'a> Core<'a> {
 
     /// Returns the number of states, including those that symmetry reduction left out.
     pub(super) fn all_states(&self) -> usize {
-        match &self.findings.by_all_names[..] {
+        match &self.findings.unreduced[..] {
             [] => self.len(),
             all => all.iter().sum(),
         }
@@ -249,7 +249,7 @@ impl<'a> Core<'a> {
     /// is set, of slots.
     pub(super) fn each_world(&self, with_mail: bool, show: &mut ShowIds<'_>) -> Result<(), String> {
         in_any_width!(&self.states, visited => {
-            if visited.print_bits().is_some() {
+            if visited.fingerprint_bits().is_some() {
                 return Err("only fingerprints of the states are kept".to_string());
             }
             let (nodes, layout) = (self.scenario.nodes, &visited.layout);
@@ -277,14 +277,14 @@ impl<'a> Core<'a> {
     pub(super) fn stored(&self) -> Stored {
         in_any_width!(&self.states, visited => Stored {
             key_bits: visited.layout.bits(),
-            print_bits: visited.print_bits(),
+            fingerprint_bits: visited.fingerprint_bits(),
             bytes: visited.bytes_with(0),
         })
     }
 
     /// Adds the counters to the findings after the search has ended.
     pub(super) fn close(&mut self, values: &mut Values<'_>) -> Result<(), String> {
-        self.close_books(values);
+        self.flush_counters(values);
         let waiting = self.at..self.len();
         let states = std::mem::replace(&mut self.states, FoundStates::none());
         let quiet = in_any_width!(&states, visited => self.quiet_among(visited, values, waiting));
@@ -321,11 +321,11 @@ impl Core<'_> {
                     |at: &usize| values.is_at(waypoint, &ids_of(visited, visited.keys.get(*at)));
                 let there = (self.at..end).find(there);
                 match there {
-                    Some(at) if at == self.at && self.way_to(visited, at).is_none() => {
+                    Some(at) if at == self.at && self.path_to(visited, at).is_none() => {
                         let sentence = self.scenario.waypoints[waypoint].sentence;
                         let why = format!(
-                            "the way to `{sentence}` cannot be told, for two states have the same \
-                             fingerprint; search with wider fingerprints, or exactly"
+                            "the path to `{sentence}` cannot be rebuilt, because two states have \
+                             the same fingerprint; use wider fingerprints, or none"
                         );
                         return ends(Ended::Stopped(why, at));
                     }
@@ -348,8 +348,8 @@ impl Core<'_> {
             if late || !self.take_batch(visited, values, end, &mut room)? {
                 return Ok(None);
             }
-            let by_all_names = self.stand_for.drain(..).map(usize::from).sum();
-            self.count_states(before..visited.len(), by_all_names);
+            let unreduced = self.stand_for.drain(..).map(usize::from).sum();
+            self.count_states(before..visited.len(), unreduced);
         }
         ends(match self.lost.take() {
             _ if self.findings.done(self.limits) => Ended::Found,
@@ -413,7 +413,7 @@ impl Core<'_> {
             return Some(why);
         }
         if visited.numbers() >= MOST_IN_MEMORY {
-            return Some("out of numbers for states".to_string());
+            return Some("too many states for 32-bit state numbers".to_string());
         }
         if let Some(most) = self.limits.bytes
             && let (keys, tables) = self.bytes_soon(visited, values)
@@ -427,13 +427,13 @@ impl Core<'_> {
     /// Returns the reason to end the search, if `states` has reached the state limit.
     pub(super) fn out_of_room(&self, states: usize) -> Option<String> {
         let most = self.limits.states.filter(|most| states >= *most)?;
-        Some(format!("out of room: {} allowed", many(most, "state")))
+        Some(format!("state limit reached: {} allowed", many(most, "state")))
     }
 
     pub(super) fn out_of_memory(&self) -> String {
         match self.limits.bytes {
             Some(most) => format!("out of memory: the search may take {} MiB", most >> 20),
-            None => "out of numbers for states".to_string(),
+            None => "too many states for 32-bit state numbers".to_string(),
         }
     }
 
@@ -591,14 +591,14 @@ impl Core<'_> {
         let mut came = expander.expand(&self.tables, layout, here, bottom, successors);
         loop {
             match came {
-                Came::Whole { acts, impure } => {
+                ExpansionResult::Whole { acts, impure } => {
                     if bottom && acts {
                         self.findings.cut.insert(Bound::Depth);
                     }
                     worker.candidates.impure.extend(impure.then_some(at));
                     return Ok(true);
                 }
-                Came::Short => self.learn(layout, values, here.0, &expander.misses)?,
+                ExpansionResult::Short => self.learn(layout, values, here.0, &expander.misses)?,
             }
             if !layout.holds(values.counts()) {
                 return Ok(false);
@@ -610,10 +610,10 @@ impl Core<'_> {
     /// Finds, in parallel, the new states of a batch that need a check.
     fn look<W: Word>(&self, visited: &Visited<W>, team: &mut [Worker<W>], fresh: &[u32]) {
         let goals_open = !self.goals_open.is_empty();
-        if !self.looked.looks(&self.tables, goals_open) {
+        if !self.checked_parts.looks(&self.tables, goals_open) {
             return;
         }
-        let known = (&self.tables, &visited.layout, &self.looked);
+        let known = (&self.tables, &visited.layout, &self.checked_parts);
         let (mut state, mut place, mut number) = (self.at, 0, 0);
         let mut parts = Vec::new();
         for worker in team {
@@ -649,7 +649,7 @@ impl Core<'_> {
     /// Returns the approximate size in bytes, excluding the states and the values.
     pub(super) fn bytes(&self) -> usize {
         let archive = self.archive.as_ref().map_or(0, Archive::bytes);
-        self.tables.bytes() + self.parents.bytes() + self.looked.bytes() + archive
+        self.tables.bytes() + self.parents.bytes() + self.checked_parts.bytes() + archive
     }
 }
 

@@ -74,7 +74,7 @@ impl Core<'_> {
                 return Ok(true);
             }
             // A matching fingerprint does not prove that this state was stored.
-            if visited.print_bits().is_none() && visited.contains(key) {
+            if visited.fingerprint_bits().is_none() && visited.contains(key) {
                 return Ok(false);
             }
             let ids = ids_of(visited, key);
@@ -190,15 +190,15 @@ impl Core<'_> {
 
     /// Counts new states of the next level. `unreduced` includes those that symmetry reduction left
     /// out.
-    pub(super) fn count_states(&mut self, new: Range<usize>, by_all_names: usize) {
+    pub(super) fn count_states(&mut self, new: Range<usize>, unreduced: usize) {
         if !new.is_empty() && self.findings.levels.len() as u32 <= self.depth + 1 {
             self.findings.levels.push(new.start);
             if self.tables.forms.is_some() {
-                self.findings.by_all_names.push(0);
+                self.findings.unreduced.push(0);
             }
         }
-        if let Some(level) = self.findings.by_all_names.last_mut() {
-            *level += by_all_names;
+        if let Some(level) = self.findings.unreduced.last_mut() {
+            *level += unreduced;
         }
     }
 
@@ -246,15 +246,15 @@ impl Core<'_> {
         let layout = &visited.layout;
         let state = CheckedState { layout, key, before: visited.keys.get(from), node };
         let goals_open = !self.goals_open.is_empty();
-        let came_to_rest = self.looked.came_to_rest;
-        let is_news = self.looked.is_news(&self.tables, &state, goals_open, stored.is_none());
-        if self.looked.came_to_rest != came_to_rest
+        let came_to_rest = self.checked_parts.came_to_rest;
+        let is_new = self.checked_parts.is_new(&self.tables, &state, goals_open, stored.is_none());
+        if self.checked_parts.came_to_rest != came_to_rest
             && let (Some(window), Some(number)) = (&mut self.window, stored)
         {
-            self.looked.came_to_rest = false;
+            self.checked_parts.came_to_rest = false;
             window.at_rest.push(number);
         }
-        if !is_news {
+        if !is_new {
             return Ok(());
         }
         // A state outside the constraint reaches no goal.
@@ -262,7 +262,7 @@ impl Core<'_> {
         layout.unpack(key, &mut self.ids);
         let (violations, reached) = values.look(&self.ids, node, goals)?;
         for violation in violations {
-            if self.findings.is_news(&violation) {
+            if self.findings.is_new(&violation) {
                 self.find(visited, violation, (from, key));
             }
         }
@@ -315,7 +315,7 @@ impl Core<'_> {
     }
 
     /// Moves the counters into the findings.
-    pub(super) fn close_books(&mut self, values: &Values<'_>) {
+    pub(super) fn flush_counters(&mut self, values: &Values<'_>) {
         self.findings.transitions += self.counted.transitions;
         self.findings.quiet += self.counted.quiet;
         // A cached handler call may belong to a step that no budget allows, so skip notes that

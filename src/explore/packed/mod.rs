@@ -30,7 +30,6 @@ mod calls;
 mod candidates;
 mod check;
 mod coverage;
-mod dead;
 mod expand;
 mod found_states;
 mod frontier;
@@ -40,6 +39,7 @@ mod key;
 pub(super) mod large;
 mod level;
 mod merge;
+mod obsolete_messages;
 mod parents;
 mod place;
 mod rows;
@@ -97,8 +97,8 @@ fn once(
 ) -> Result<Exploration, String> {
     if limits.plain && limits.fingerprint.is_some() {
         return Err(
-            "the plain search compares whole worlds and keeps no fingerprints: ask for one \
-                    of --reference and --fingerprint (Limits::plain, Limits::fingerprint)"
+            "the reference search compares whole states and has no fingerprints: use only one of \
+             --reference and --fingerprint (Limits::plain, Limits::fingerprint)"
                 .to_string(),
         );
     }
@@ -106,7 +106,7 @@ fn once(
         return reference::explore(scenario, limits, observer);
     }
     let is_asked = !limits.alike.is_empty();
-    let search = if is_asked { symmetry::explored_alike } else { symmetry::explored };
+    let search = if is_asked { symmetry::explore_declared_symmetry } else { symmetry::explored };
     let mut explored = match search(scenario, limits, observer) {
         Ok(explored) => explored,
         Err(why) if limits.needs_keys() => return Err(large::needs_keys(&why)),
@@ -129,7 +129,7 @@ fn once(
         return Ok(explored);
     }
     let covered = format!(
-        "{}, {}; a search of the full space (--full) needs no such claim",
+        "{}, {}; a search that keeps all messages (--keep-obsolete) needs no such claim",
         many(explored.states, "state"),
         many(explored.transitions, "transition")
     );

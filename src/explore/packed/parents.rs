@@ -67,7 +67,7 @@ impl Parents {
     /// Returns the states on the path from an initial state to `state`, including both.
     ///
     /// It scans the bits once, whatever the length of the path.
-    pub(super) fn way_to(&self, state: usize) -> Vec<usize> {
+    pub(super) fn path_to(&self, state: usize) -> Vec<usize> {
         let mut way = vec![state];
         // The zeros before a child's one count the states expanded before its parent.
         let mut parent = self.expanded;
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ways_lead_through_the_parents_that_were_pushed() {
+    fn paths_lead_through_the_parents_that_were_pushed() {
         // By state: the number of its children.
         let children = [3, 0, 2, 70, 1, 0, 0, 5, 1];
         for first in [1, 2, 5, 60] {
@@ -114,7 +114,7 @@ mod tests {
                     expected.push(parent_of[at]);
                 }
                 expected.reverse();
-                assert_eq!(parents.way_to(state), expected, "the way to {state} of {first}");
+                assert_eq!(parents.path_to(state), expected, "the path to {state} of {first}");
             }
         }
     }

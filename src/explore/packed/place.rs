@@ -34,7 +34,7 @@ pub(super) struct NodeValues {
     /// Maps a pair with obsolete messages to the slot without them.
     cleaned: IndexMap<Pair, u32, FxBuildHasher>,
     /// The messages that were discarded as obsolete in some local state.
-    pub(super) forgotten: Interned<u32>,
+    pub(super) discarded: Interned<u32>,
     /// The messages that one step sent to this node, as a mailbox.
     batches: Interned<Mailbox<u32>>,
     /// `(mailbox, message) → mailbox` with one more copy.
@@ -44,7 +44,7 @@ pub(super) struct NodeValues {
     /// `(mailbox, batch) → mailbox` with the batch added.
     puts: Cells,
     /// Whether obsolete messages are discarded.
-    forgets: bool,
+    discards: bool,
 }
 
 /// Cached data about a mailbox.
@@ -58,7 +58,7 @@ struct MailboxInfo {
 }
 
 impl NodeValues {
-    pub(super) fn new(me: NodeId, forgets: bool) -> NodeValues {
+    pub(super) fn new(me: NodeId, discards: bool) -> NodeValues {
         NodeValues {
             me,
             locals: Interned::default(),
@@ -67,12 +67,12 @@ impl NodeValues {
             boxes: Vec::new(),
             slots: Interned::default(),
             cleaned: IndexMap::default(),
-            forgotten: Interned::default(),
+            discarded: Interned::default(),
             batches: Interned::default(),
             copies: Rows::default(),
             takes: Cells::default(),
             puts: Cells::default(),
-            forgets,
+            discards,
         }
     }
 
@@ -170,14 +170,14 @@ impl NodeValues {
         local: u32,
         mail: u32,
     ) -> u32 {
-        if self.forgets {
+        if self.discards {
             if let Some(known) = self.slots.find(&(local, mail)) {
                 return known;
             }
             if let Some(&known) = self.cleaned.get(&(local, mail)) {
                 return known;
             }
-            let alive = self.without_dead(scenario, local, mail);
+            let alive = self.without_obsolete(scenario, local, mail);
             if alive != mail {
                 let slot = self.slot_of(scenario, table, local, alive);
                 self.cleaned.insert((local, mail), slot);
@@ -202,19 +202,19 @@ impl NodeValues {
     }
 
     /// Returns the mailbox without the messages that are obsolete in this local state.
-    fn without_dead(&mut self, scenario: &AnyScenario, local: u32, mail: u32) -> u32 {
+    fn without_obsolete(&mut self, scenario: &AnyScenario, local: u32, mail: u32) -> u32 {
         let state = &self.local(local).state;
         let ignores = |number: &Letter<u32>| {
             let letter = self.letter(number.message);
             scenario.protocol.ignores(self.me, state, letter.from, &letter.message)
         };
-        let (dead, alive): (Vec<_>, Vec<_>) =
+        let (obsolete, alive): (Vec<_>, Vec<_>) =
             self.mail(mail).letters().iter().cloned().partition(ignores);
-        if dead.is_empty() {
+        if obsolete.is_empty() {
             return mail;
         }
-        for letter in dead {
-            self.forgotten.number_of(letter.message);
+        for letter in obsolete {
+            self.discarded.number_of(letter.message);
         }
         let mut cleaned = Mailbox::default();
         for letter in alive {
@@ -250,7 +250,7 @@ impl NodeValues {
             MailFate::Deliver | MailFate::Drop => after.take(scenario.links, from, &letter),
             MailFate::Duplicate => after.copy(scenario.links, from, &letter),
         };
-        assert!(was_there, "only letters in the mailbox meet a fate");
+        assert!(was_there, "the message is in the mailbox");
         let after = self.known_mail(scenario, after);
         match fate {
             MailFate::Deliver | MailFate::Drop => {

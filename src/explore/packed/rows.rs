@@ -44,7 +44,7 @@ impl Slim {
         if column >= Slim::WIDE {
             return self.others.put(row, column, value);
         }
-        assert_ne!(value, Slim::NONE, "that says that nothing is known");
+        assert_ne!(value, Slim::NONE, "this value marks an unknown entry");
         let at = Slim::place(row, column);
         if self.dense.len() <= at {
             self.dense.resize(Slim::place(row + 1, 0), Slim::NONE);
@@ -119,7 +119,7 @@ impl Cells {
 
     /// Stores the value in a column that has none.
     pub(super) fn put(&mut self, row: &mut RowSpan, column: u32, value: u32) {
-        assert!(self.get(*row, column).is_none(), "each place is noted once");
+        assert!(self.get(*row, column).is_none(), "each entry is written once");
         let (len, bits) = (row.len(), row.bits());
         if bits == 0 {
             *row = RowSpan::new(self.room(FIRST_BITS), 0, FIRST_BITS);

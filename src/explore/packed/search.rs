@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use crate::explore::findings::{Ended, Findings, Search};
 use crate::explore::packed::check::goals_of_nodes;
 use crate::explore::packed::coverage::covered;
-use crate::explore::packed::dead::{must_stay, proved};
 use crate::explore::packed::level::{Core, Halt};
+use crate::explore::packed::obsolete_messages::{must_stay, proved};
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
@@ -47,8 +47,8 @@ impl<'a> Search<'a> for Packed<'a> {
         if scenario.timers.len() > 240 {
             return Err("it has more than 240 rules for timers".to_string());
         }
-        let forgets = !limits.full && must_stay(scenario).is_none();
-        let (mut values, mut tables) = Values::new(scenario, forgets);
+        let discards = !limits.full && must_stay(scenario).is_none();
+        let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
         let (mut starts, mut first, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
         let mut known = BTreeSet::new();
@@ -86,7 +86,7 @@ impl<'a> Search<'a> for Packed<'a> {
     fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String> {
         let Packed { core, values, .. } = self;
         let in_memory =
-            |ended: Option<Ended>| ended.expect("the way to a waypoint stays in memory");
+            |ended: Option<Ended>| ended.expect("a search for a waypoint stays in memory");
         let ended = match to {
             Some(_) => core.run_in_memory(values, observer, to).map(in_memory),
             None => core.run_to_the_end(values, observer),
@@ -106,18 +106,18 @@ impl<'a> Search<'a> for Packed<'a> {
             }
         };
         self.core.close(&mut self.values)?;
-        self.values.ignore_alike()?;
+        self.values.check_ignores_symmetric()?;
         Ok(ended)
     }
 
-    fn recovers_alike(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
-        self.values.recover_alike(recovery)
+    fn prove_recovery_symmetric(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
+        self.values.check_recovery_symmetric(recovery)
     }
 
     fn discarded(&self, parts: &mut NumberedParts<'_>) -> Vec<u32> {
         let mut numbers = Vec::new();
         for (to, place) in self.scenario.node_ids().zip(&self.values.places) {
-            let letters = place.forgotten.iter().map(|&letter| place.letter(letter));
+            let letters = place.discarded.iter().map(|&letter| place.letter(letter));
             numbers.extend(letters.map(|letter| parts.number_of_message(to, letter)));
         }
         numbers
@@ -125,7 +125,7 @@ impl<'a> Search<'a> for Packed<'a> {
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
         let way = self.core.trace_to(state);
-        let way = way.expect("a waypoint that cannot be gone to ends the search");
+        let way = way.expect("a waypoint without a trace ends the search");
         steps_of(&self.values, &self.starts, way)
     }
 
@@ -144,7 +144,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let mut unmoved = Unmoved::first(self.scenario);
         values.watches.iter().for_each(|watches| unmoved.look(watches));
         self.core.findings.unmoved = unmoved.left;
-        self.core.findings.came_to_rest = self.core.looked.came_to_rest;
+        self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;
         if wants_coverage {
             let goals = &self.core.findings.goals;
             self.core.findings.coverage = Some(covered(values, &self.core.tables, goals));
@@ -156,7 +156,7 @@ impl<'a> Search<'a> for Packed<'a> {
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused,
             key_bits: stored.key_bits,
-            fingerprint: stored.print_bits,
+            fingerprint: stored.fingerprint_bits,
             slots: values.places.iter().map(|place| place.slots.len()).sum(),
             handler_calls: values.handler_calls,
             bytes: stored.bytes + self.core.bytes() + values.bytes(),
@@ -177,7 +177,7 @@ impl<'a> Search<'a> for Packed<'a> {
                 }
             },
             dead_mail: match must_stay(self.scenario) {
-                _ if self.limits.full => DeadMail::Kept { why: "as was asked".to_string() },
+                _ if self.limits.full => DeadMail::Kept { why: "as requested".to_string() },
                 Some(why) => DeadMail::Kept { why: why.to_string() },
                 None => proved(values),
             },
@@ -238,7 +238,7 @@ impl Values<'_> {
         goals: &[usize],
     ) -> Result<(Vec<Violation>, Vec<usize>), String> {
         let seen = self.judge(&self.situation(ids, self.judges_mail), node, goals);
-        self.judge_alike(ids, node, goals, &seen)?;
+        self.check_invariants_symmetric(ids, node, goals, &seen)?;
         Ok(seen)
     }
 
@@ -265,9 +265,13 @@ impl Values<'_> {
             return Ok(false);
         }
         let slots = &ids[..self.places.len()];
-        self.same_by_all_names("the boundary", &there.world, slots, true, |_, world| {
-            !self.scenario.includes(world)
-        })
+        self.evaluate_under_renamings(
+            "the state constraint",
+            &there.world,
+            slots,
+            true,
+            |_, world| !self.scenario.includes(world),
+        )
     }
 
     /// Returns whether the state with these ids is at a waypoint.

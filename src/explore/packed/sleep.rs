@@ -123,7 +123,7 @@ impl<W: Word> Sleep<W> {
     /// Returns the sleep set after a step of `node` in the state `key`. Earlier nodes fall asleep
     /// with their current slots as bases, and later nodes keep their bases.
     #[inline]
-    pub(super) fn behind(
+    pub(super) fn after_step(
         &self,
         layout: &Layout,
         key: W,
@@ -288,17 +288,17 @@ mod tests {
         (0..20).filter(|&node| sleep.has(node, class)).collect()
     }
 
-    fn behind(sleep: Sleep<u64>, node: usize, class: Class) -> Sleep<u64> {
-        sleep.behind(&layout(), 0, node, class, 0)
+    fn after_step(sleep: Sleep<u64>, node: usize, class: Class) -> Sleep<u64> {
+        sleep.after_step(&layout(), 0, node, class, 0)
     }
 
     #[test]
     fn nodes_in_front_are_asleep_and_the_one_that_steps_is_awake() {
-        let three = behind(Sleep::none(), 3, Class::Free);
+        let three = after_step(Sleep::none(), 3, Class::Free);
         for class in [Class::Free, Class::Seen, Class::Tick] {
-            assert_eq!(asleep(&behind(Sleep::none(), 0, Class::Free), class), [0; 0]);
+            assert_eq!(asleep(&after_step(Sleep::none(), 0, Class::Free), class), [0; 0]);
             assert_eq!(asleep(&three, class), [0, 1, 2]);
-            assert_eq!(asleep(&behind(three, 1, Class::Free), class), [0, 2]);
+            assert_eq!(asleep(&after_step(three, 1, Class::Free), class), [0, 2]);
         }
         assert!(three.is_asleep(2) && !three.is_asleep(3) && !three.is_asleep(19));
         assert_eq!(asleep(&three, Class::Alone), [0; 0], "what commutes with nothing never sleeps");
@@ -313,13 +313,13 @@ mod tests {
             (Class::Tick, [3, 3, 3, 0]),
             (Class::Alone, [0, 0, 0, 0]),
         ] {
-            let sleep = behind(Sleep::none(), 3, class);
+            let sleep = after_step(Sleep::none(), 3, class);
             let classes = [Class::Free, Class::Known, Class::Seen, Class::Tick];
             let counts = classes.map(|class| asleep(&sleep, class).len());
             assert_eq!(counts, expected, "{class:?}");
         }
         let wakes = bits(1, Class::Seen) | bits(2, Class::Alone);
-        let sleep = Sleep::<u64>::none().behind(&layout(), 0, 3, Class::Free, wakes);
+        let sleep = Sleep::<u64>::none().after_step(&layout(), 0, 3, Class::Free, wakes);
         assert_eq!(asleep(&sleep, Class::Free), [0, 1]);
         assert_eq!(asleep(&sleep, Class::Seen), [0]);
     }
@@ -329,8 +329,8 @@ mod tests {
         let layout = layout();
         let first: u64 = layout.pack(&[1; 20]);
         let second: u64 = layout.pack(&[2; 20]);
-        let sleep = Sleep::none().behind(&layout, first, 5, Class::Free, 0);
-        let sleep = sleep.behind(&layout, second, 2, Class::Free, 0);
+        let sleep = Sleep::none().after_step(&layout, first, 5, Class::Free, 0);
+        let sleep = sleep.after_step(&layout, second, 2, Class::Free, 0);
         let bases: Vec<u32> = (0..5).map(|node| sleep.base(&layout, node)).collect();
         assert_eq!(bases, [2, 2, 1, 1, 1], "node 2 is awake: its base says nothing");
     }
@@ -339,7 +339,9 @@ mod tests {
     fn what_is_asleep_is_remembered_until_a_level_is_left_and_in_another_layout() {
         let narrow = layout();
         let sleeps: Vec<Sleep<u64>> = (0..7)
-            .map(|node| Sleep::none().behind(&narrow, narrow.pack(&[3; 20]), node, Class::Free, 0))
+            .map(|node| {
+                Sleep::none().after_step(&narrow, narrow.pack(&[3; 20]), node, Class::Free, 0)
+            })
             .collect();
         let same = |one: &Sleep<u64>, other: &Sleep<u64>| {
             let bases = |sleep: &Sleep<u64>| [0, 3, 15].map(|node| sleep.base(&narrow, node));
@@ -370,8 +372,8 @@ mod tests {
 
     #[test]
     fn only_sixteen_nodes_are_ever_asleep() {
-        let sleep = behind(Sleep::none(), 18, Class::Free);
+        let sleep = after_step(Sleep::none(), 18, Class::Free);
         assert_eq!(asleep(&sleep, Class::Seen).len(), 16);
-        assert_eq!(behind(sleep, 17, Class::Free), sleep);
+        assert_eq!(after_step(sleep, 17, Class::Free), sleep);
     }
 }

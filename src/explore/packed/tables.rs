@@ -10,7 +10,7 @@
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::rows::{Cells, RowSpan, Rows, Slim};
-use crate::explore::packed::symmetry::least_forms::LeastForms;
+use crate::explore::packed::symmetry::canonical::CanonicalForms;
 
 /// Marks an id that is not known yet.
 pub(super) const UNKNOWN: u32 = u32::MAX;
@@ -54,7 +54,7 @@ pub(super) struct Tables {
     /// Present if the offered inputs depend on nodes or messages.
     pub(super) offers: Option<Offers>,
     /// The tables of symmetry reduction, if it is in use.
-    pub(super) forms: Option<LeastForms>,
+    pub(super) forms: Option<CanonicalForms>,
 }
 
 /// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
@@ -309,7 +309,7 @@ impl Tables {
                 + place.inputs.bytes()
                 + (place.held.capacity() + place.clocks.capacity()) * 8
         });
-        let forms = self.forms.as_ref().map_or(0, LeastForms::bytes);
+        let forms = self.forms.as_ref().map_or(0, CanonicalForms::bytes);
         places.sum::<usize>() + self.costs.bytes() + self.observations.bytes() + forms
     }
 }

@@ -6,8 +6,8 @@
 //! threads. Only slot ids might, and those are never reported.
 
 use crate::explore::packed::candidates::{Candidates, Every};
-use crate::explore::packed::check::{CheckedState, Looked};
-use crate::explore::packed::expand::{Came, Expander};
+use crate::explore::packed::check::{CheckedParts, CheckedState};
+use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::visited::Visited;
@@ -66,8 +66,10 @@ impl<W: Word> Worker<W> {
                 false => expander.expand(tables, layout, here, false, candidates),
             };
             match came {
-                Came::Whole { impure, .. } => candidates.impure.extend(impure.then_some(at)),
-                Came::Short => {
+                ExpansionResult::Whole { impure, .. } => {
+                    candidates.impure.extend(impure.then_some(at))
+                }
+                ExpansionResult::Short => {
                     candidates.take_back(from);
                     left_over.push(at);
                 }
@@ -97,7 +99,7 @@ impl<W: Word> Worker<W> {
     /// and `number` the index of its first new state among the new states.
     pub(super) fn look(
         &mut self,
-        (tables, layout, looked): (&Tables, &Layout, &Looked),
+        (tables, layout, checked_parts): (&Tables, &Layout, &CheckedParts),
         (first, visited): (usize, &Visited<W>),
         (place, number): (usize, usize),
         fresh: &[u32],
@@ -112,7 +114,7 @@ impl<W: Word> Worker<W> {
             let before = visited.keys.get(first + from);
             let (key, node) = (self.candidates.keys[at], usize::from(self.candidates.via[at]));
             let state = CheckedState { layout, key, before, node };
-            if looked.may_be_news(tables, &state, goals_open) {
+            if checked_parts.may_need_check(tables, &state, goals_open) {
                 self.news.push((number + nth) as u32);
             }
         }

@@ -9,12 +9,12 @@
 use serde::{Deserialize, Serialize};
 
 use crate::explore::packed::candidates::Finder;
-use crate::explore::packed::expand::{Came, Expander};
+use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::window::Untraced;
 use crate::explore::packed::level::Core;
 use crate::explore::packed::sleep::Sleep;
-use crate::explore::packed::symmetry::least_forms::Least;
+use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
@@ -64,7 +64,7 @@ impl Core<'_> {
             return;
         };
         let violation = values.impurity(step);
-        if self.findings.is_news(&violation) {
+        if self.findings.is_new(&violation) {
             self.trace(visited, violation, at, StepNumbers { nth: UNCHOSEN, ..step });
         }
     }
@@ -98,7 +98,7 @@ impl Core<'_> {
             window.untraced.push(Untraced { invariant, reason, from, step });
             return self.findings.found.push((violation, Vec::new()));
         }
-        match self.way_by_names(visited, from) {
+        match self.path_and_renaming(visited, from) {
             Some((mut trace, by)) => {
                 trace.push(StepNumbers { by, ..step });
                 self.findings.found.push((violation, trace));
@@ -112,44 +112,44 @@ impl Core<'_> {
         let Violation { invariant, reason } = violation;
         self.lost.get_or_insert(format!(
             "`{invariant}` is violated ({reason}), but two states have the same fingerprint, and \
-             the way there cannot be told; search with wider fingerprints, or exactly"
+             the trace cannot be rebuilt; use wider fingerprints, or none"
         ));
     }
 
     /// Returns the steps from the start of the search to a state. With fingerprints, the state must
     /// be unexpanded and the result may be `None`. With exact keys it always succeeds.
-    pub(super) fn way_to<W: Word>(
+    pub(super) fn path_to<W: Word>(
         &self,
         visited: &Visited<W>,
         state: usize,
     ) -> Option<Vec<StepNumbers>> {
-        self.way_by_names(visited, state).map(|(steps, _)| steps)
+        self.path_and_renaming(visited, state).map(|(steps, _)| steps)
     }
 
     /// Returns the canonical form of a state, and the renaming that produces it.
     fn stored_as<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
         let Some(forms) = &self.tables.forms else { return Some((key, 0)) };
-        let Least { key, by, .. } = forms.least_form(layout, key).ok()?;
+        let CanonicalState { key, by, .. } = forms.canonical_form(layout, key).ok()?;
         Some((key, by))
     }
 
     /// Like [`path_to`](Self::path_to), but also returns the renaming from the stored state to the
     /// state that the steps lead to.
-    fn way_by_names<W: Word>(
+    fn path_and_renaming<W: Word>(
         &self,
         visited: &Visited<W>,
         state: usize,
     ) -> Option<(Vec<StepNumbers>, u16)> {
-        let way = self.parents.way_to(state);
+        let way = self.parents.path_to(state);
         let is_next = |nth: usize, key| visited.looks_like(way[nth + 1], key);
         let (steps, names, last) =
-            self.way_through(&visited.layout, way[0], way.len() - 1, &is_next)?;
+            self.path_through(&visited.layout, way[0], way.len() - 1, &is_next)?;
         (visited.keys.get(state) == last).then_some((steps, names))
     }
 
     /// Finds `length` steps from the initial state `first`, such that `is_next` accepts the target
     /// of each. Returns the steps, the final renaming and the last state.
-    pub(super) fn way_through<W: Word>(
+    pub(super) fn path_through<W: Word>(
         &self,
         layout: &Layout,
         first: usize,
@@ -187,7 +187,7 @@ impl Core<'_> {
         let here = (from, Sleep::none());
         let mut expander = Expander::default();
         let mut came = expander.expand(&self.tables, layout, here, false, &mut finder);
-        while came == Came::Short && finder.found.is_none() {
+        while came == ExpansionResult::Short && finder.found.is_none() {
             expander.skip();
             came = expander.resume(&self.tables, layout, here, false, &mut finder);
         }

@@ -28,7 +28,7 @@ pub(super) struct Tree {
     /// Pairs of limbs.
     leaves: Numbered<u128>,
     /// Pairs of ids, at any height. The number of limbs determines the height of a root.
-    twigs: Numbered<u64>,
+    inner_pairs: Numbered<u64>,
 }
 
 /// Distinct values, numbered in insertion order.
@@ -76,15 +76,15 @@ impl Tree {
     /// Interns these limbs, and returns their root. Their number must be a power of two, and at
     /// least 4.
     pub(super) fn fold(&mut self, limbs: &[u64]) -> u64 {
-        let Tree { leaves, twigs } = self;
+        let Tree { leaves, inner_pairs } = self;
         let leaf = |pair| Some(leaves.number(pair));
-        let twig = |pair| Some(twigs.number(pair));
-        root(limbs, leaf, twig).expect("what is not known is learned")
+        let twig = |pair| Some(inner_pairs.number(pair));
+        root(limbs, leaf, twig).expect("missing pairs are interned")
     }
 
     /// Returns the root of these limbs, if all pairs are interned.
     pub(super) fn find(&self, limbs: &[u64]) -> Option<u64> {
-        root(limbs, |pair| self.leaves.find(pair), |pair| self.twigs.find(pair))
+        root(limbs, |pair| self.leaves.find(pair), |pair| self.inner_pairs.find(pair))
     }
 
     /// Writes the limbs of a root to `limbs`.
@@ -94,7 +94,8 @@ impl Tree {
         [ids[0], ids[1]] = halves(root);
         while count < leaves {
             for at in (0..count).rev() {
-                [ids[2 * at], ids[2 * at + 1]] = halves(self.twigs.values.get(ids[at] as usize));
+                [ids[2 * at], ids[2 * at + 1]] =
+                    halves(self.inner_pairs.values.get(ids[at] as usize));
             }
             count *= 2;
         }
@@ -106,7 +107,7 @@ impl Tree {
 
     /// Returns the number of leaves or of inner pairs, whichever is larger.
     pub(super) fn numbers(&self) -> usize {
-        self.leaves.values.len().max(self.twigs.values.len())
+        self.leaves.values.len().max(self.inner_pairs.values.len())
     }
 
     /// Returns the approximate size in bytes after `more` keys are added, or 0 if the tree is
@@ -115,7 +116,7 @@ impl Tree {
         if self.numbers() == 0 {
             return 0;
         }
-        self.leaves.bytes_with(more) + self.twigs.bytes_with(more)
+        self.leaves.bytes_with(more) + self.inner_pairs.bytes_with(more)
     }
 }
 

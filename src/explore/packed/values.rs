@@ -8,10 +8,10 @@
 use std::sync::Arc;
 
 use crate::explore::packed::interned::Interned;
-use crate::explore::packed::large::questions::put_question;
+use crate::explore::packed::large::miss_log::log_miss;
 use crate::explore::packed::place::{NodeValues, held_words};
 use crate::explore::packed::rows::Rows;
-use crate::explore::packed::symmetry::by_all_names::{OtherNames, input_renamed};
+use crate::explore::packed::symmetry::proof::{ValueImages, input_renamed};
 use crate::explore::packed::tables::{
     Class, Extra, FORBIDDEN, IMPURE, Miss, OUTSIDE, Offers, PlaceTable, Tables, UNKNOWN, UNSEEN,
 };
@@ -52,9 +52,9 @@ pub(super) struct Values<'a> {
     pub(super) impure: Vec<(u32, AnyStep, String)>,
     pub(super) out: AnyOutbox,
     /// The images of values under renamings, if symmetry reduction is in use.
-    pub(super) names: Option<OtherNames>,
+    pub(super) names: Option<ValueImages>,
     /// The table misses since the last checkpoint, if the search writes checkpoints.
-    pub(super) questions: Option<Vec<u8>>,
+    pub(super) miss_log: Option<Vec<u8>>,
 }
 
 /// Budget usage, and the panic that ended the run, if any.
@@ -144,7 +144,7 @@ pub(super) struct Observation {
 
 impl<'a> Values<'a> {
     /// Creates empty values and tables. `forgets` is whether to discard obsolete messages.
-    pub(super) fn new(scenario: &'a AnyScenario, forgets: bool) -> (Self, Tables) {
+    pub(super) fn new(scenario: &'a AnyScenario, discards: bool) -> (Self, Tables) {
         let lanes = scenario.lanes.iter().enumerate();
         let inputs = lanes.flat_map(|(client, lane)| {
             let whose = ClientId(client as u8);
@@ -153,7 +153,7 @@ impl<'a> Values<'a> {
         let mut values = Values {
             scenario,
             judges_mail: scenario.judges_mail(),
-            places: scenario.node_ids().map(|me| NodeValues::new(me, forgets)).collect(),
+            places: scenario.node_ids().map(|me| NodeValues::new(me, discards)).collect(),
             calls: scenario.node_ids().map(|_| Calls::new()).collect(),
             ledgers: Interned::default(),
             watches: Interned::default(),
@@ -169,7 +169,7 @@ impl<'a> Values<'a> {
             impure: Vec::new(),
             out: scenario.outbox(),
             names: None,
-            questions: None,
+            miss_log: None,
         };
         let words = held_words(scenario);
         let mut tables = Tables {
@@ -230,7 +230,7 @@ impl<'a> Values<'a> {
     /// never has discarded ones.
     pub(super) fn situation(&self, ids: &[u32], with_mail: bool) -> Situation {
         let [slots @ .., ledger, watches] = ids else {
-            unreachable!("a state has a ledger and monitors");
+            unreachable!("a state has budget usage and monitors");
         };
         let (ledger, panicked) = &self.ledgers[*ledger];
         let watches = &self.watches[*watches];
@@ -266,8 +266,8 @@ impl<'a> Values<'a> {
         miss: Miss,
         slots: &[u32],
     ) -> Result<(), String> {
-        if let Some(questions) = &mut self.questions {
-            put_question(miss, slots, questions);
+        if let Some(miss_log) = &mut self.miss_log {
+            log_miss(miss, slots, miss_log);
         }
         match miss {
             Miss::Actions { node, slot } => {
@@ -312,7 +312,7 @@ impl<'a> Values<'a> {
             }
             Miss::Observed { watches, observed } => match self.names {
                 Some(_) if tables.observations.get(watches, observed).is_none() => {
-                    self.see_by_all_names(tables, watches, observed)?;
+                    self.observe_under_renamings(tables, watches, observed)?;
                 }
                 _ => {
                     self.seen_from(tables, watches, observed);
@@ -323,7 +323,7 @@ impl<'a> Values<'a> {
             Miss::Renamed { node, slot, by } => self.find_image(tables, node as usize, slot, by)?,
             Miss::Ledger { ledger } => self.find_ledgers(tables, ledger)?,
             Miss::Order { pattern } => {
-                tables.forms.as_mut().expect("nodes have other names").find_order(pattern);
+                tables.forms.as_mut().expect("symmetry reduction is in use").find_order(pattern);
             }
         }
         Ok(())
@@ -365,7 +365,7 @@ impl<'a> Values<'a> {
         let what = match calls.actions[action as usize] {
             ActionKind::Letter(MailFate::Deliver, letter) => {
                 let what = calls.causes.find(&Cause::Letter(letter));
-                what.expect("a letter that was delivered")
+                what.expect("a message that was delivered")
             }
             ActionKind::Letter(fate, letter) => {
                 let letter = self.places[at].letter(letter);
@@ -550,8 +550,8 @@ impl<'a> Values<'a> {
         };
         if offers.said.get(row, column).is_none() {
             let world = self.world(slots, offers.by_mail);
-            let clients = "what clients look at before they ask";
-            let offered = self.same_by_all_names(
+            let clients = "the condition for client requests";
+            let offered = self.evaluate_under_renamings(
                 clients,
                 &world,
                 slots,
@@ -587,10 +587,10 @@ impl<'a> Values<'a> {
                 + calls.known.bytes()
                 + calls.ranges.capacity() * 8
         });
-        let names = self.names.as_ref().map_or(0, OtherNames::bytes);
+        let names = self.names.as_ref().map_or(0, ValueImages::bytes);
         let monitors = (self.watches.len() + self.observations.len()) * 256;
-        let questions = self.questions.as_ref().map_or(0, Vec::capacity);
-        names + places + calls.sum::<usize>() + monitors + questions
+        let miss_log = self.miss_log.as_ref().map_or(0, Vec::capacity);
+        names + places + calls.sum::<usize>() + monitors + miss_log
     }
 }
 

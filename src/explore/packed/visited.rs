@@ -97,7 +97,7 @@ impl<W: Word> Visited<W> {
     }
 
     /// Returns the width of the fingerprints, if they are in use.
-    pub(super) fn print_bits(&self) -> Option<u32> {
+    pub(super) fn fingerprint_bits(&self) -> Option<u32> {
         match &self.keys {
             StoredAs::Exact { .. } => None,
             StoredAs::Prints { bits, .. } => Some(*bits),
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn wide_states_are_stored_as_roots_and_told_apart_exactly() {
+    fn wide_states_are_stored_as_roots_and_compared_exactly() {
         let ids = |at: u32| [at % 50, at / 50, 7, at / 200];
         let layout = Layout::tight(&[1 << 32, 1 << 32, 1 << 32, 1 << 31, 1 << 32, 1 << 32]);
         let keys: Vec<Wide<4>> =

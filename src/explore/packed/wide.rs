@@ -110,9 +110,9 @@ impl<const N: usize> Word for Wide<N> {
 mod tests {
     use super::*;
 
-    struct Draws(u64);
+    struct TestRandom(u64);
 
-    impl Draws {
+    impl TestRandom {
         fn next(&mut self, below: u64) -> u64 {
             self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_889);
             (self.0 >> 33) % below
@@ -135,12 +135,12 @@ mod tests {
     }
 
     #[test]
-    fn a_wide_word_reckons_as_an_integer_does() {
-        let mut draws = Draws(1);
+    fn a_wide_word_behaves_like_an_integer() {
+        let mut random = TestRandom(1);
         for _ in 0..2_000 {
-            let counts = draws.counts(128);
+            let counts = random.counts(128);
             let layout = Layout::tight(&counts);
-            let (ids, others) = (draws.ids(&counts), draws.ids(&counts));
+            let (ids, others) = (random.ids(&counts), random.ids(&counts));
             let (one, other) = (layout.pack::<u128>(&ids), layout.pack::<u128>(&others));
             let wide = [layout.pack::<Wide<4>>(&ids), layout.pack::<Wide<4>>(&others)];
             let limbs = |key: u128| Wide([key as u64, (key >> 64) as u64, 0, 0]);
@@ -158,16 +158,16 @@ mod tests {
 
     #[test]
     fn ids_come_back_from_a_wide_word_wherever_its_fields_lie() {
-        let mut draws = Draws(2);
+        let mut random = TestRandom(2);
         let mut back = Vec::new();
         for _ in 0..1_000 {
-            let counts = draws.counts(512);
+            let counts = random.counts(512);
             let layout = Layout::tight(&counts);
-            let (ids, others) = (draws.ids(&counts), draws.ids(&counts));
+            let (ids, others) = (random.ids(&counts), random.ids(&counts));
             let key = layout.pack::<Wide<8>>(&ids);
             layout.unpack(key, &mut back);
             assert_eq!(back, ids, "{counts:?}");
-            let at = draws.next(counts.len() as u64) as usize;
+            let at = random.next(counts.len() as u64) as usize;
             layout.unpack(key.joined(layout.below(at), layout.pack(&others)), &mut back);
             assert_eq!((&back[..at], &back[at..]), (&ids[..at], &others[at..]));
         }

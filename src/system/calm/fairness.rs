@@ -11,7 +11,7 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::system::calm::graph::Graph;
-use crate::system::calm::numbered::{CalmAction, Duty};
+use crate::system::calm::numbered::{Duty, RecoveryAction};
 use crate::system::calm::terms::NumberedPart;
 
 /// The classification of a component's loops.
@@ -27,11 +27,11 @@ pub(super) enum Fairness {
 }
 
 /// A step of a loop: the state, and the node and action taken there.
-pub(super) type LoopStep = (u32, (usize, CalmAction));
+pub(super) type LoopStep = (u32, (usize, RecoveryAction));
 
 /// A step within a component.
 struct InnerStep {
-    action: (usize, CalmAction),
+    action: (usize, RecoveryAction),
     to: u32,
     /// The duties of its source that it carries out or ends.
     served: Vec<Duty>,
@@ -47,7 +47,7 @@ pub(super) struct Cycles {
 /// Returns the message that a duty is to deliver.
 fn delivered(duty: &Duty) -> Option<u32> {
     match duty {
-        Duty::Action(_, CalmAction::Arrives(letter)) => Some(*letter),
+        Duty::Action(_, RecoveryAction::Arrives(letter)) => Some(*letter),
         _ => None,
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Edge(u32);
 
 impl Edge {
     /// The target of a step after which the system has recovered.
-    const WELL: u32 = u32::MAX >> 1;
+    const RECOVERED: u32 = u32::MAX >> 1;
 
     pub(super) fn new(to: u32, fires: bool) -> Edge {
         Edge(to << 1 | u32::from(fires))
@@ -31,7 +31,7 @@ impl Edge {
 
     /// Returns the target state, or `None` if the system has recovered there.
     pub(super) fn to(self) -> Option<u32> {
-        (self.0 >> 1 != Edge::WELL).then_some(self.0 >> 1)
+        (self.0 >> 1 != Edge::RECOVERED).then_some(self.0 >> 1)
     }
 
     pub(super) fn fires(self) -> bool {
@@ -135,7 +135,7 @@ impl<'a> Graph<'a> {
         held(asked(|| (self.well)(&self.parts.scenario.protocol, &nodes)))
     }
 
-    fn is_well(&mut self, key: &[u32]) -> bool {
+    fn is_recovered(&mut self, key: &[u32]) -> bool {
         let nodes = &key[..self.parts.scenario.nodes];
         if let Some(known) = self.judged.get(nodes) {
             return *known;
@@ -159,11 +159,11 @@ impl<'a> Graph<'a> {
             return Some(number as u32);
         }
         let normal = self.parts.normal(&key);
-        let is_well = self.is_well(&key);
-        if normal.as_ref().is_some_and(|normal| self.is_well(normal) != is_well) {
+        let is_recovered = self.is_recovered(&key);
+        if normal.as_ref().is_some_and(|normal| self.is_recovered(normal) != is_recovered) {
             self.parts.terms.invariant_differs();
         }
-        if is_well {
+        if is_recovered {
             return None;
         }
         let (in_flight, is_merged) = (self.parts.mail(&key).len(), normal.is_some());
@@ -186,7 +186,7 @@ impl<'a> Graph<'a> {
         fate: InFlightFate,
     ) {
         let nodes = self.parts.number_nodes(world);
-        if self.is_well(&nodes) {
+        if self.is_recovered(&nodes) {
             return;
         }
         let (mut key, known) = (self.parts.begin(world, fate), self.worlds.len());
@@ -220,7 +220,7 @@ impl<'a> Graph<'a> {
                 limit(self.worlds.len()).map_or(Ok(()), Err)?;
             }
             if self.edges.len().max(self.worlds.len()) > CAPACITY {
-                return Err("the recovery search has too many states to number".to_string());
+                return Err("the recovery search has more states than it can index".to_string());
             }
             let mut queue = self.frontier.first_entry().expect("the frontier is not empty");
             let (timeouts, _) = *queue.key();
@@ -247,7 +247,7 @@ impl<'a> Graph<'a> {
                     continue;
                 }
                 let to = self.number(next, steps + 1, timeouts + u16::from(fires));
-                let edge = Edge::new(to.unwrap_or(Edge::WELL), fires);
+                let edge = Edge::new(to.unwrap_or(Edge::RECOVERED), fires);
                 if !self.edges[first..].contains(&edge) {
                     self.edges.push(edge);
                 }
@@ -278,7 +278,7 @@ impl<'a> Graph<'a> {
 
     /// Whether the invariant holds in a merged state once its terms are raised. A loop through such
     /// a state may end by itself.
-    pub(super) fn is_well_when_higher(&mut self, world: u32) -> bool {
+    pub(super) fn recovers_with_higher_terms(&mut self, world: u32) -> bool {
         let mut nodes = self.worlds[world as usize][..self.parts.scenario.nodes].to_vec();
         while self.is_merged[world as usize] && self.parts.raise(&mut nodes) {
             if self.wrong(&nodes).is_ok() {

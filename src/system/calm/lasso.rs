@@ -6,7 +6,7 @@ use std::fmt;
 use crate::system::calm::fairness::{Cycles, Fairness};
 use crate::system::calm::graph::Graph;
 use crate::system::calm::loops::{LoopSummary, Prospect, components_within};
-use crate::system::calm::numbered::{CalmAction, Key, WorldStep};
+use crate::system::calm::numbered::{Key, RecoveryAction, WorldStep};
 use crate::system::calm::terms::NumberedPart;
 use crate::system::untyped::AnyStep;
 use crate::words::many;
@@ -19,8 +19,8 @@ pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
 
 const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
                              only when no message is in flight";
-const NO_BOUND: &str = "timers can fire any number of times while a node takes a message only in \
-                        between, and defers it otherwise";
+const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
+    intermittently, and defers it otherwise";
 
 /// A run that does not recover.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,7 +73,7 @@ pub(super) struct Lasso {
     /// The number of the state of the main search in which faults stop.
     pub(super) start: usize,
     /// The states, each with the action taken there if it matters which.
-    worlds: Vec<(u32, Option<(usize, CalmAction)>)>,
+    worlds: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     again: Option<usize>,
     panicked: Option<String>,
 }
@@ -125,7 +125,7 @@ impl ShortestPaths {
         &self,
         graph: &Graph<'_>,
         last: u32,
-        round: Vec<(u32, Option<(usize, CalmAction)>)>,
+        round: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     ) -> Lasso {
         let (mut worlds, mut first) = (Vec::new(), last);
         while self.before[first as usize] != first {

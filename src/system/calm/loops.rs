@@ -112,7 +112,8 @@ impl LoopSummary {
             interrupt::poll();
             let within = |edge: &&Edge| edge.to().is_some_and(|to| self.part[to as usize] == own);
             for edge in graph.edges(at.0).iter().filter(within) {
-                let next = (edge.to().expect("a world of the same part"), at.1 || edge.fires());
+                let next =
+                    (edge.to().expect("a state of the same component"), at.1 || edge.fires());
                 if next == (first, true) {
                     let mut found = vec![at.0];
                     let mut back = at;

@@ -116,11 +116,11 @@ impl<'a> Recovery<'a> {
                 None => return RecoveryAnswer::Within(analysis.summary.timeouts()),
                 Some(CutOff::Timeouts) => {
                     let most = many(calm.timeouts, "timeout");
-                    format!("a run still waits after {most} (Calm::timeouts)")
+                    format!("a run has not recovered after {most} (Calm::timeouts)")
                 }
                 Some(CutOff::Steps) => {
                     let most = many(calm.steps(), "step");
-                    format!("a run still waits after {most} (100 times Calm::timeouts)")
+                    format!("a run has not recovered after {most} (100 times Calm::timeouts)")
                 }
             },
         };
@@ -182,13 +182,15 @@ impl<'a> Recovery<'a> {
             graph.expand(graph.expanded.max(FIRST_LOOK), limit)?;
             let analysis = Analysis::of(graph);
             let mut round = analysis.lasso.iter().flat_map(|lasso| lasso.round());
-            if round.any(|world| graph.is_well_when_higher(world)) {
+            if round.any(|world| graph.recovers_with_higher_terms(world)) {
                 graph.parts.terms.invariant_differs();
             }
             drop(round);
             let terms = &graph.parts.terms;
             if let Some(why) = terms.refuted.as_ref().filter(|_| !terms.merged_wrongly()) {
-                return Err(format!("terms are more than compared: {why}"));
+                return Err(format!(
+                    "the protocol does more with terms than compare and increment them: {why}"
+                ));
             }
             if analysis.lasso.is_some() || graph.is_complete() || terms.merged_wrongly() {
                 return Ok(analysis);
@@ -307,11 +309,11 @@ impl<'a> Recovery<'a> {
 
     /// Returns each tuple of nodes in which the invariant was evaluated, with the result.
     pub(crate) fn judged(&self) -> impl Iterator<Item = (&[u32], bool)> {
-        self.graph.judged.iter().map(|(nodes, is_well)| (&**nodes, *is_well))
+        self.graph.judged.iter().map(|(nodes, is_recovered)| (&**nodes, *is_recovered))
     }
 
     /// Whether the invariant holds for the nodes with these ids.
-    pub(crate) fn is_well(&self, nodes: &[u32]) -> bool {
+    pub(crate) fn is_recovered(&self, nodes: &[u32]) -> bool {
         self.graph.wrong(nodes).is_ok()
     }
 }

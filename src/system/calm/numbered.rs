@@ -29,17 +29,17 @@ use crate::system::untyped::{
 pub(super) type Key = Vec<u32>;
 
 /// Added to the overtake count of a timer that was set at an unknown time before faults stopped.
-const BEFORE_CALM: u32 = 1 << 16;
+const SET_BEFORE_RECOVERY: u32 = 1 << 16;
 
 /// A message or a failure report in flight to a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct InFlight {
     to: NodeId,
-    pub(super) what: Brings,
+    pub(super) what: InFlightPayload,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Brings {
+pub(super) enum InFlightPayload {
     Message {
         from: NodeId,
         message: Value,
@@ -53,7 +53,7 @@ pub(super) enum Brings {
 
 /// An action at a node. Messages are given by id.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum CalmAction {
+pub(crate) enum RecoveryAction {
     Arrives(u32),
     /// The receiver is down, or the report no longer applies.
     Lost(u32),
@@ -62,27 +62,27 @@ pub(crate) enum CalmAction {
     Restarts,
 }
 
-impl CalmAction {
+impl RecoveryAction {
     /// Returns the message that the action delivers or loses.
     pub(crate) fn letter(self) -> Option<u32> {
         match self {
-            CalmAction::Arrives(letter) | CalmAction::Lost(letter) => Some(letter),
-            CalmAction::Fires(_) | CalmAction::Restarts => None,
+            RecoveryAction::Arrives(letter) | RecoveryAction::Lost(letter) => Some(letter),
+            RecoveryAction::Fires(_) | RecoveryAction::Restarts => None,
         }
     }
 
     /// Returns the same action with its message replaced.
-    pub(crate) fn with_letter(self, other: impl Fn(u32) -> u32) -> CalmAction {
+    pub(crate) fn with_letter(self, other: impl Fn(u32) -> u32) -> RecoveryAction {
         match self {
-            CalmAction::Arrives(letter) => CalmAction::Arrives(other(letter)),
-            CalmAction::Lost(letter) => CalmAction::Lost(other(letter)),
-            CalmAction::Fires(_) | CalmAction::Restarts => self,
+            RecoveryAction::Arrives(letter) => RecoveryAction::Arrives(other(letter)),
+            RecoveryAction::Lost(letter) => RecoveryAction::Lost(other(letter)),
+            RecoveryAction::Fires(_) | RecoveryAction::Restarts => self,
         }
     }
 }
 
 /// The result of an action for one combination of the handler's choices.
-pub(crate) struct CalmOutcome {
+pub(crate) struct RecoveryOutcome {
     pub(crate) choices: Vec<u32>,
     pub(crate) node: u32,
     pub(crate) letters: Vec<u32>,
@@ -96,7 +96,7 @@ pub(super) struct WorldStep {
     pub(super) node: usize,
     /// The id of the node's local state before the step.
     pub(super) before: u32,
-    pub(super) action: CalmAction,
+    pub(super) action: RecoveryAction,
     pub(super) choices: Vec<u32>,
     /// The obsolete messages that are delivered right after it.
     pub(super) flushed: Vec<u32>,
@@ -105,7 +105,7 @@ pub(super) struct WorldStep {
 
 impl WorldStep {
     pub(super) fn fires(&self) -> bool {
-        matches!(self.action, CalmAction::Fires(_))
+        matches!(self.action, RecoveryAction::Fires(_))
     }
 }
 
@@ -120,7 +120,7 @@ pub(crate) enum InFlightFate {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Duty {
     /// A delivery or a restart that is enabled at this node.
-    Action(usize, CalmAction),
+    Action(usize, RecoveryAction),
     /// A timer that is set at this node.
     Timer(usize, Value),
     /// A message that can be delivered again and again, although its node defers it in between.
@@ -134,7 +134,7 @@ pub(crate) struct NumberedParts<'a> {
     pub(super) rules: RecoveryRules,
     pub(super) nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
     pub(super) letters: IndexSet<InFlight, FxBuildHasher>,
-    calls: IndexMap<(u32, CalmAction), Arc<[CalmOutcome]>, FxBuildHasher>,
+    calls: IndexMap<(u32, RecoveryAction), Arc<[RecoveryOutcome]>, FxBuildHasher>,
     pub(crate) terms: TermTables,
     pub(super) obsolete: Obsolete,
     /// The pairs of a local state and a message that it deferred.
@@ -173,7 +173,7 @@ impl<'a> NumberedParts<'a> {
     /// Returns the id of a message to a node.
     pub(crate) fn number_of_message(&mut self, to: NodeId, letter: &Letter<Value>) -> u32 {
         let Letter { from, message } = letter.clone();
-        let what = Brings::Message { from, message };
+        let what = InFlightPayload::Message { from, message };
         self.letters.insert_full(InFlight { to, what }).0 as u32
     }
 
@@ -200,14 +200,14 @@ impl<'a> NumberedParts<'a> {
     /// Whether the local state with this id defers a message.
     pub(crate) fn defers(&self, node: u32, letter: u32) -> bool {
         let (me, node) = self.node_of(node);
-        let Brings::Message { from, message } = &self.letters[letter as usize].what else {
+        let InFlightPayload::Message { from, message } = &self.letters[letter as usize].what else {
             return false;
         };
         node.up && node.defers(&self.scenario.protocol, *me, *from, message)
     }
 
     /// Returns the local state and the action of every cached handler call.
-    pub(crate) fn calls(&self) -> Vec<(u32, CalmAction)> {
+    pub(crate) fn calls(&self) -> Vec<(u32, RecoveryAction)> {
         self.calls.keys().copied().collect()
     }
 
@@ -215,7 +215,7 @@ impl<'a> NumberedParts<'a> {
     pub(super) fn begin(&mut self, world: &AnyWorld, fate: InFlightFate) -> Key {
         let mut key = self.number_nodes(world);
         let timers: usize = (0..key.len()).map(|place| self.node(&key, place).timers.len()).sum();
-        key.resize(key.len() + timers, BEFORE_CALM);
+        key.resize(key.len() + timers, SET_BEFORE_RECOVERY);
         let mut letters = Vec::new();
         if fate == InFlightFate::Delivered {
             for (to, mail) in self.scenario.node_ids().zip(&world.mail) {
@@ -263,7 +263,7 @@ impl<'a> NumberedParts<'a> {
             self.waiting.borrow_mut().insert((node, letter));
             return true;
         }
-        self.outcomes(node, CalmAction::Arrives(letter)).iter().any(|outcome| {
+        self.outcomes(node, RecoveryAction::Arrives(letter)).iter().any(|outcome| {
             let is_new = |reply: &u32| {
                 !sent.contains(reply)
                     && !self.is_obsolete(key[self.receiver(*reply).index()], *reply)
@@ -279,8 +279,10 @@ impl<'a> NumberedParts<'a> {
             for (to, input) in &lane.inputs {
                 let about = scenario.about(input).and_then(|node| world.nodes.get(node.index()));
                 if about.is_some_and(|node| !node.up && scenario.offers_about(input, node)) {
-                    let report =
-                        |_| Brings::Report { client: ClientId(client), input: input.clone() };
+                    let report = |_| InFlightPayload::Report {
+                        client: ClientId(client),
+                        input: input.clone(),
+                    };
                     let nodes = scenario.node_ids().filter(|me| to.admits(*me));
                     letters.extend(nodes.map(|to| InFlight { to, what: report(to) }));
                 }
@@ -312,8 +314,8 @@ impl<'a> NumberedParts<'a> {
     fn link(&self, letter: u32) -> (NodeId, u16) {
         let InFlight { to, what } = &self.letters[letter as usize];
         match what {
-            Brings::Message { from, .. } => (*to, u16::from(from.0)),
-            Brings::Report { client, .. } => (*to, 256 + u16::from(client.0)),
+            InFlightPayload::Message { from, .. } => (*to, u16::from(from.0)),
+            InFlightPayload::Report { client, .. } => (*to, 256 + u16::from(client.0)),
         }
     }
 
@@ -362,7 +364,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Returns the enabled actions, each with its node.
-    pub(super) fn actions(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
+    pub(super) fn actions(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
         let pending = self.pending(key);
         if pending.is_empty() { self.timeouts(key) } else { pending }
     }
@@ -371,13 +373,13 @@ impl<'a> NumberedParts<'a> {
     pub(super) fn take(
         &mut self,
         key: &[u32],
-        (node, action): (usize, CalmAction),
+        (node, action): (usize, RecoveryAction),
         mut show: impl FnMut(WorldStep, Key),
     ) {
         for outcome in &*self.outcomes(key[node], action) {
             let (mut next, mut flushed) = (Vec::new(), Vec::new());
             if outcome.panicked.is_none() {
-                next = self.behind(key, node, action, outcome);
+                next = self.after_step(key, node, action, outcome);
                 flushed = self
                     .flush(&mut next, |to, letter| to == node || outcome.letters.contains(&letter));
             }
@@ -387,7 +389,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Returns the deliveries and restarts that must happen before any timer fires.
-    fn pending(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
+    fn pending(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
         let mut actions = Vec::new();
         let mut last = None;
         for &letter in self.mail(key) {
@@ -403,30 +405,32 @@ impl<'a> NumberedParts<'a> {
         }
         if self.scenario.faults.restarts > 0 {
             let down = (0..self.scenario.nodes).filter(|&place| !self.node(key, place).up);
-            actions.extend(down.map(|place| (place, CalmAction::Restarts)));
+            actions.extend(down.map(|place| (place, RecoveryAction::Restarts)));
         }
         actions
     }
 
     /// Returns the action that delivers or loses a message now, or `None` if the message waits.
-    fn fate(&self, key: &[u32], letter: u32) -> Option<(usize, CalmAction)> {
+    fn fate(&self, key: &[u32], letter: u32) -> Option<(usize, RecoveryAction)> {
         let InFlight { to, what } = &self.letters[letter as usize];
         let (place, protocol) = (to.index(), &self.scenario.protocol);
         let node = self.node(key, place);
         let arrives = match what {
             // It waits for the restart.
-            Brings::Message { .. }
+            InFlightPayload::Message { .. }
                 if !node.up && !self.rules.may_lose_while_down(self.scenario) =>
             {
                 return None;
             }
             _ if !node.up => false,
-            Brings::Message { from, message } if node.defers(protocol, *to, *from, message) => {
+            InFlightPayload::Message { from, message }
+                if node.defers(protocol, *to, *from, message) =>
+            {
                 self.waiting.borrow_mut().insert((key[place], letter));
                 return None;
             }
-            Brings::Message { .. } => true,
-            Brings::Report { input, .. } => {
+            InFlightPayload::Message { .. } => true,
+            InFlightPayload::Report { input, .. } => {
                 let about = self.scenario.about(input).expect("a report is about a node");
                 let is_true = self.scenario.offers_about(input, self.node(key, about.index()));
                 if is_true && !node.accepts(protocol, *to, input) {
@@ -436,7 +440,10 @@ impl<'a> NumberedParts<'a> {
                 is_true
             }
         };
-        Some((place, if arrives { CalmAction::Arrives(letter) } else { CalmAction::Lost(letter) }))
+        Some((
+            place,
+            if arrives { RecoveryAction::Arrives(letter) } else { RecoveryAction::Lost(letter) },
+        ))
     }
 
     /// Returns the timers that may fire.
@@ -444,22 +451,22 @@ impl<'a> NumberedParts<'a> {
     /// A timer that was overtaken too often fires first. A timer also precedes another if it was
     /// set no later and its longest delay is below the other's shortest. Messages take no time, so
     /// a timer was set no later if it was overtaken at least as often.
-    fn timeouts(&self, key: &[u32]) -> Vec<(usize, CalmAction)> {
+    fn timeouts(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
         let mut ages = key[self.scenario.nodes..].iter();
         let mut all = Vec::new();
         for place in 0..self.scenario.nodes {
             for (at, (timer, delay)) in (0..).zip(&self.node(key, place).timers) {
                 let age = *ages.next().expect("an age for each timer");
                 if !self.is_held_back(key, place, timer) {
-                    all.push((age, *delay, (place, CalmAction::Fires(at))));
+                    all.push((age, *delay, (place, RecoveryAction::Fires(at))));
                 }
             }
         }
-        let overtaken = |age: u32| age % BEFORE_CALM;
+        let overtaken = |age: u32| age % SET_BEFORE_RECOVERY;
         let oldest = all.iter().map(|(age, ..)| overtaken(*age)).max().unwrap_or(0);
         let may_fire = |(age, delay, _): &&(u32, Delay, _)| {
             let comes_first = |(other, before, _): &(u32, Delay, _)| {
-                *age < BEFORE_CALM && other >= age && before.most < delay.least
+                *age < SET_BEFORE_RECOVERY && other >= age && before.most < delay.least
             };
             (oldest < u32::from(self.rules.calm.overtaken) || overtaken(*age) == oldest)
                 && !all.iter().any(comes_first)
@@ -473,28 +480,32 @@ impl<'a> NumberedParts<'a> {
         let mut rules = (0..scenario.patience.len()).filter(|&it| scenario.is_held_back(it, timer));
         rules.any(|rule| {
             self.mail(key).iter().any(|&letter| match &self.letters[letter as usize] {
-                InFlight { to, what: Brings::Message { from, message } } => {
+                InFlight { to, what: InFlightPayload::Message { from, message } } => {
                     let flight = Flight::<AnyProtocol> { from: *from, to: *to, message };
                     scenario.awaits(rule, NodeId::at(place), &flight)
                 }
-                InFlight { what: Brings::Report { .. }, .. } => false,
+                InFlight { what: InFlightPayload::Report { .. }, .. } => false,
             })
         })
     }
 
     /// Returns the outcomes of an action, calling the handler if they are not cached.
-    pub(crate) fn outcomes(&mut self, before: u32, action: CalmAction) -> Arc<[CalmOutcome]> {
+    pub(crate) fn outcomes(
+        &mut self,
+        before: u32,
+        action: RecoveryAction,
+    ) -> Arc<[RecoveryOutcome]> {
         if let Some(known) = self.calls.get(&(before, action)) {
             return Arc::clone(known);
         }
-        let outcomes: Arc<[CalmOutcome]> = self.call(before, action).into();
+        let outcomes: Arc<[RecoveryOutcome]> = self.call(before, action).into();
         self.check_terms(before, action, &outcomes);
         self.calls.insert((before, action), Arc::clone(&outcomes));
         outcomes
     }
 
     /// Calls the handler once for each combination of its choices.
-    pub(super) fn call(&mut self, before: u32, action: CalmAction) -> Vec<CalmOutcome> {
+    pub(super) fn call(&mut self, before: u32, action: RecoveryAction) -> Vec<RecoveryOutcome> {
         let (me, node) = self.nodes[before as usize].clone();
         let (mut outcomes, mut script) = (Vec::new(), Vec::new());
         loop {
@@ -518,10 +529,13 @@ impl<'a> NumberedParts<'a> {
                 .collect();
             let sends = std::mem::take(&mut self.out.sends).into_iter();
             let letters = sends
-                .map(|(to, message)| InFlight { to, what: Brings::Message { from: me, message } })
+                .map(|(to, message)| InFlight {
+                    to,
+                    what: InFlightPayload::Message { from: me, message },
+                })
                 .map(|letter| self.letters.insert_full(letter).0 as u32)
                 .collect();
-            outcomes.push(CalmOutcome {
+            outcomes.push(RecoveryOutcome {
                 choices: self.out.choices.taken(),
                 node: next,
                 letters,
@@ -535,24 +549,36 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
-    fn occurrence(&self, node: &AnyNode, action: CalmAction) -> Option<Occurrence<AnyProtocol>> {
+    fn occurrence(
+        &self,
+        node: &AnyNode,
+        action: RecoveryAction,
+    ) -> Option<Occurrence<AnyProtocol>> {
         Some(match action {
-            CalmAction::Lost(_) => return None,
-            CalmAction::Fires(place) => Occurrence::Timeout(node.timers[place as usize].0.clone()),
-            CalmAction::Restarts => Occurrence::Restart,
-            CalmAction::Arrives(letter) => match self.letters[letter as usize].what.clone() {
-                Brings::Message { from, message } => Occurrence::Message { from, message },
-                Brings::Report { input, .. } => Occurrence::Input(input),
+            RecoveryAction::Lost(_) => return None,
+            RecoveryAction::Fires(place) => {
+                Occurrence::Timeout(node.timers[place as usize].0.clone())
+            }
+            RecoveryAction::Restarts => Occurrence::Restart,
+            RecoveryAction::Arrives(letter) => match self.letters[letter as usize].what.clone() {
+                InFlightPayload::Message { from, message } => Occurrence::Message { from, message },
+                InFlightPayload::Report { input, .. } => Occurrence::Input(input),
             },
         })
     }
 
     /// Returns the state after a step.
-    fn behind(&self, key: &[u32], node: usize, action: CalmAction, outcome: &CalmOutcome) -> Key {
+    fn after_step(
+        &self,
+        key: &[u32],
+        node: usize,
+        action: RecoveryAction,
+        outcome: &RecoveryOutcome,
+    ) -> Key {
         let mut next = Key::with_capacity(key.len() + outcome.kept.len() + outcome.letters.len());
         next.extend_from_slice(&key[..self.scenario.nodes]);
         next[node] = outcome.node;
-        let fired = u32::from(matches!(action, CalmAction::Fires(_)));
+        let fired = u32::from(matches!(action, RecoveryAction::Fires(_)));
         let mut ages = &key[self.scenario.nodes..];
         for place in 0..self.scenario.nodes {
             let (own, others) = ages.split_at(self.node(key, place).timers.len());
@@ -565,10 +591,10 @@ impl<'a> NumberedParts<'a> {
             }
         }
         next.extend_from_slice(ages);
-        if let CalmAction::Arrives(letter) | CalmAction::Lost(letter) = action {
+        if let RecoveryAction::Arrives(letter) | RecoveryAction::Lost(letter) = action {
             let first = next.len() - ages.len();
             let place = ages.iter().position(|&other| other == letter);
-            next.remove(first + place.expect("a letter that was on its way"));
+            next.remove(first + place.expect("a message that was in flight"));
         }
         self.post(&mut next, &outcome.letters);
         next
@@ -588,22 +614,22 @@ impl<'a> NumberedParts<'a> {
 
     fn arrival(&self, letter: u32) -> Act<AnyProtocol> {
         match self.letters[letter as usize].what.clone() {
-            Brings::Message { from, message } => Act::Deliver { from, message },
-            Brings::Report { client, input } => Act::Input { client, input },
+            InFlightPayload::Message { from, message } => Act::Deliver { from, message },
+            InFlightPayload::Report { client, input } => Act::Input { client, input },
         }
     }
 
     /// Returns an action of the node with this number as a step. Withdrawing a report is no step.
-    pub(super) fn step_of(&self, node: u32, action: CalmAction) -> Option<AnyStep> {
+    pub(super) fn step_of(&self, node: u32, action: RecoveryAction) -> Option<AnyStep> {
         let (me, node) = self.node_of(node);
         let act = match action {
-            CalmAction::Arrives(letter) => self.arrival(letter),
-            CalmAction::Lost(letter) => match self.letters[letter as usize].what.clone() {
-                Brings::Message { from, message } => Act::Drop { from, message },
-                Brings::Report { .. } => return None,
+            RecoveryAction::Arrives(letter) => self.arrival(letter),
+            RecoveryAction::Lost(letter) => match self.letters[letter as usize].what.clone() {
+                InFlightPayload::Message { from, message } => Act::Drop { from, message },
+                InFlightPayload::Report { .. } => return None,
             },
-            CalmAction::Fires(place) => Act::Timeout(node.timers[place as usize].0.clone()),
-            CalmAction::Restarts => Act::Restart,
+            RecoveryAction::Fires(place) => Act::Timeout(node.timers[place as usize].0.clone()),
+            RecoveryAction::Restarts => Act::Restart,
         };
         Some(Step::new(*me, act))
     }

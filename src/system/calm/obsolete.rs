@@ -11,7 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::protocol::Protocol;
 use crate::protocol::mail::Links;
-use crate::system::calm::numbered::{Brings, CalmAction, Key, NumberedParts};
+use crate::system::calm::numbered::{InFlightPayload, Key, NumberedParts, RecoveryAction};
 
 pub(super) struct Obsolete {
     /// Whether obsolete messages are delivered at once. On FIFO links they wait their turn.
@@ -30,7 +30,7 @@ impl NumberedParts<'_> {
     /// Whether the protocol claims that the node ignores the message.
     pub(super) fn is_obsolete(&self, node: u32, letter: u32) -> bool {
         let (me, node) = self.node_of(node);
-        let Brings::Message { from, message } = &self.letters[letter as usize].what else {
+        let InFlightPayload::Message { from, message } = &self.letters[letter as usize].what else {
             return false;
         };
         self.scenario.protocol.ignores(*me, &node.state, *from, message)
@@ -41,7 +41,7 @@ impl NumberedParts<'_> {
     }
 
     fn does_nothing(&mut self, node: u32, letter: u32) -> bool {
-        self.call(node, CalmAction::Arrives(letter)).iter().all(|outcome| {
+        self.call(node, RecoveryAction::Arrives(letter)).iter().all(|outcome| {
             outcome.node == node
                 && outcome.choices.is_empty()
                 && outcome.letters.is_empty()
@@ -131,7 +131,7 @@ impl NumberedParts<'_> {
             }
             claimed[at / 64] |= 1 << (at % 64);
             if self.can_take(node, letter) && !self.does_nothing(node, letter) {
-                let step = self.step_of(node, CalmAction::Arrives(letter)).expect("a delivery");
+                let step = self.step_of(node, RecoveryAction::Arrives(letter)).expect("a delivery");
                 return Err(format!("`{step}` has an effect in {:?}", self.node_of(node).1.state));
             }
         }

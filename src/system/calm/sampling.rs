@@ -44,7 +44,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let (calm, nodes) = (graph.parts.rules.calm, graph.parts.scenario.nodes);
     let most_steps = calm.steps() as usize * nodes;
     let most_timeouts = usize::from(calm.timeouts) * nodes;
-    let mut draws = stream(SEED, run, Purpose::Run);
+    let mut random = stream(SEED, run, Purpose::Run);
     let (mut here, mut steps, mut timeouts) = (first.clone(), Vec::new(), 0);
     // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
     // form to the number of steps before the state, and the actual state.
@@ -68,7 +68,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             return fails(steps, None, wrong.to_string());
         }
         let mut outcomes = Vec::new();
-        let action = actions[below(&mut draws, actions.len() as u64) as usize];
+        let action = actions[below(&mut random, actions.len() as u64) as usize];
         if graph.parts.has_deferred() {
             let letters = actions.iter().filter_map(|(_, action)| action.letter());
             passed_over.extend(letters.map(|letter| (letter, steps.len())));
@@ -77,7 +77,8 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
             }
         }
         graph.parts.take(&here, action, |taken, next| outcomes.push((taken, next)));
-        let (taken, next) = outcomes.swap_remove(below(&mut draws, outcomes.len() as u64) as usize);
+        let (taken, next) =
+            outcomes.swap_remove(below(&mut random, outcomes.len() as u64) as usize);
         if taken.fires() {
             let normal = graph.parts.normal(&here).unwrap_or_else(|| here.clone());
             if let Some((before, state)) = known.insert(normal, (steps.len(), here.clone()))

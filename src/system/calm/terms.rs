@@ -8,7 +8,9 @@ use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
 use crate::protocol::{Protocol, TermCounting, Terms};
-use crate::system::calm::numbered::{Brings, CalmAction, CalmOutcome, Key, NumberedParts};
+use crate::system::calm::numbered::{
+    InFlightPayload, Key, NumberedParts, RecoveryAction, RecoveryOutcome,
+};
 
 /// The highest term at which the invariant is tried on a loop. It fits every integer type.
 const HIGHEST: u64 = 127;
@@ -26,7 +28,7 @@ pub(crate) struct TermTables {
     zero: ZeroTerm,
     /// The handler calls that depend on the absolute values of terms, such as one that starts again
     /// at term 1. No state may be merged from which one of them can be reached.
-    absolute: IndexSet<(u32, CalmAction), FxBuildHasher>,
+    absolute: IndexSet<(u32, RecoveryAction), FxBuildHasher>,
     merging: Merging,
     /// Evidence that the protocol does more with terms than compare and increment them.
     pub(crate) refuted: Option<String>,
@@ -65,7 +67,7 @@ impl TermTables {
     }
 
     /// Whether a handler call depends on the absolute values of terms.
-    pub(super) fn is_absolute(&self, node: u32, action: CalmAction) -> bool {
+    pub(super) fn is_absolute(&self, node: u32, action: RecoveryAction) -> bool {
         self.absolute.contains(&(node, action))
     }
 
@@ -103,8 +105,7 @@ impl TermTables {
         if matches!(self.zero, ZeroTerm::Assumed | ZeroTerm::Misjudged) {
             return self.zero_is_first();
         }
-        self.refuted
-            .get_or_insert_with(|| "whether all is well depends on how high they are".into());
+        self.refuted.get_or_insert_with(|| "the invariant depends on their absolute values".into());
     }
 
     /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
@@ -112,12 +113,12 @@ impl TermTables {
         let shows_terms = self.of_nodes.iter().flatten().any(|terms| !terms.is_empty());
         match self.zero {
             _ if self.merging == Merging::Off => {
-                "; states with higher terms were not merged, because a handler makes a term that \
-                 it did not count on from a current one"
+                "; states with higher terms were not merged, because a handler creates a term that \
+                 is not derived from a current one"
             }
             ZeroTerm::Pinned => {
                 "; a current term of 0 kept states with higher terms from being merged, because a \
-                 handler counts on from 0: where 0 means none, do not pass it to Terms::current"
+                 handler increments 0: where 0 means none, do not pass it to Terms::current"
             }
             _ if shows_terms => "",
             _ => "; if terms or counters grow for ever, name them in Protocol::terms_in_state",
@@ -224,10 +225,10 @@ impl NumberedParts<'_> {
     pub(super) fn check_terms(
         &mut self,
         before: u32,
-        action: CalmAction,
-        outcomes: &[CalmOutcome],
+        action: RecoveryAction,
+        outcomes: &[RecoveryOutcome],
     ) {
-        if let CalmAction::Lost(_) = action {
+        if let RecoveryAction::Lost(_) = action {
             return;
         }
         let letter = action.letter().map(NumberedPart::Letter);
@@ -263,7 +264,7 @@ impl NumberedParts<'_> {
             {
                 let state = &self.node_of(before).1.state;
                 let step = self.step_of(before, action).expect("a handler was called for it");
-                let why = format!("`{step}` does otherwise in {state:?} if terms are higher");
+                let why = format!("`{step}` behaves differently in {state:?} with higher terms");
                 self.terms.refuted = Some(why);
             }
         }
@@ -273,7 +274,7 @@ impl NumberedParts<'_> {
     /// may only keep a record of such a term if that is in `given`.
     fn makes_up_term(
         &mut self,
-        outcomes: &[CalmOutcome],
+        outcomes: &[RecoveryOutcome],
         least: Option<u64>,
         given: &[u64],
     ) -> bool {
@@ -364,7 +365,7 @@ impl NumberedParts<'_> {
             }
             NumberedPart::Letter(number) => {
                 let mut letter = self.letters[number as usize].clone();
-                if let Brings::Message { message, .. } = &mut letter.what {
+                if let InFlightPayload::Message { message, .. } = &mut letter.what {
                     protocol.terms_in_message(message, &mut Terms(see));
                 }
                 self.letters.insert_full(letter).0 as u32
@@ -377,8 +378,8 @@ impl NumberedParts<'_> {
     fn is_alike(
         &mut self,
         before: u32,
-        action: CalmAction,
-        outcomes: &[CalmOutcome],
+        action: RecoveryAction,
+        outcomes: &[RecoveryOutcome],
         by: TermChange,
     ) -> bool {
         let by = Arc::new(by);

@@ -47,9 +47,9 @@ impl<P: Saved> Scenario<P> {
 }
 
 /// The body of a placeholder function. The real one is called through `Rules`.
-macro_rules! behind {
+macro_rules! via_rules {
     () => {
-        unreachable!("it is asked behind the seam")
+        unreachable!("the typed function is called through `Rules`")
     };
 }
 
@@ -68,15 +68,15 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
         timers: each(&scenario.timers, timer_rule),
         patience: each(&scenario.patience, |assumed| Patience {
             sentence: assumed.sentence,
-            of: |_| behind!(),
-            awaits: |_, _| behind!(),
+            of: |_| via_rules!(),
+            awaits: |_, _| via_rules!(),
         }),
         lanes: each(&scenario.lanes, lane),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
-            Offered::Nodes(_) => Offered::Nodes(|_, _, _| behind!()),
-            Offered::About(..) => Offered::About(|_| behind!(), |_, _| behind!()),
-            Offered::World(_) => Offered::World(|_, _, _| behind!()),
+            Offered::Nodes(_) => Offered::Nodes(|_, _, _| via_rules!()),
+            Offered::About(..) => Offered::About(|_| via_rules!(), |_, _| via_rules!()),
+            Offered::World(_) => Offered::World(|_, _, _| via_rules!()),
         }),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
@@ -88,14 +88,14 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
         boundary: scenario.boundary.as_ref().map(|boundary| Boundary {
             sentence: boundary.sentence,
             within: match boundary.within {
-                Within::World(_) => Within::World(|_, _| behind!()),
-                Within::Nodes(_) => Within::Nodes(|_, _, _| behind!()),
+                Within::World(_) => Within::World(|_, _| via_rules!()),
+                Within::Nodes(_) => Within::Nodes(|_, _, _| via_rules!()),
             },
         }),
         prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, untyped_steps(steps))),
         waypoints: each(&scenario.waypoints, |way| Waypoint {
             sentence: way.sentence,
-            reached: |_, _| behind!(),
+            reached: |_, _| via_rules!(),
         }),
         storm: storm(&scenario.storm),
     }
@@ -171,7 +171,7 @@ fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
     let operations = storm.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
-        request: |_, _| behind!(),
+        request: |_, _| via_rules!(),
     });
     Storm {
         stormy: storm.stormy,
@@ -182,11 +182,13 @@ fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
         keeps: storm.keeps,
         clients: storm.clients,
         repeats: storm.repeats,
-        request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| behind!() }),
+        request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
         operations,
-        answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| behind!() }),
+        answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
         progress: storm.progress.clone().map(|goal| goal.seen_through()),
-        counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> { (*name, |_| behind!()) }),
+        counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> {
+            (*name, |_| via_rules!())
+        }),
     }
 }
 

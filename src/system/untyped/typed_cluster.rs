@@ -379,7 +379,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             ClusterEvent::Message { from, slot } => self.receive(me, from, slot),
             ClusterEvent::Timeout(timer) => self.wake(me, timer),
             ClusterEvent::Input(client) => {
-                let input = self.input.take().expect("what was asked last");
+                let input = self.input.take().expect("a pending request");
                 let act = Act::Input { client, input: input.clone() };
                 self.react(me, what, act, Occurrence::Input(input));
             }
@@ -594,17 +594,17 @@ impl<M> Slots<M> {
             return slot;
         }
         self.places.push(Some(message));
-        u32::try_from(self.places.len() - 1).expect("fewer than 2^32 messages on their way")
+        u32::try_from(self.places.len() - 1).expect("fewer than 2^32 messages in flight")
     }
 
     fn at(&self, slot: u32) -> &M {
-        self.places[slot as usize].as_ref().expect("a message on its way")
+        self.places[slot as usize].as_ref().expect("a message in flight")
     }
 
     #[inline]
     fn take(&mut self, slot: u32) -> M {
         self.free.push(slot);
-        self.places[slot as usize].take().expect("a message on its way")
+        self.places[slot as usize].take().expect("a message in flight")
     }
 }
 

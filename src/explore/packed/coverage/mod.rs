@@ -1,15 +1,15 @@
 //! Builds the coverage report from a [`snapshot`] of the search's tables: the handler calls
 //! ([`call_counts`]), and the values in which they ran ([`value_summaries`]).
 
-mod forms;
-mod happened;
-mod told;
+mod call_counts;
+mod snapshot;
+mod value_summaries;
 
 use crate::explore::coverage::{Coverage, reading};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::shape::Shape;
-use told::{PlaceTold, Told};
+use snapshot::{NodeSnapshot, TableSnapshot};
 
 /// By node and analysed local state: its parts.
 type PartsByNode = Vec<Vec<Vec<(String, String)>>>;
@@ -21,22 +21,22 @@ pub(super) fn covered(
     tables: &Tables,
     goals: &[(&'static str, Option<u32>)],
 ) -> Coverage {
-    read(&Told::of(values, tables), goals)
+    read(&TableSnapshot::of(values, tables), goals)
 }
 
-fn read(told: &Told, goals: &[(&'static str, Option<u32>)]) -> Coverage {
-    let parts = |place: &PlaceTold| {
+fn read(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Coverage {
+    let parts = |place: &NodeSnapshot| {
         place.locals.iter().map(|local| reading::parts(&Shape::clear(&local.state))).collect()
     };
-    let parts: PartsByNode = told.places.iter().map(parts).collect();
-    let happened = happened::Happened::read(told, &parts);
+    let parts: PartsByNode = snapshot.places.iter().map(parts).collect();
+    let happened = call_counts::Happened::read(snapshot, &parts);
     Coverage {
         begun_at: 0,
-        goals: happened.goals(told),
-        never: happened.never(told, goals),
-        nodes: forms::of_nodes(told, parts),
-        budgets: forms::of_ledgers(told),
-        monitors: forms::of_monitors(told),
+        goals: happened.goals(snapshot),
+        never: happened.never(snapshot, goals),
+        nodes: value_summaries::of_nodes(snapshot, parts),
+        budgets: value_summaries::of_ledgers(snapshot),
+        monitors: value_summaries::of_monitors(snapshot),
         variants: happened.variants,
         kinds: happened.kinds,
     }
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_lost_and_doubled_is_counted_and_late_answers_are_idle() {
+    fn losses_and_duplicates_are_counted_and_late_replies_are_idle() {
         let found = coverage(&errands().faults(Faults { drops: 1, ..Faults::NONE }));
         let lines = kinds(&found);
         // A reply in each of 4 slots, and the ping in one.
@@ -270,8 +270,8 @@ mod tests {
                 "Message Ping: sent, and never delivered",
                 "Timer Retry: set, and never fired",
                 "Timer never set: has a rule, and was never set",
-                "Input Ask of c0: its client never asked it",
-                "Input Ask of c1: its client never asked it",
+                "Input Ask of c0: never sent by its client",
+                "Input Ask of c1: never sent by its client",
                 "Fault crash: allowed, and never happened",
                 "Fault drop: allowed, and never happened",
                 "Goal done: never reached",
@@ -363,19 +363,19 @@ mod tests {
     }
 
     #[test]
-    fn it_is_told_by_the_packed_search_and_only_if_asked_for() {
-        let told = |limits: &Limits, scenario: &Scenario<Errands>| {
+    fn only_the_packed_search_reports_coverage_and_only_on_request() {
+        let snapshot = |limits: &Limits, scenario: &Scenario<Errands>| {
             let explored = explore(scenario, limits, &mut Undisturbed).expect("it makes sense");
             explored.coverage.is_some()
         };
         let asked = Limits { coverage: true, ..Limits::default() };
         let plain = Limits { plain: true, ..asked.clone() };
-        assert!(told(&asked, &errands()));
-        assert!(!told(&Limits::default(), &errands()));
-        assert!(!told(&plain, &errands()));
+        assert!(snapshot(&asked, &errands()));
+        assert!(!snapshot(&Limits::default(), &errands()));
+        assert!(!snapshot(&plain, &errands()));
         let many = (0..300)
             .fold(errands(), |scenario, _| scenario.timer("retries", |_| true, Firing::Any));
-        assert!(!told(&asked, &many), "the plain search stands in");
+        assert!(!snapshot(&asked, &many), "the plain search stands in");
     }
 
     #[test]
@@ -384,6 +384,6 @@ mod tests {
             errands().faults(Faults { duplicates: 2, crashes: 1, restarts: 1, ..Faults::NONE });
         let limits = Limits { coverage: true, threads: 2, ..Limits::default() };
         let two = explore(&all, &limits, &mut Undisturbed).expect("it makes sense");
-        assert_eq!(two.coverage.expect("it is told"), coverage(&all));
+        assert_eq!(two.coverage.expect("coverage was requested"), coverage(&all));
     }
 }

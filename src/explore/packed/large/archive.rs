@@ -327,7 +327,7 @@ impl Archive {
         let record = self.records.read(at).and_then(|record| match record {
             RecordAt::Whole(record, _) => Ok(record),
             RecordAt::Incomplete | RecordAt::Damaged => {
-                Err(io::Error::other("the disk returns other bytes than were written"))
+                Err(io::Error::other("the data on disk differs from what was written"))
             }
         });
         record.map_err(|error| failed("read", &self.folder, &error))

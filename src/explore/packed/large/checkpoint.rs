@@ -21,7 +21,7 @@ use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.
-const FIRST_QUESTIONS: usize = 1 << 18;
+const FIRST_LOG_BYTES: usize = 1 << 18;
 
 /// The number of blocks that are loaded between two calls of the observer.
 const BLOCKS_PER_LOOK: usize = 64;
@@ -46,7 +46,8 @@ pub(super) struct Checkpoint {
     /// The next state to be expanded.
     at: usize,
     levels: Vec<usize>,
-    by_all_names: Vec<usize>,
+    #[serde(rename = "by_all_names")]
+    unreduced: Vec<usize>,
     counts: SearchCounts,
     /// Each violated invariant, with the reason and the steps.
     found: Vec<(String, String, Vec<StepNumbers>)>,
@@ -59,7 +60,7 @@ impl Checkpoint {
     pub(super) fn can_follow(&self, blocks: &BlockSummary) -> bool {
         let ExpansionCounts { transitions, quiet, notes, .. } = &self.counts.counted;
         let counts = [transitions, quiet].into_iter().chain(notes).copied();
-        let mut counts = counts.chain(self.by_all_names.iter().map(|count| *count as u64));
+        let mut counts = counts.chain(self.unreduced.iter().map(|count| *count as u64));
         (blocks.last_parent + 1..=blocks.states).contains(&self.at)
             && self.levels.first() == Some(&0)
             && self.levels.iter().chain([&blocks.states]).is_sorted_by(|one, next| one < next)
@@ -75,7 +76,7 @@ impl Core<'_> {
             counted: self.counted.clone(),
             cut: self.findings.cut.iter().map(|bound| number_of(*bound)).collect(),
             goals: self.findings.goals.iter().map(|(_, depth)| *depth).collect(),
-            came_to_rest: self.looked.came_to_rest,
+            came_to_rest: self.checked_parts.came_to_rest,
         }
     }
 
@@ -83,7 +84,7 @@ impl Core<'_> {
         self.counted.add(&counts.counted);
         self.findings.cut.extend(counts.cut.iter().map(|bound| bound_of(*bound as usize)));
         self.add_goals(&counts.goals);
-        self.looked.came_to_rest |= counts.came_to_rest;
+        self.checked_parts.came_to_rest |= counts.came_to_rest;
     }
 
     /// Records each goal that has a depth in `depths` as reached.
@@ -102,7 +103,7 @@ impl Core<'_> {
         observer: &mut dyn Observer,
     ) -> bool {
         let level_ended = self.findings.levels.last() == Some(&self.at);
-        values.questions.is_some() && self.at > self.saved && observer.wants_checkpoint(level_ended)
+        values.miss_log.is_some() && self.at > self.saved && observer.wants_checkpoint(level_ended)
     }
 
     /// Appends the states that the archive does not have yet.
@@ -129,21 +130,21 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> io::Result<()> {
-        let Some(questions) = values.questions.as_mut().filter(|_| self.at > self.saved) else {
+        let Some(miss_log) = values.miss_log.as_mut().filter(|_| self.at > self.saved) else {
             return Ok(());
         };
-        let questions = std::mem::take(questions);
+        let miss_log = std::mem::take(miss_log);
         self.compare_with_others(values)?;
         let found = self.findings.found.iter().cloned();
         let checkpoint = value_part(&Checkpoint {
             at: self.at,
             levels: self.findings.levels.clone(),
-            by_all_names: self.findings.by_all_names.clone(),
+            unreduced: self.findings.unreduced.clone(),
             counts: self.counts(),
             found: found.map(|(it, steps)| (it.invariant, it.reason, steps)).collect(),
             answers: values.answers_digest(&self.tables),
         });
-        self.archive.as_mut().expect("an archive").add_checkpoint([&checkpoint, &questions])?;
+        self.archive.as_mut().expect("an archive").add_checkpoint([&checkpoint, &miss_log])?;
         self.saved = self.at;
         observer.stored(DiskUse::Saved, self.archive().len());
         Ok(())
@@ -160,24 +161,24 @@ impl Core<'_> {
         let (archive, blocks) = Archive::open(folder, &self.archive_name())?;
         let changed = || {
             Halt::Refused(format!(
-                "handlers answer otherwise than when the checkpoint in {} was written: do they read \
-                 a file, a clock or the environment? To begin anew, name another folder",
+                "handlers behave differently than when the checkpoint in {} was written: do they \
+                 read a file, a clock or the environment? To start again, name another folder",
                 folder.display()
             ))
         };
         let mut last: Option<Checkpoint> = None;
         // The bytes of the miss log replayed so far, and the count at which the limits are checked
         // next.
-        let (mut asked, mut due) = (0, FIRST_QUESTIONS);
+        let (mut asked, mut due) = (0, FIRST_LOG_BYTES);
         for record in archive.checkpoints() {
-            let mut questions = &record?[..];
-            last = Some(take_value(&mut questions));
-            while !questions.is_empty() {
-                let before = questions.len();
-                if !values.ask_some_again(&mut self.tables, &mut questions, due - asked) {
+            let mut miss_log = &record?[..];
+            last = Some(take_value(&mut miss_log));
+            while !miss_log.is_empty() {
+                let before = miss_log.len();
+                if !values.replay_some_misses(&mut self.tables, &mut miss_log, due - asked) {
                     return Err(changed());
                 }
-                asked += before - questions.len();
+                asked += before - miss_log.len();
                 if asked >= due {
                     due = asked + asked / MEASURED_BY;
                     if let Some(why) = self.limit_on_tables(values, observer) {
@@ -186,7 +187,7 @@ impl Core<'_> {
                 }
             }
         }
-        values.questions = Some(Vec::new());
+        values.miss_log = Some(Vec::new());
         self.archive = Some(archive);
         let Some(last) = last else { return Ok(None) };
         if last.answers != values.answers_digest(&self.tables) {
@@ -195,13 +196,14 @@ impl Core<'_> {
         self.make_room(values, blocks.states)?;
         if !self.can_resume(&last, &blocks, values) || !self.has_known_bases(last.at, values)? {
             return Err(Halt::Refused(format!(
-                "the checkpoint in {} is damaged: it refers to states or steps that this search does \
-                 not have; nothing was changed. Restore it from a copy, or name another folder",
+                "the checkpoint in {} is damaged: it refers to states or steps that this search \
+                 does not have; nothing was changed. Restore it from a copy, or name another \
+                 folder",
                 folder.display()
             )));
         }
         (self.at, self.saved, self.on_disk) = (last.at, last.at, true);
-        (self.findings.levels, self.findings.by_all_names) = (last.levels, last.by_all_names);
+        (self.findings.levels, self.findings.unreduced) = (last.levels, last.unreduced);
         self.add_counts(&last.counts);
         let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
         self.findings.found = last.found.into_iter().map(found).collect();
@@ -232,8 +234,7 @@ impl Core<'_> {
         let ids: Vec<usize> = values.counts().collect();
         in_any_width!(&self.states, visited => blocks.fits(visited, &ids))
             && last.levels.get(1).copied().unwrap_or(blocks.states) == self.first.len()
-            && last.by_all_names.len()
-                == self.tables.forms.as_ref().map_or(0, |_| last.levels.len())
+            && last.unreduced.len() == self.tables.forms.as_ref().map_or(0, |_| last.levels.len())
             && goals.len() == self.findings.goals.len()
             && counted.notes.iter().skip(values.notes.len()).all(|count| *count == 0)
             && cut.iter().all(|bound| (*bound as usize) < bounds)

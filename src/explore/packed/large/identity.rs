@@ -83,8 +83,8 @@ impl Identity {
             sync_folder(folder).map_err(cannot)?;
         } else if let Some(differs) = self.differs_from(&theirs) {
             return Err(format!(
-                "{} names another search: {differs}; ask as before and with the same program, or \
-                 name another folder",
+                "{} names another search: {differs}; use the same options and the same executable, \
+                 or name another folder",
                 folder.join(FILE).display()
             ));
         }
@@ -98,8 +98,8 @@ impl Identity {
         for (worker, theirs) in all.iter().enumerate() {
             if let Some(differs) = self.differs_from(theirs) {
                 return Err(format!(
-                    "process {worker} makes another search: {differs}; start the same program \
-                     with the same request everywhere"
+                    "process {worker} runs a different search: {differs}; start the same program \
+                     with the same options everywhere"
                 ));
             }
         }

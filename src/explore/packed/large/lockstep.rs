@@ -6,7 +6,7 @@
 use std::io;
 
 use crate::explore::packed::candidates::Finder;
-use crate::explore::packed::expand::{Came, Expander};
+use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::block::StateBlock;
 use crate::explore::packed::large::encoding::{take_value, value_part};
@@ -45,7 +45,7 @@ impl Core<'_> {
         let lacking: Vec<usize> = if bottom {
             let lacks = |at: &usize| {
                 let here = (visited.keys.get(*at), Sleep::none());
-                expander.expand(&self.tables, layout, here, true, idle) == Came::Short
+                expander.expand(&self.tables, layout, here, true, idle) == ExpansionResult::Short
             };
             (0..end).filter(lacks).collect()
         } else {
@@ -55,7 +55,7 @@ impl Core<'_> {
         for block in show(peers, values, &StateBlock::of(visited, &lacking, &[], !bottom))? {
             for here in block.read(layout) {
                 let mut came = expander.expand(&self.tables, layout, here, bottom, idle);
-                while came == Came::Short {
+                while came == ExpansionResult::Short {
                     self.learn(layout, values, here.0, &expander.misses)?;
                     if !layout.holds(values.counts()) {
                         return Ok(false);
@@ -79,7 +79,8 @@ impl Core<'_> {
     ) -> Result<bool, Halt> {
         let Some(forms) = &self.tables.forms else { return Ok(true) };
         let all = team.iter().flat_map(|it| it.candidates.keys.iter().zip(&it.candidates.sleep));
-        let lacking = all.filter(|(key, sleep)| forms.least_with(layout, **key, sleep).is_err());
+        let lacking =
+            all.filter(|(key, sleep)| forms.canonical_with_sleep(layout, **key, sleep).is_err());
         let (keys, sleep): (Vec<W>, Vec<Sleep<W>>) = lacking.unzip();
         for block in show(peers, values, &StateBlock::new(layout, &keys, &sleep, &[]))? {
             for (key, sleep) in block.read::<W>(layout) {
@@ -116,6 +117,7 @@ pub(super) fn compare_answers(peers: &dyn Peers, digest: u64) -> io::Result<()> 
 
 fn answers_differ(worker: usize) -> io::Error {
     io::Error::other(format!(
-        "handlers answer otherwise in process {worker}: do they read a file, a clock or the environment?"
+        "handlers behave differently in process {worker}: do they read a file, a clock or the \
+         environment?"
     ))
 }

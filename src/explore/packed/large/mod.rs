@@ -14,8 +14,8 @@ mod checkpoint;
 mod encoding;
 pub(crate) mod identity;
 mod lockstep;
+pub(super) mod miss_log;
 mod owned;
-pub(super) mod questions;
 mod rounds;
 pub(super) mod window;
 
@@ -29,7 +29,7 @@ use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::explore::{Exploration, Limits, by_numbers, transition_search};
+use crate::explore::{Exploration, Limits, packed_search, transition_search};
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::Protocol;
 use crate::system::untyped::AnyScenario;
@@ -49,7 +49,7 @@ pub(crate) fn explore(
 ) -> Result<Exploration, String> {
     scenario.validate()?;
     let obstacles = [
-        (limits.plain, "the plain search (--reference) keeps whole worlds"),
+        (limits.plain, "the reference search (--reference) keeps whole states"),
         (limits.fingerprint.is_some(), "--fingerprint keeps only fingerprints"),
         (transition_search::suits(scenario, limits), "a transition system keeps whole states"),
         (scenario.protocol.learns().is_some(), "this protocol learns which states it can merge"),
@@ -66,7 +66,7 @@ pub(crate) fn explore(
     }
     let claimed = limits.checkpoint.as_deref().map(|folder| identity.claim(folder)).transpose();
     let explored = claimed.and_then(|_lock| {
-        let mut explored = by_numbers(scenario, limits, observer)?;
+        let mut explored = packed_search(scenario, limits, observer)?;
         explored.searched.refused.take().map_or(Ok(explored), Err)
     });
     if let Some(peers) = limits.peers.as_deref() {
@@ -149,8 +149,8 @@ impl Core<'_> {
     fn free_memory(&mut self) {
         self.states.clear(self.limits);
         (self.parents, self.measured) = (Parents::default(), (0, 0));
-        if self.limits.bytes.is_some_and(|most| self.looked.bytes() > most / 8) {
-            self.looked.forget_tuples();
+        if self.limits.bytes.is_some_and(|most| self.checked_parts.bytes() > most / 8) {
+            self.checked_parts.forget_tuples();
         }
     }
 
@@ -186,7 +186,7 @@ impl Core<'_> {
     }
 
     /// Returns the steps to a state of the archive, and the final renaming.
-    pub(super) fn way_on_disk(&self, state: usize) -> io::Result<(Vec<StepNumbers>, u16)> {
+    pub(super) fn path_on_disk(&self, state: usize) -> io::Result<(Vec<StepNumbers>, u16)> {
         fn way<W: Word>(
             core: &Core<'_>,
             Visited { layout, .. }: &Visited<W>,
@@ -200,7 +200,7 @@ impl Core<'_> {
                 at = block.parents().nth(at - first).expect("a parent");
             }
             keys.reverse();
-            let way = core.way_through(layout, at, keys.len(), &|nth, key| keys[nth] == key);
+            let way = core.path_through(layout, at, keys.len(), &|nth, key| keys[nth] == key);
             let damaged = "its file of states is damaged: a state does not follow from its parent";
             let (steps, by, _) = way.ok_or_else(|| io::Error::other(damaged))?;
             Ok((steps, by))

@@ -33,7 +33,7 @@ use crate::verdict::{Evidence, Omission};
 const SHARE: usize = 2 * BATCH;
 
 /// The number of states of a checkpoint that are sent to their owners at once.
-const ON_THEIR_WAY: usize = 1 << 20;
+const STATES_PER_TRANSFER: usize = 1 << 20;
 
 /// A message from the leader to a worker. A payload may follow it.
 #[derive(Serialize, Deserialize)]
@@ -75,25 +75,25 @@ struct RoundReport {
     checked: Result<(), String>,
     /// The first state that it did not expand.
     at: usize,
-    by_all_names: usize,
+    unreduced: usize,
     counts: SearchCounts,
     untraced: Vec<Untraced>,
     /// Why it cannot continue, if it cannot.
     stop: Option<String>,
 }
 
-fn tell(peers: &dyn Peers, to: usize, instruction: &Instruction, bytes: &[u8]) {
+fn instruct(peers: &dyn Peers, to: usize, instruction: &Instruction, bytes: &[u8]) {
     peers.send(to, [&value_part(instruction), bytes].concat());
 }
 
-fn tell_all(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
-    others(peers).for_each(|to| tell(peers, to, instruction, bytes));
+fn instruct_all(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
+    others(peers).for_each(|to| instruct(peers, to, instruction, bytes));
 }
 
 /// Sends the result of the exploration to the other workers.
 pub(super) fn dismiss(peers: &dyn Peers, explored: &Result<Exploration, String>) {
     let end = explored.as_ref().map(|it| it.evidence.clone()).map_err(String::clone);
-    tell_all(peers, &Instruction::End(end), &[]);
+    instruct_all(peers, &Instruction::End(end), &[]);
 }
 
 /// Works for the leader until it ends the exploration, and returns its verdict.
@@ -117,7 +117,7 @@ pub(super) fn follow(
             Err(error) => {
                 return Ok(Exploration::of_evidence(Evidence {
                     omitted: vec![Omission::Stopped(error.to_string())],
-                    covered: "process 0 says how much".to_string(),
+                    covered: "see the report of process 0".to_string(),
                     ..Evidence::default()
                 }));
             }
@@ -134,12 +134,12 @@ impl Core<'_> {
         observer: &mut dyn Observer,
     ) -> Result<Ended, Halt> {
         let Limits { full, interchangeable, .. } = self.limits.clone();
-        tell_all(peers, &Instruction::Begin { full, interchangeable }, &[]);
+        instruct_all(peers, &Instruction::Begin { full, interchangeable }, &[]);
         for checkpoint in self.archive().checkpoints() {
-            tell_all(peers, &Instruction::Ask, &checkpoint?);
+            instruct_all(peers, &Instruction::Ask, &checkpoint?);
         }
         self.compare_with_others(values)?;
-        tell_all(peers, &Instruction::Pack(self.len()), &[]);
+        instruct_all(peers, &Instruction::Pack(self.len()), &[]);
         self.make_room(values, self.len())?;
         let mut owned = OwnedStates::new(values.counts().count(), self.limits);
         let mut stop = self.hand_out(values, peers, &mut owned)?;
@@ -155,7 +155,7 @@ impl Core<'_> {
     /// Checks that any other workers have the same tables as this one.
     pub(super) fn compare_with_others(&self, values: &Values<'_>) -> io::Result<()> {
         let Some(peers) = self.limits.peers.as_deref() else { return Ok(()) };
-        tell_all(peers, &Instruction::Compare, &[]);
+        instruct_all(peers, &Instruction::Compare, &[]);
         compare_answers(peers, values.answers_digest(&self.tables))
     }
 
@@ -171,13 +171,13 @@ impl Core<'_> {
         while at < self.len() && stop.is_none() {
             let divided = in_any_width!(&self.states, visited => {
                 let mut keys = Vec::new();
-                while keys.len() < ON_THEIR_WAY && at + keys.len() < self.len() {
+                while keys.len() < STATES_PER_TRANSFER && at + keys.len() < self.len() {
                     keys.extend(self.keys_from(visited, at + keys.len())?);
                 }
                 at += keys.len();
                 ByOwner::divide(&visited.layout, &keys, peers.workers()).keys
             });
-            others(peers).for_each(|to| tell(peers, to, &Instruction::Own, &divided[to]));
+            others(peers).for_each(|to| instruct(peers, to, &Instruction::Own, &divided[to]));
             owned.admit(&self.states, &divided[..1]);
             stop = self.owns_too_much(values, peers, owned);
             for from in others(peers) {
@@ -202,7 +202,7 @@ impl Core<'_> {
         let mut shares = shares.collect::<io::Result<Vec<_>>>()?;
         let (own, own_blocks) = shares.remove(0);
         for (to, (share, blocks)) in others(peers).zip(shares) {
-            tell(peers, to, &Instruction::Expand(share), &blocks);
+            instruct(peers, to, &Instruction::Expand(share), &blocks);
         }
         let counted = std::mem::take(&mut self.counted);
         let report = self.take_share(values, peers, owned, (own, &own_blocks), None);
@@ -243,7 +243,7 @@ impl Core<'_> {
         for block in StateBlock::all(bytes) {
             self.archive.as_mut().expect("an archive").add(block, self.depth + 1)?;
         }
-        self.count_states(before..self.len(), report.by_all_names);
+        self.count_states(before..self.len(), report.unreduced);
         self.add_counts(&report.counts);
         self.at = report.at;
         Ok(report.stop)
@@ -264,7 +264,7 @@ impl Core<'_> {
                 Instruction::Ask => {
                     take_part(&mut bytes);
                     // A mismatch shows when the digests are compared.
-                    values.ask_again(&mut self.tables, bytes);
+                    values.replay_misses(&mut self.tables, bytes);
                 }
                 Instruction::Compare => {
                     compare_answers(peers, values.answers_digest(&self.tables))?;
@@ -315,7 +315,7 @@ impl Core<'_> {
         })?;
         let known = owned.known(peers, &self.states, states.len())?;
         let (untraced, mut new) = (self.take_untraced(), Vec::new());
-        let by_all_names = self.close_window(&known, &mut |block| {
+        let unreduced = self.close_window(&known, &mut |block| {
             block.put(&mut new);
             Ok(())
         })?;
@@ -323,7 +323,7 @@ impl Core<'_> {
         // The position and the counters take effect when the leader commits the report.
         let (at, counts) = (std::mem::replace(&mut self.at, states.start), self.counts());
         self.counted.clear();
-        let report = RoundReport { checked, at, by_all_names, counts, untraced, stop };
+        let report = RoundReport { checked, at, unreduced, counts, untraced, stop };
         Ok([value_part(&report), new].concat())
     }
 

@@ -76,10 +76,10 @@ impl Core<'_> {
             self.trace_all(untraced)?;
             let known = in_any_width!(&self.states, visited => self.known_on_disk(visited))?;
             let depth = self.depth + 1;
-            let by_all_names = self.with_archive(|core, archive| {
+            let unreduced = self.with_archive(|core, archive| {
                 core.close_window(&known, &mut |block| archive.add(block, depth))
             })?;
-            self.count_states(before..self.len(), by_all_names);
+            self.count_states(before..self.len(), unreduced);
         }
     }
 
@@ -159,7 +159,7 @@ impl Core<'_> {
                 || self.findings.done(self.limits)
                 || most.is_some_and(|most| visited.len() >= most)
                 || self.is_full(visited, values)
-                || values.questions.is_some() && observer.wants_checkpoint(false)
+                || values.miss_log.is_some() && observer.wants_checkpoint(false)
             {
                 return Ok(Some(stop));
             }
@@ -178,8 +178,8 @@ impl Core<'_> {
     pub(super) fn trace_all(&mut self, untraced: Vec<Untraced>) -> io::Result<()> {
         for Untraced { invariant, reason, from, step } in untraced {
             let violation = Violation { invariant, reason };
-            if self.findings.is_news(&violation) {
-                let (mut trace, by) = self.way_on_disk(from).map_err(|error| {
+            if self.findings.is_new(&violation) {
+                let (mut trace, by) = self.path_on_disk(from).map_err(|error| {
                     let Violation { invariant, reason } = &violation;
                     io::Error::other(format!("`{invariant}` is violated ({reason}), but {error}"))
                 })?;
@@ -233,7 +233,7 @@ impl Core<'_> {
             )?;
         }
         let window = self.window.take().expect("a window is open");
-        self.looked.came_to_rest |= window.at_rest.into_iter().any(is_new);
+        self.checked_parts.came_to_rest |= window.at_rest.into_iter().any(is_new);
         self.at += opened.start;
         self.free_memory();
         let stand_for = std::mem::take(&mut self.stand_for).into_iter().zip(known);

@@ -260,8 +260,8 @@ fn evidence(run: &[AnyStep], last: &VisibleEffect, names: &[u8]) -> String {
     let exchanged: Vec<String> = exchanged.map(|(node, _)| NodeId(node).to_string()).collect();
     let steps: Vec<String> = run.iter().map(|step| format!("`{step}`")).collect();
     format!(
-        "{} behave differently: the run {} is possible and its last step {}, but no run does the same \
-         with the two exchanged",
+        "{} behave differently: the run {} is possible and its last step {}, but no run does the \
+         same with the two exchanged",
         exchanged.join(" and "),
         steps.join(", "),
         last.in_words()

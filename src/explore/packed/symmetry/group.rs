@@ -61,7 +61,8 @@ impl Group {
         let products: Vec<u16> = pairs.map(|(one, other)| place(&one.after(other))).collect();
         let rows = products.chunks(renamings.len());
         let inverse = |row: &[u16]| row.iter().position(|&product| product == 0);
-        let inverses = rows.map(|row| inverse(row).expect("there is a way back") as u16).collect();
+        let inverses =
+            rows.map(|row| inverse(row).expect("every renaming has an inverse") as u16).collect();
         Some(Group { renamings, products, inverses })
     }
 
@@ -117,8 +118,8 @@ fn together<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<us
         renamings.clone().map(|renaming| renaming[one].into()).collect()
     };
     let all = (0..count).map(taken).enumerate();
-    let told = all.filter(|(one, taken)| taken.len() > 1 && taken.first() == Some(one));
-    told.map(|(_, taken)| taken.into_iter().collect()).collect()
+    let orbits = all.filter(|(one, taken)| taken.len() > 1 && taken.first() == Some(one));
+    orbits.map(|(_, taken)| taken.into_iter().collect()).collect()
 }
 
 /// Returns a renaming for every pair of nodes, and every pair of clients, that the scenario treats
@@ -201,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_told_together_that_a_renaming_exchanges() {
+    fn exchanged_indices_share_an_orbit() {
         let renamings: [&[u8]; 3] = [&[0, 1, 2, 3], &[2, 1, 0, 3], &[0, 3, 2, 1]];
         assert_eq!(together(renamings.into_iter()), [[0, 2], [1, 3]]);
     }

@@ -10,12 +10,12 @@
 //! search starts again without that symmetry, which only costs time.
 
 mod asymmetry;
-pub(super) mod by_all_names;
+pub(super) mod canonical;
 pub(super) mod group;
-pub(super) mod least_forms;
 mod matching;
-mod once_calm;
 pub(super) mod orbits;
+pub(super) mod proof;
+mod recovery_proof;
 
 use crate::explore::findings::by_waypoints;
 use crate::explore::packed::key::{Layout, Word};
@@ -23,8 +23,8 @@ use crate::explore::packed::level::Core;
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
+use crate::explore::packed::symmetry::canonical::{CanonicalState, CanonicalWithSleep};
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
-use crate::explore::packed::symmetry::least_forms::{Least, LeastAsleep};
 use crate::explore::packed::team::Worker;
 use crate::explore::packed::values::Values;
 use crate::explore::{Exploration, Limits, Symmetry};
@@ -64,15 +64,15 @@ pub(super) fn explored(
     if limits.states.is_some() || from == usize::MAX {
         return by_name(observer);
     }
-    if let Some(why) = names_count(scenario, limits) {
+    if let Some(why) = symmetry_obstacle(scenario, limits) {
         let explored = by_name(observer)?;
-        return Ok(if explored.states < from { explored } else { told_apart(explored, why) });
+        return Ok(if explored.states < from { explored } else { without_symmetry(explored, why) });
     }
-    let mut asks = Asks { scenario, limits, from, observer, found: None };
+    let mut asks = SymmetryProbe { scenario, limits, from, observer, found: None };
     let explored = by_name(&mut asks)?;
     let exchanges = match asks.found {
         None => return Ok(explored),
-        Some(Err(why)) => return Ok(told_apart(explored, &why)),
+        Some(Err(why)) => return Ok(without_symmetry(explored, &why)),
         Some(Ok(exchanges)) => exchanges,
     };
     let found =
@@ -83,7 +83,7 @@ pub(super) fn explored(
             Ok(_) | Err(_) => Err(why),
         });
     match found {
-        Err(why) => Ok(told_apart(by_name(observer)?, &why)),
+        Err(why) => Ok(without_symmetry(by_name(observer)?, &why)),
         // Prefer the trace and the counts of the unreduced search, if it finds a violation within
         // the limits.
         Ok(found) if from > 0 && !found.found.is_empty() && found.states < AGAIN => {
@@ -97,7 +97,7 @@ pub(super) fn explored(
 /// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them
 /// behave differently is a violation. If the proof merely fails, the result says why, and the
 /// caller reports that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
-pub(super) fn explored_alike(
+pub(super) fn explore_declared_symmetry(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
@@ -106,20 +106,20 @@ pub(super) fn explored_alike(
     let stays = |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
     let among_them = |it: &Renaming| named.iter().filter(|node| !stays(it, **node)).count() == 2;
     let exchanges: Vec<Renaming> = exchanges(scenario).into_iter().filter(among_them).collect();
-    let why = match names_count(scenario, limits) {
+    let why = match symmetry_obstacle(scenario, limits) {
         Some(why) => Some(why),
         None if exchanges.len() < named.len() * (named.len() - 1) / 2 => {
-            Some("the scenario does not treat these nodes alike")
+            Some("the scenario does not treat these nodes symmetrically")
         }
         None if Group::of(&exchanges, scenario).is_none() => Some("there are too many of them"),
         None => None,
     };
     if let Some(why) = why {
-        return Ok(told_apart(by_waypoints::<Packed<'_>>(scenario, limits, observer)?, why));
+        return Ok(without_symmetry(by_waypoints::<Packed<'_>>(scenario, limits, observer)?, why));
     }
     explored_with(scenario, limits, observer, &exchanges).or_else(|reason| {
         let explored = by_waypoints::<Packed<'_>>(scenario, limits, observer)?;
-        let mut explored = told_apart(explored, &reason);
+        let mut explored = without_symmetry(explored, &reason);
         if explored.found.is_empty()
             && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
         {
@@ -132,14 +132,14 @@ pub(super) fn explored_alike(
     })
 }
 
-fn told_apart(mut explored: Exploration, why: &str) -> Exploration {
+fn without_symmetry(mut explored: Exploration, why: &str) -> Exploration {
     explored.searched.symmetry = Symmetry::None { why: why.to_string() };
     explored
 }
 
 /// Wraps an observer. Once the search is large, it tests for symmetric nodes, and stops the search
 /// if there are any.
-struct Asks<'a> {
+struct SymmetryProbe<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     /// The number of states at which to test.
@@ -149,7 +149,7 @@ struct Asks<'a> {
     found: Option<Result<Vec<Renaming>, String>>,
 }
 
-impl Observer for Asks<'_> {
+impl Observer for SymmetryProbe<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         if let Progress::Exploring { states, .. } = progress
             && *states >= self.from
@@ -164,7 +164,7 @@ impl Observer for Asks<'_> {
             }
         }
         match &self.found {
-            Some(Ok(_)) => Some("some nodes are interchangeable".to_string()),
+            Some(Ok(_)) => Some("some nodes are symmetric".to_string()),
             _ => self.observer.look(progress),
         }
     }
@@ -183,17 +183,17 @@ impl Observer for Asks<'_> {
 }
 
 /// Returns why symmetry reduction cannot be used for this scenario, whatever the protocol does.
-fn names_count(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
+fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
     let looks = scenario.offered.is_some() || !scenario.patience.is_empty();
     let reasons = [
         (scenario.nodes > MOST_NODES, "there are more than 8 nodes"),
-        (!scenario.waypoints.is_empty(), "the search goes by waypoints"),
+        (!scenario.waypoints.is_empty(), "the search uses waypoints"),
         (
             looks && scenario.has_invariant_on("recovers"),
-            "an invariant asks for recovery, where clients or timers look at others",
+            "a recovery invariant is combined with conditional inputs or timing assumptions",
         ),
         (scenario.protocol.learns().is_some(), "the protocol merges states"),
-        (limits.coverage, "what was covered is told by name"),
+        (limits.coverage, "coverage is reported for each node"),
         (limits.fingerprint.is_some(), "only fingerprints are kept"),
     ];
     reasons.into_iter().find_map(|(counts, why)| counts.then_some(why))
@@ -211,7 +211,7 @@ fn interchangeable(
 ) -> Result<Vec<Renaming>, String> {
     let mut why = match scenario.nodes {
         1 => "there is one node".to_string(),
-        _ => "the scenario names each node".to_string(),
+        _ => "the scenario treats each node differently".to_string(),
     };
     let few = Limits { states: Some(probe), spill: None, ..limits.for_a_side_search() };
     let (mut found, mut known) = (Vec::new(), Group::of(&[], scenario));
@@ -267,8 +267,10 @@ impl Core<'_> {
             for at in 0..candidates.keys.len() {
                 let least =
                     self.least(layout, values, candidates.keys[at], &candidates.sleep[at])?;
-                let Some((Least { key, by, stands_for }, sleep)) = least else { return Ok(false) };
-                let forms = self.tables.forms.as_ref().expect("nodes have other names");
+                let Some((CanonicalState { key, by, stands_for }, sleep)) = least else {
+                    return Ok(false);
+                };
+                let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
                 let node = forms.group.node(by, usize::from(candidates.via[at]));
                 candidates.keys[at] = key;
                 candidates.via[at] = node as u8;
@@ -288,10 +290,10 @@ impl Core<'_> {
         values: &mut Values<'_>,
         key: W,
         sleep: &Sleep<W>,
-    ) -> Result<Option<LeastAsleep<W>>, String> {
+    ) -> Result<Option<CanonicalWithSleep<W>>, String> {
         loop {
-            let forms = self.tables.forms.as_ref().expect("nodes have other names");
-            match forms.least_with(layout, key, sleep) {
+            let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
+            match forms.canonical_with_sleep(layout, key, sleep) {
                 Ok(renamed) => return Ok(Some(renamed)),
                 Err(miss) => values.fill(&mut self.tables, miss, &[])?,
             }

@@ -20,7 +20,7 @@ type Ids = [u32; MOST_NODES + 2];
 
 /// The images of slots, budget usage and monitors under renamings, filled in on demand.
 #[derive(Debug)]
-pub(crate) struct LeastForms {
+pub(crate) struct CanonicalForms {
     pub(crate) group: Arc<Group>,
     /// By node and slot: its kind.
     kinds: Vec<Vec<u32>>,
@@ -34,7 +34,7 @@ pub(crate) struct LeastForms {
 }
 
 /// A state in canonical form.
-pub(crate) struct Least<W> {
+pub(crate) struct CanonicalState<W> {
     pub(crate) key: W,
     /// The renaming that led to it.
     pub(crate) by: u16,
@@ -43,11 +43,11 @@ pub(crate) struct Least<W> {
 }
 
 /// A state in canonical form, with its sleep set.
-pub(crate) type LeastAsleep<W> = (Least<W>, Sleep<W>);
+pub(crate) type CanonicalWithSleep<W> = (CanonicalState<W>, Sleep<W>);
 
-impl LeastForms {
-    pub(crate) fn new(group: Arc<Group>, nodes: usize) -> LeastForms {
-        LeastForms {
+impl CanonicalForms {
+    pub(crate) fn new(group: Arc<Group>, nodes: usize) -> CanonicalForms {
+        CanonicalForms {
             group,
             kinds: vec![Vec::new(); nodes],
             images: (0..nodes).map(|_| Rows::default()).collect(),
@@ -100,7 +100,7 @@ impl LeastForms {
             there
         });
         let arranged: Vec<Vec<usize>> = arranged.collect();
-        let least = arranged.iter().min().expect("one changes nothing");
+        let least = arranged.iter().min().expect("the group has the identity");
         let order = (0..).zip(&arranged).filter(|(_, there)| *there == least).map(|(by, _)| by);
         if self.patterns.add(pattern).1 {
             self.orders.push(order.collect());
@@ -154,14 +154,18 @@ impl LeastForms {
 
     /// Returns the canonical form of a state.
     #[inline]
-    pub(crate) fn least_form<W: Word>(&self, layout: &Layout, key: W) -> Result<Least<W>, Miss> {
+    pub(crate) fn canonical_form<W: Word>(
+        &self,
+        layout: &Layout,
+        key: W,
+    ) -> Result<CanonicalState<W>, Miss> {
         let (by, same) = self.least(layout, key)?;
         let stands_for = (self.group.len() / same) as u64;
         let key = match by {
             0 => key,
             _ => layout.pack(&self.ids(layout, key, by)?[..layout.nodes() + 2]),
         };
-        Ok(Least { key, by, stands_for })
+        Ok(CanonicalState { key, by, stands_for })
     }
 
     /// Returns the number of states that a stored state represents.
@@ -173,13 +177,13 @@ impl LeastForms {
 
     /// Returns the canonical form of a state, with its renamed sleep set.
     #[inline]
-    pub(crate) fn least_with<W: Word>(
+    pub(crate) fn canonical_with_sleep<W: Word>(
         &self,
         layout: &Layout,
         key: W,
         sleep: &Sleep<W>,
-    ) -> Result<LeastAsleep<W>, Miss> {
-        let least = self.least_form(layout, key)?;
+    ) -> Result<CanonicalWithSleep<W>, Miss> {
+        let least = self.canonical_form(layout, key)?;
         let sleep = self.asleep(layout, sleep, least.by)?;
         Ok((least, sleep))
     }

@@ -13,7 +13,7 @@ use crate::explore::packed::values::Values;
 use crate::protocol::node::asked;
 
 /// Appends a miss to the log. `slots` are the nodes' slots when it occurred.
-pub(crate) fn put_question(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
+pub(crate) fn log_miss(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
     let (numbers, slots): (&[u32], &[u32]) = match miss {
         Miss::Actions { node, slot } => (&[0, node, slot], &[]),
         Miss::Input { node, slot, input } => (&[1, node, slot, input], &[]),
@@ -33,7 +33,7 @@ pub(crate) fn put_question(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
 
 /// Reads the next miss, and the slots if its entry depends on them. Returns `None` if it is
 /// malformed.
-fn try_question(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
+fn try_miss(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
     let mut next = || u32::try_from(try_number(bytes)?).ok();
     let miss = match next()? {
         0 => Miss::Actions { node: next()?, slot: next()? },
@@ -61,23 +61,23 @@ fn try_question(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
 impl Values<'_> {
     /// Replays a log of misses. Returns `false` if a miss does not match the entries filled before
     /// it.
-    pub(super) fn ask_again(&mut self, tables: &mut Tables, mut questions: &[u8]) -> bool {
-        let all = questions.len();
-        self.ask_some_again(tables, &mut questions, all)
+    pub(super) fn replay_misses(&mut self, tables: &mut Tables, mut miss_log: &[u8]) -> bool {
+        let all = miss_log.len();
+        self.replay_some_misses(tables, &mut miss_log, all)
     }
 
     /// Like [`replay_misses`](Self::replay_misses), but consumes only about `bytes` from the start
     /// of the log.
-    pub(super) fn ask_some_again(
+    pub(super) fn replay_some_misses(
         &mut self,
         tables: &mut Tables,
-        questions: &mut &[u8],
+        miss_log: &mut &[u8],
         bytes: usize,
     ) -> bool {
         let mut slots = vec![0; self.places.len()];
-        let rest = questions.len().saturating_sub(bytes);
-        while questions.len() > rest {
-            let Some(miss) = try_question(questions, &mut slots) else { return false };
+        let rest = miss_log.len().saturating_sub(bytes);
+        while miss_log.len() > rest {
+            let Some(miss) = try_miss(miss_log, &mut slots) else { return false };
             // If an earlier entry has changed, a miss may refer to an id that does not exist.
             if !matches!(asked(|| self.fill(tables, miss, &slots)), Ok(Ok(()))) {
                 return false;

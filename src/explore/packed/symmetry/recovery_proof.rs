@@ -13,18 +13,18 @@ use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::values::Values;
 use crate::protocol::NodeId;
 use crate::system::calm::Recovery;
-use crate::system::calm::numbered::{CalmAction, CalmOutcome, NumberedParts};
+use crate::system::calm::numbered::{NumberedParts, RecoveryAction, RecoveryOutcome};
 use crate::system::calm::terms::{NumberedPart, TermChange};
 
 /// A computation of the recovery search that must be repeated under every renaming.
 #[derive(Clone)]
-enum CalmQuestion {
-    Handler(u32, CalmAction),
+enum RecoveryQuery {
+    Handler(u32, RecoveryAction),
     OtherTerms(NumberedPart, Arc<TermChange>),
 }
 
 /// The images of the recovery search's local states and messages, by their ids in that search.
-struct ByAllNames<'p, 'a> {
+struct RecoveryImages<'p, 'a> {
     group: &'p Group,
     parts: &'p mut NumberedParts<'a>,
     nodes: Orbits,
@@ -36,16 +36,19 @@ impl Values<'_> {
     ///
     /// # Errors
     /// Describes where the proof fails.
-    pub(crate) fn recover_alike(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
+    pub(crate) fn check_recovery_symmetric(
+        &self,
+        recovery: &mut Recovery<'_>,
+    ) -> Result<(), String> {
         let Some(names) = &self.names else { return Ok(()) };
         let group = &*names.group;
         let (nodes, letters) = (Orbits::of_all(), Orbits::of_all());
-        let mut alike = ByAllNames { group, parts: recovery.parts(), nodes, letters };
-        self.begin_calm(&mut alike)?;
+        let mut alike = RecoveryImages { group, parts: recovery.parts(), nodes, letters };
+        self.copy_images(&mut alike)?;
         alike.ask_all()?;
         let nodes = alike.nodes;
         let mut known = Interned::default();
-        for (there, is_well) in recovery.judged() {
+        for (there, is_recovered) in recovery.judged() {
             let renamed = |by: u16| {
                 let mut renamed = vec![0; there.len()];
                 for (at, &node) in there.iter().enumerate() {
@@ -54,17 +57,18 @@ impl Values<'_> {
                 renamed
             };
             let all: Vec<Vec<u32>> = (0..group.len() as u16).map(renamed).collect();
-            let (_, is_new) = known.add(all.iter().min().expect("a name for each").clone());
-            if is_new && all.iter().any(|there| recovery.is_well(there) != is_well) {
-                return Err("whether all is well once it is calm depends on names".to_string());
+            let (_, is_new) =
+                known.add(all.iter().min().expect("the group has the identity").clone());
+            if is_new && all.iter().any(|there| recovery.is_recovered(there) != is_recovered) {
+                return Err("the recovery invariant depends on the names of nodes".to_string());
             }
         }
         Ok(())
     }
 
     /// Copies the images of local states and messages from the main search.
-    fn begin_calm(&self, alike: &mut ByAllNames<'_, '_>) -> Result<(), String> {
-        let names = self.names.as_ref().expect("nodes have other names");
+    fn copy_images(&self, alike: &mut RecoveryImages<'_, '_>) -> Result<(), String> {
+        let names = self.names.as_ref().expect("symmetry reduction is in use");
         let group = &*names.group;
         for (at, place) in self.places.iter().enumerate() {
             for local in (0..place.locals.len() as u32).filter(|it| names.locals.knows(at, *it)) {
@@ -89,7 +93,7 @@ impl Values<'_> {
     }
 }
 
-impl ByAllNames<'_, '_> {
+impl RecoveryImages<'_, '_> {
     /// Evaluates a function for each renaming.
     fn by_all<T>(&mut self, mut of: impl FnMut(&mut Self, u16) -> T) -> Vec<T> {
         (0..self.group.len() as u16).map(|by| of(self, by)).collect()
@@ -117,48 +121,48 @@ impl ByAllNames<'_, '_> {
             (node.up, &node.timers)
         };
         if images.iter().any(|number| seen(*number) != seen(images[0])) {
-            return Err("nodes set other timers once it is calm".to_string());
+            return Err("nodes set different timers after faults stop".to_string());
         }
         let learned = self.nodes.learn(self.group, 0, images);
-        learned.map_err(|_| "nodes come to other states once it is calm".to_string())
+        learned.map_err(|_| "nodes reach different states after faults stop".to_string())
     }
 
     /// Records the images of a message, or checks them if they are known.
     fn learn_letters(&mut self, images: &[u32]) -> Result<(), String> {
         let learned = self.letters.learn(self.group, 0, images);
-        learned.map_err(|_| "nodes send other messages once it is calm".to_string())
+        learned.map_err(|_| "nodes send different messages after faults stop".to_string())
     }
 
     /// Repeats every computation under every renaming. This takes several passes, because some need
     /// images that others provide.
     fn ask_all(&mut self) -> Result<(), String> {
         let calls = self.parts.calls().into_iter();
-        let calls = calls.map(|(node, what)| CalmQuestion::Handler(node, what));
+        let calls = calls.map(|(node, what)| RecoveryQuery::Handler(node, what));
         let changes = self.parts.terms.changes().into_iter();
-        let changes = changes.map(|(part, change)| CalmQuestion::OtherTerms(part, change));
-        let mut left: Vec<CalmQuestion> = calls.chain(changes).collect();
+        let changes = changes.map(|(part, change)| RecoveryQuery::OtherTerms(part, change));
+        let mut left: Vec<RecoveryQuery> = calls.chain(changes).collect();
         while !left.is_empty() {
             let count = left.len();
             let mut later = Vec::new();
             for asked in left {
                 let is_known = match &asked {
-                    CalmQuestion::Handler(node, what) => {
+                    RecoveryQuery::Handler(node, what) => {
                         let letter = what.letter().map(NumberedPart::Letter);
                         self.knows(NumberedPart::Node(*node))
                             && letter.is_none_or(|letter| self.knows(letter))
                     }
-                    CalmQuestion::OtherTerms(part, _) => self.knows(*part),
+                    RecoveryQuery::OtherTerms(part, _) => self.knows(*part),
                 };
                 match asked {
                     _ if !is_known => later.push(asked),
-                    CalmQuestion::Handler(node, what) => self.call(node, what)?,
-                    CalmQuestion::OtherTerms(NumberedPart::Node(node), change) => {
+                    RecoveryQuery::Handler(node, what) => self.call(node, what)?,
+                    RecoveryQuery::OtherTerms(NumberedPart::Node(node), change) => {
                         let images = self.by_all(|it, by| {
                             it.parts.moved(NumberedPart::Node(it.node(node, by)), &change)
                         });
                         self.learn_nodes(&images)?;
                     }
-                    CalmQuestion::OtherTerms(NumberedPart::Letter(letter), change) => {
+                    RecoveryQuery::OtherTerms(NumberedPart::Letter(letter), change) => {
                         let images = self.by_all(|it, by| {
                             it.parts.moved(NumberedPart::Letter(it.letter(letter, by)), &change)
                         });
@@ -167,7 +171,9 @@ impl ByAllNames<'_, '_> {
                 }
             }
             if later.len() == count {
-                return Err("what happens once it is calm is not known by all names".to_string());
+                return Err(
+                    "the symmetry of some steps after faults stop could not be derived".to_string()
+                );
             }
             left = later;
         }
@@ -175,45 +181,47 @@ impl ByAllNames<'_, '_> {
             let defers =
                 |it: &mut Self, by| it.parts.defers(it.node(node, by), it.letter(letter, by));
             if self.by_all(defers).contains(&false) {
-                return Err("one node alone defers a message once it is calm".to_string());
+                return Err("only one node defers a message after faults stop".to_string());
             }
         }
         for (node, letter) in self.parts.flushed() {
             let ignores =
                 |it: &mut Self, by| it.parts.is_flushed(it.node(node, by), it.letter(letter, by));
             if self.by_all(ignores).contains(&false) {
-                return Err("one node alone ignores a message after faults stop".to_string());
+                return Err("only one node ignores a message after faults stop".to_string());
             }
         }
         match &self.parts.terms.refuted {
             None if self.parts.terms.merged_wrongly() => {
-                Err("one node alone counts on from the term 0".to_string())
+                Err("only one node increments the term 0".to_string())
             }
-            Some(why) => Err(format!("terms are more than compared: {why}")),
+            Some(why) => Err(format!(
+                "the protocol does more with terms than compare and increment them: {why}"
+            )),
             None => Ok(()),
         }
     }
 
     /// Calls a handler under every renaming, and learns the images of its results.
-    fn call(&mut self, node: u32, what: CalmAction) -> Result<(), String> {
-        let mut answers: Vec<Arc<[CalmOutcome]>> = Vec::new();
+    fn call(&mut self, node: u32, what: RecoveryAction) -> Result<(), String> {
+        let mut answers: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
         for by in 0..self.group.len() as u16 {
             let (node, what) =
                 (self.node(node, by), what.with_letter(|letter| self.letter(letter, by)));
             if what.letter().is_some_and(|letter| self.parts.defers(node, letter)) {
-                return Err("one node alone defers a message once it is calm".to_string());
+                return Err("only one node defers a message after faults stop".to_string());
             }
             answers.push(self.parts.outcomes(node, what));
         }
         let first = Arc::clone(&answers[0]);
         for other in &answers {
-            let alike = |(one, other): (&CalmOutcome, &CalmOutcome)| {
+            let alike = |(one, other): (&RecoveryOutcome, &RecoveryOutcome)| {
                 (&one.choices, &one.kept) == (&other.choices, &other.kept)
                     && one.panicked.is_some() == other.panicked.is_some()
                     && one.letters.len() == other.letters.len()
             };
             if other.len() != first.len() || !first.iter().zip(&**other).all(alike) {
-                return Err("nodes answer otherwise once it is calm".to_string());
+                return Err("nodes behave differently after faults stop".to_string());
             }
         }
         for (nth, outcome) in first.iter().enumerate() {
@@ -231,7 +239,9 @@ impl ByAllNames<'_, '_> {
                     letters.filter(|letter| it.parts.receiver(*letter) == to).nth(before)
                 });
                 let sent: Option<Vec<u32>> = sent.into_iter().collect();
-                self.learn_letters(&sent.ok_or("nodes send to others once it is calm")?)?;
+                self.learn_letters(
+                    &sent.ok_or("nodes send to different receivers after faults stop")?,
+                )?;
             }
         }
         Ok(())

@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::Rows;
+use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
-use crate::explore::packed::symmetry::least_forms::LeastForms;
 use crate::explore::packed::symmetry::matching::{names_a_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
@@ -29,7 +29,7 @@ use crate::system::situation::{MailFate, Situation};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
 /// The images of the interned values under every renaming.
-pub(crate) struct OtherNames {
+pub(crate) struct ValueImages {
     pub(crate) group: Arc<Group>,
     pub(crate) locals: Orbits,
     pub(crate) letters: Orbits,
@@ -40,7 +40,7 @@ pub(crate) struct OtherNames {
     taken: Vec<Rows>,
 }
 
-impl OtherNames {
+impl ValueImages {
     pub(crate) fn bytes(&self) -> usize {
         let taken = self.taken.iter().map(Rows::bytes).sum::<usize>();
         let kinds = self.kinds.iter().map(|form| 32 + form.len() * 4).sum::<usize>();
@@ -49,14 +49,14 @@ impl OtherNames {
 }
 
 impl Values<'_> {
-    fn names(&self) -> &OtherNames {
-        self.names.as_ref().expect("nodes have other names")
+    fn names(&self) -> &ValueImages {
+        self.names.as_ref().expect("symmetry reduction is in use")
     }
 
     /// Returns the image of a node and its local state under each renaming but the identity, with
     /// that renaming.
     fn renamed(&self, at: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
-        let OtherNames { group, locals, .. } = self.names();
+        let ValueImages { group, locals, .. } = self.names();
         let by = 1..group.len() as u16;
         by.map(move |by| (group.node(by, at), locals.image(group, at, local, by), by))
     }
@@ -70,8 +70,8 @@ impl Values<'_> {
         ids: &[u32],
     ) -> Result<(), String> {
         let (group, nodes) = (Arc::new(group), self.places.len());
-        let mut forms = LeastForms::new(Arc::clone(&group), nodes);
-        let mut names = OtherNames {
+        let mut forms = CanonicalForms::new(Arc::clone(&group), nodes);
+        let mut names = ValueImages {
             group: Arc::clone(&group),
             locals: Orbits::of_nodes(nodes),
             letters: Orbits::of_nodes(nodes),
@@ -83,7 +83,7 @@ impl Values<'_> {
         let same = |id: u32| vec![id; group.len()];
         let fits = names.observations.learn(&group, 0, &same(0)).is_ok()
             && forms.watches.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
-        assert!(fits, "what is first does not contradict anything");
+        assert!(fits, "the first images contradict nothing");
         for node in 0..nodes {
             let local = |renaming: &Renaming| {
                 let to = usize::from(renaming.nodes[node]);
@@ -112,16 +112,18 @@ impl Values<'_> {
                 let images: Option<Vec<u32>> = group.renamings().map(image).collect();
                 let fits = images.is_some_and(|it| names.letters.learn(&group, node, &it).is_ok());
                 if !fits {
-                    return Err(format!("the first mail of n{node} tells others apart"));
+                    return Err(format!("the initial messages to n{node} are not symmetric"));
                 }
             }
         }
         self.names = Some(names);
         tables.forms = Some(forms);
         for (node, &slot) in ids[..nodes].iter().enumerate() {
-            self.look_alike(node, self.places[node].parts(slot).0)?;
+            self.check_local_symmetric(node, self.places[node].parts(slot).0)?;
             let letters = self.places[node].mail(self.places[node].parts(slot).1).letters();
-            letters.iter().try_for_each(|letter| self.await_alike(node, letter.message))?;
+            letters
+                .iter()
+                .try_for_each(|letter| self.check_waits_symmetric(node, letter.message))?;
         }
         let ledger = ids[nodes];
         self.find_ledgers(tables, ledger)?;
@@ -129,13 +131,13 @@ impl Values<'_> {
         let is_same = |by: u16| ledgers.image(&group, 0, ledger, by) == ledger;
         match (0..group.len() as u16).all(is_same) {
             true => Ok(()),
-            false => Err("clients have asked for different things before".to_string()),
+            false => Err("the clients have already sent different requests".to_string()),
         }
     }
 
     /// Checks that the timers, clock, liveness and state constraint of a local state are the same
     /// under every renaming.
-    fn look_alike(&self, at: usize, local: u32) -> Result<(), String> {
+    fn check_local_symmetric(&self, at: usize, local: u32) -> Result<(), String> {
         let one = self.places[at].local(local);
         let has_names = one.timers.iter().any(|(timer, _)| names_a_node(timer));
         for (to, local, by) in self.renamed(at, local) {
@@ -151,15 +153,15 @@ impl Values<'_> {
             }
             let includes = |at, node| self.scenario.includes_node(NodeId::at(at), node);
             if includes(at, one) != includes(to, other) {
-                return Err(only_one("is past the boundary", at, to));
+                return Err(only_one("is outside the state constraint", at, to));
             }
         }
         Ok(())
     }
 
     /// Checks that a message holds back the same timers under every renaming.
-    fn await_alike(&self, at: usize, letter: u32) -> Result<(), String> {
-        let OtherNames { group, letters, .. } = self.names();
+    fn check_waits_symmetric(&self, at: usize, letter: u32) -> Result<(), String> {
+        let ValueImages { group, letters, .. } = self.names();
         let awaits = |rule: usize, me: usize, to: usize, letter: u32| {
             let Letter { from, message } = self.places[to].letter(letter);
             let flight = Flight { from: *from, to: NodeId::at(to), message };
@@ -182,7 +184,7 @@ impl Values<'_> {
 
     /// Returns what a cause in a local state becomes under a renaming.
     fn cause_renamed(&self, at: usize, local: u32, cause: &Cause, by: u16) -> Cause {
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         match cause {
             Cause::Letter(letter) => Cause::Letter(letters.image(group, at, *letter, by)),
             Cause::Input(input) => {
@@ -193,7 +195,9 @@ impl Values<'_> {
                     self.places[group.node(by, at)].local(locals.image(group, at, local, by));
                 let image = timer_image(timer, &group.renaming(by).nodes, there);
                 Cause::Timer(
-                    there.timers[image.expect("`look_alike` matched the timers")].0.clone(),
+                    there.timers[image.expect("`check_local_symmetric` matched the timers")]
+                        .0
+                        .clone(),
                 )
             }
             same @ (Cause::Timer(_) | Cause::Other(_)) => same.clone(),
@@ -201,7 +205,7 @@ impl Values<'_> {
     }
 
     /// Calls a handler under every renaming, and learns the images of its results.
-    pub(crate) fn ask_by_all_names(
+    pub(crate) fn call_under_renamings(
         &mut self,
         tables: &mut Tables,
         at: usize,
@@ -234,8 +238,9 @@ impl Values<'_> {
                 self.differs_there(at, local, cause, group.node(by, at), how)
             })?;
             let HandlerAnswer { local, sent, .. } = &self.calls[at].answers[answers[0].1 as usize];
-            self.look_alike(at, *local)?;
-            sent.iter().try_for_each(|(to, letter)| self.await_alike(*to as usize, *letter))?;
+            self.check_local_symmetric(at, *local)?;
+            sent.iter()
+                .try_for_each(|(to, letter)| self.check_waits_symmetric(*to as usize, *letter))?;
         }
         Ok(())
     }
@@ -244,8 +249,8 @@ impl Values<'_> {
     fn differs_there(&self, at: usize, local: u32, cause: u32, other: usize, how: &str) -> String {
         let (step, before) = (self.seen_step(NodeId::at(at), cause), self.places[at].local(local));
         let who = match other == at {
-            true => format!("n{at} answers otherwise if others exchange names,"),
-            false => format!("n{other} does not answer as n{at} does"),
+            true => format!("n{at} behaves differently if other nodes are exchanged,"),
+            false => format!("n{other} does not behave like n{at}"),
         };
         format!("{who} after `{step}` in {:?}: {how}", before.state)
     }
@@ -277,25 +282,25 @@ impl Values<'_> {
             };
             let count = sent(0).count();
             if let Some(by) = (0..group.len()).find(|by| sent(*by).count() != count) {
-                return Err((by as u16, "it sends to others"));
+                return Err((by as u16, "it sends to other nodes"));
             }
             let all: Vec<Vec<u32>> = (0..group.len()).map(|by| sent(by).collect()).collect();
             letters.extend((0..count).map(|place| (to, all.iter().map(|it| it[place]).collect())));
         }
-        let names = self.names.as_mut().expect("nodes have other names");
+        let names = self.names.as_mut().expect("symmetry reduction is in use");
         let fits = names.locals.learn(group, at, &locals);
-        fits.map_err(|by| (by, "it comes to another state"))?;
+        fits.map_err(|by| (by, "it reaches another state"))?;
         for (to, images) in &letters {
             let fits = names.letters.learn(group, *to, images);
             fits.map_err(|by| (by, "it sends other messages"))?;
         }
         let fits = names.observations.learn(group, 0, &observed);
-        fits.map_err(|by| (by, "monitors see something else"))
+        fits.map_err(|by| (by, "monitors observe something else"))
     }
 
     /// Applies an observation to the monitors under every renaming, and learns the images of the
     /// result.
-    pub(crate) fn see_by_all_names(
+    pub(crate) fn observe_under_renamings(
         &mut self,
         tables: &mut Tables,
         watches: u32,
@@ -314,7 +319,7 @@ impl Values<'_> {
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
             Some(other) => Err(format!(
-                "an invariant remembers {:?}, and by other names {:?}",
+                "the monitors are {:?}, but {:?} if nodes are exchanged",
                 self.watches[images[0]], self.watches[images[other]]
             )),
         }
@@ -323,7 +328,7 @@ impl Values<'_> {
     /// Computes the kind of a slot: the id of its least image.
     pub(crate) fn find_kind(&mut self, tables: &mut Tables, at: usize, slot: u32) {
         let (local, mail) = self.places[at].parts(slot);
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         let mut least: Vec<u32> = Vec::new();
         for by in 0..group.len() as u16 {
             let to = group.node(by, at);
@@ -342,7 +347,8 @@ impl Values<'_> {
                 least = form;
             }
         }
-        let kind = self.names.as_mut().expect("nodes have other names").kinds.number_of(least);
+        let kind =
+            self.names.as_mut().expect("symmetry reduction is in use").kinds.number_of(least);
         forms_of(tables).set_kind(at, slot, kind);
     }
 
@@ -358,7 +364,7 @@ impl Values<'_> {
             self.find_kind(tables, at, slot);
         }
         let (local, mail) = self.places[at].parts(slot);
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         let (group, to) = (Arc::clone(group), group.node(by, at));
         let mut renamed = Mailbox::default();
         for letter in self.places[at].mail(mail).letters() {
@@ -394,18 +400,18 @@ impl Values<'_> {
             images.push(self.ledger(tables, Arc::new(renamed), panicked));
         }
         let learned = forms_of(tables).ledgers.learn(&group, 0, &images);
-        learned.map_err(|_| "clients are not interchangeable".to_string())
+        learned.map_err(|_| "the clients are not symmetric".to_string())
     }
 
     /// Checks that `accepts` gives the same result under every renaming.
-    pub(crate) fn accept_alike(
+    pub(crate) fn check_accepts_symmetric(
         &self,
         at: usize,
         local: u32,
         input: u32,
         accepts: bool,
     ) -> Result<(), String> {
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(()) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
         for (to, local, by) in self.renamed(at, local) {
             let input = input_renamed(self.scenario, group.renaming(by), input);
             let (node, (_, _, asked)) =
@@ -418,7 +424,7 @@ impl Values<'_> {
     }
 
     /// Checks that `defers` gives the same result under every renaming.
-    pub(crate) fn take_alike(
+    pub(crate) fn check_defers_symmetric(
         &mut self,
         at: usize,
         local: u32,
@@ -430,7 +436,7 @@ impl Values<'_> {
             return Ok(());
         }
         names.taken[at].put(local, letter, u32::from(takes));
-        let OtherNames { group, letters, .. } = self.names();
+        let ValueImages { group, letters, .. } = self.names();
         for (to, local, by) in self.renamed(at, local) {
             let letter = letters.image(group, at, letter, by);
             let place = &self.places[to];
@@ -445,18 +451,18 @@ impl Values<'_> {
     /// in every local state. Also marks the images as discarded, so that
     /// [`obsolete_messages`](crate::explore::packed::obsolete_messages) proves the claim at every
     /// node.
-    pub(crate) fn ignore_alike(&mut self) -> Result<(), String> {
-        let Some(OtherNames { group, letters, .. }) = &self.names else { return Ok(()) };
+    pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
+        let Some(ValueImages { group, letters, .. }) = &self.names else { return Ok(()) };
         let ignores = |at: usize, local: u32, letter: u32| {
             let (place, protocol) = (&self.places[at], &self.scenario.protocol);
             let letter = place.letter(letter);
             let state = &place.local(local).state;
             protocol.ignores(NodeId::at(at), state, letter.from, &letter.message)
         };
-        let mut forgotten = Vec::new();
+        let mut discarded = Vec::new();
         for (at, place) in self.places.iter().enumerate() {
             // A message that was already obsolete in the initial state has no images.
-            for &letter in place.forgotten.iter().filter(|it| letters.knows(at, **it)) {
+            for &letter in place.discarded.iter().filter(|it| letters.knows(at, **it)) {
                 let image = |by: u16| letters.image(group, at, letter, by);
                 for local in 0..place.locals.len() as u32 {
                     let here = ignores(at, local, letter);
@@ -467,25 +473,25 @@ impl Values<'_> {
                         return Err(only_one("ignores a message (Protocol::ignores)", at, to));
                     }
                 }
-                forgotten.extend((1..group.len() as u16).map(|by| (group.node(by, at), image(by))));
+                discarded.extend((1..group.len() as u16).map(|by| (group.node(by, at), image(by))));
             }
         }
-        for (to, letter) in forgotten {
-            self.places[to].forgotten.number_of(letter);
+        for (to, letter) in discarded {
+            self.places[to].discarded.number_of(letter);
         }
         Ok(())
     }
 
     /// Checks that a state violates the same invariants and reaches the same goals under every
     /// renaming.
-    pub(crate) fn judge_alike(
+    pub(crate) fn check_invariants_symmetric(
         &self,
         ids: &[u32],
         node: usize,
         goals: &[usize],
         (broken, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), String> {
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(()) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
         for by in 1..group.len() as u16 {
             let there = self.situation_renamed(ids, by);
             let (others, also) = self.judge(&there, group.node(by, node), goals);
@@ -493,10 +499,13 @@ impl Values<'_> {
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(broken), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
-                return Err(format!("`{invariant}` holds by some names, and not by all"));
+                return Err(format!(
+                    "`{invariant}` is not symmetric: its result changes if nodes are exchanged"
+                ));
             }
             if also != *reached {
-                return Err("a goal is reached by some names, and not by all".to_string());
+                return Err("a goal is not symmetric: its result changes if nodes are exchanged"
+                    .to_string());
             }
         }
         Ok(())
@@ -511,7 +520,7 @@ impl Values<'_> {
     /// Returns the renamed nodes of these slots, and their messages in flight if `with_mail` is
     /// set.
     fn world_renamed(&self, slots: &[u32], by: u16, with_mail: bool) -> AnyWorld {
-        let (OtherNames { group, locals, letters, .. }, links) =
+        let (ValueImages { group, locals, letters, .. }, links) =
             (self.names(), self.scenario.links);
         let from = |to: usize| group.node(group.inverse(by), to);
         let parts = |to: usize| self.places[from(to)].parts(slots[from(to)]);
@@ -538,7 +547,7 @@ impl Values<'_> {
     ///
     /// # Errors
     /// Fails if the results differ. The message names the predicate as `looks`.
-    pub(crate) fn same_by_all_names(
+    pub(crate) fn evaluate_under_renamings(
         &self,
         looks: &str,
         world: &AnyWorld,
@@ -547,11 +556,11 @@ impl Values<'_> {
         is_so: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
     ) -> Result<bool, String> {
         let here = is_so(None, world);
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(here) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(here) };
         for by in 1..group.len() as u16 {
             let other = self.world_renamed(slots, by, with_mail);
             if is_so(Some(group.renaming(by)), &other) != here {
-                return Err(format!("{looks} tells nodes apart by their names"));
+                return Err(format!("{looks} depends on the names of nodes"));
             }
         }
         Ok(here)
@@ -560,7 +569,7 @@ impl Values<'_> {
     /// Converts a step from ids to values, with the node names that it has in the trace.
     pub(crate) fn step_renamed(&self, step: StepNumbers) -> AnyStep {
         let whole = self.step(step);
-        let Some(OtherNames { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
+        let Some(ValueImages { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
         else {
             return whole;
         };
@@ -575,7 +584,8 @@ impl Values<'_> {
         };
         let (local, _) = self.places[at].parts(step.slot);
         let renamed = self.cause_renamed(at, local, &cause, step.by);
-        let number = self.calls[to].causes.find(&renamed).expect("it was called by all names");
+        let number =
+            self.calls[to].causes.find(&renamed).expect("it was called under every renaming");
         let mut there = self.seen_step(NodeId::at(to), number);
         if step.nth != UNCHOSEN {
             // The corresponding result may have other choices under the renaming.
@@ -593,13 +603,14 @@ impl Values<'_> {
     fn known_answers(&self, at: usize, local: u32, cause: &Cause) -> &[HandlerAnswer] {
         let calls = &self.calls[at];
         let known = calls.causes.find(cause).and_then(|cause| calls.known.get(local, cause));
-        let (first, count) = calls.ranges[known.expect("it was called by all names") as usize];
+        let (first, count) =
+            calls.ranges[known.expect("it was called under every renaming") as usize];
         &calls.answers[first as usize..][..count as usize]
     }
 
     /// Returns whether `other` is the image of a result of the node `at` under a renaming.
     fn is_image(&self, at: usize, answer: &HandlerAnswer, by: u16, other: &HandlerAnswer) -> bool {
-        let OtherNames { group, locals, letters, observations, .. } = self.names();
+        let ValueImages { group, locals, letters, observations, .. } = self.names();
         let image = |&(to, letter): &(u32, u32)| {
             (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
         };
@@ -612,8 +623,8 @@ impl Values<'_> {
     }
 }
 
-fn forms_of(tables: &mut Tables) -> &mut LeastForms {
-    tables.forms.as_mut().expect("nodes have other names")
+fn forms_of(tables: &mut Tables) -> &mut CanonicalForms {
+    tables.forms.as_mut().expect("symmetry reduction is in use")
 }
 
 /// Returns the corresponding input of the renamed client.
@@ -622,7 +633,7 @@ pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: 
         scenario.lanes[..lane].iter().map(|lane| lane.inputs.len() as u32).sum()
     };
     let lane = (0..scenario.lanes.len()).rev().find(|lane| first(*lane) <= input);
-    let lane = lane.expect("an input of some lane");
+    let lane = lane.expect("an input of some client");
     first(renaming.lanes[lane].into()) + input - first(lane)
 }
 
@@ -630,7 +641,7 @@ pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: 
 /// renamed.
 fn only_one(does: &str, one: usize, other: usize) -> String {
     match one == other {
-        true => format!("n{one} {does}, but no longer if others exchange names"),
+        true => format!("n{one} {does}, but not if other nodes are exchanged"),
         false => format!("of n{one} and n{other} only one {does}"),
     }
 }

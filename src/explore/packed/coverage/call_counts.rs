@@ -7,7 +7,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::coverage::{Arm, KindCount, Never, Sort, reading};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::told::{PlaceTold, Told};
+use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
 
@@ -31,7 +31,7 @@ type PossibleKinds = IndexMap<(Sort, String), KindCount, FxBuildHasher>;
 
 impl Happened {
     /// Counts the cached handler calls.
-    pub(super) fn read(told: &Told, parts: &PartsByNode) -> Happened {
+    pub(super) fn read(snapshot: &TableSnapshot, parts: &PartsByNode) -> Happened {
         let (variants, variant_of) = variants(parts);
         let mut happened = Happened {
             variants,
@@ -40,10 +40,10 @@ impl Happened {
             notes: BTreeMap::new(),
             asked: BTreeSet::new(),
         };
-        let mut known = happened.kinds_of(told);
-        for (at, place) in told.places.iter().enumerate() {
-            happened.calls_of(told, NodeId::at(at), place, &mut known);
-            happened.lost_and_doubled(told, NodeId::at(at), place, &mut known);
+        let mut known = happened.kinds_of(snapshot);
+        for (at, place) in snapshot.places.iter().enumerate() {
+            happened.calls_of(snapshot, NodeId::at(at), place, &mut known);
+            happened.lost_and_duplicated(snapshot, NodeId::at(at), place, &mut known);
         }
         happened.kinds = known.into_values().filter(|kind| kind.calls > 0).collect();
         happened
@@ -51,11 +51,11 @@ impl Happened {
 
     /// Returns zero counts for every kind that may have happened, ordered by category and then as
     /// the protocol's types are.
-    fn kinds_of(&self, told: &Told) -> PossibleKinds {
+    fn kinds_of(&self, snapshot: &TableSnapshot) -> PossibleKinds {
         let faults = ["drop", "duplicate"].map(|name| (Sort::Fault, name.to_string()));
-        let events = told.events.iter().map(|name| (Sort::Event, name.clone()));
+        let events = snapshot.events.iter().map(|name| (Sort::Event, name.clone()));
         let mut known = PossibleKinds::default();
-        for (sort, name) in told.acts.iter().cloned().chain(faults).chain(events) {
+        for (sort, name) in snapshot.acts.iter().cloned().chain(faults).chain(events) {
             let (nodes, by_variant) = (Vec::new(), vec![Arm::default(); self.variants.len()]);
             let kind = KindCount { sort, name: name.clone(), calls: 0, idle: 0, nodes, by_variant };
             known.entry((sort, name)).or_insert(kind);
@@ -64,16 +64,23 @@ impl Happened {
     }
 
     /// Counts the calls of one node's handlers.
-    fn calls_of(&mut self, told: &Told, me: NodeId, place: &PlaceTold, known: &mut PossibleKinds) {
+    fn calls_of(
+        &mut self,
+        snapshot: &TableSnapshot,
+        me: NodeId,
+        place: &NodeSnapshot,
+        known: &mut PossibleKinds,
+    ) {
         let number = |kind: &(Sort, String)| known.get_index_of(kind).expect("a kind");
         let kinds: Vec<usize> = place.causes.iter().map(number).collect();
         let kinds_of = |events: &Vec<String>| -> BTreeSet<usize> {
             events.iter().map(|event| number(&(Sort::Event, event.clone()))).collect()
         };
-        let told: Vec<BTreeSet<usize>> = told.observations.iter().map(kinds_of).collect();
+        let snapshot: Vec<BTreeSet<usize>> = snapshot.observations.iter().map(kinds_of).collect();
         for call in &place.calls {
             self.count(known, kinds[call.what as usize], me, call.local, call.idle);
-            let observations = call.answers.iter().map(|(observed, _)| &told[*observed as usize]);
+            let observations =
+                call.answers.iter().map(|(observed, _)| &snapshot[*observed as usize]);
             let events: BTreeSet<usize> = observations.flatten().copied().collect();
             for event in events {
                 self.count(known, event, me, call.local, false);
@@ -85,14 +92,14 @@ impl Happened {
     }
 
     /// Counts the messages that were lost or duplicated at one node.
-    fn lost_and_doubled(
+    fn lost_and_duplicated(
         &self,
-        told: &Told,
+        snapshot: &TableSnapshot,
         me: NodeId,
-        place: &PlaceTold,
+        place: &NodeSnapshot,
         known: &mut PossibleKinds,
     ) {
-        let Faults { drops, duplicates, .. } = told.faults;
+        let Faults { drops, duplicates, .. } = snapshot.faults;
         if drops == 0 && duplicates == 0 {
             return;
         }
@@ -118,46 +125,50 @@ impl Happened {
     }
 
     /// Returns the number of calls that reached each goal.
-    pub(super) fn goals(&self, told: &Told) -> Vec<(String, Option<u64>)> {
+    pub(super) fn goals(&self, snapshot: &TableSnapshot) -> Vec<(String, Option<u64>)> {
         let calls = |goal: usize| {
             let of_note = |(note, calls): (&u32, &u64)| {
-                told.notes[*note as usize].contains(&goal).then_some(*calls)
+                snapshot.notes[*note as usize].contains(&goal).then_some(*calls)
             };
             self.notes.iter().filter_map(of_note).sum()
         };
-        let goals = told.goals.iter().enumerate();
+        let goals = snapshot.goals.iter().enumerate();
         goals.map(|(at, (name, seen))| ((*name).to_string(), seen.then(|| calls(at)))).collect()
     }
 
     /// Returns what the scenario allows but never happened.
-    pub(super) fn never(&self, told: &Told, goals: &[(&'static str, Option<u32>)]) -> Vec<Never> {
+    pub(super) fn never(
+        &self,
+        snapshot: &TableSnapshot,
+        goals: &[(&'static str, Option<u32>)],
+    ) -> Vec<Never> {
         let mut never = BTreeSet::new();
         let mut add = |sort: Sort, name: String, why: &str| {
             never.insert(Never { sort, name, why: why.to_string() });
         };
-        let letters = told.places.iter().flat_map(|place| &place.letters);
+        let letters = snapshot.places.iter().flat_map(|place| &place.letters);
         for kind in letters.map(|(_, text)| reading::kind(text)) {
             if !self.has(Sort::Message, &kind) {
                 add(Sort::Message, kind, "sent, and never delivered");
             }
         }
-        for kind in &told.timers {
+        for kind in &snapshot.timers {
             if !self.has(Sort::Timer, kind) {
                 add(Sort::Timer, kind.clone(), "set, and never fired");
             }
         }
-        for (rule, _) in told.rules.iter().filter(|(_, set)| !set) {
+        for (rule, _) in snapshot.rules.iter().filter(|(_, set)| !set) {
             add(Sort::Timer, rule.clone(), "has a rule, and was never set");
         }
-        self.inputs_never(told, &mut add);
-        let Faults { crashes, restarts, wipes, drops, duplicates } = told.faults;
+        self.inputs_never(snapshot, &mut add);
+        let Faults { crashes, restarts, wipes, drops, duplicates } = snapshot.faults;
         for (name, possible) in [
-            ("tick", told.clocks),
+            ("tick", snapshot.clocks),
             ("crash", crashes > 0),
             ("restart", restarts > 0),
             ("wiped", wipes > 0),
-            ("drop", drops > 0 && !told.set),
-            ("duplicate", duplicates > 0 && !told.set),
+            ("drop", drops > 0 && !snapshot.set),
+            ("duplicate", duplicates > 0 && !snapshot.set),
         ] {
             if possible && !self.has(Sort::Fault, name) {
                 add(Sort::Fault, name.to_string(), "allowed, and never happened");
@@ -170,17 +181,17 @@ impl Happened {
     }
 
     /// Reports the inputs that were delivered neither in this search nor before it began.
-    fn inputs_never(&self, told: &Told, add: &mut impl FnMut(Sort, String, &str)) {
+    fn inputs_never(&self, snapshot: &TableSnapshot, add: &mut impl FnMut(Sort, String, &str)) {
         // The first entry is the budget usage at the start of the search.
-        let given = told.ledgers.first().map(|(ledger, _)| ledger.lanes.clone());
+        let given = snapshot.ledgers.first().map(|(ledger, _)| ledger.lanes.clone());
         let given = given.unwrap_or_default();
         let mut number = 0;
-        for (lane, client) in told.lanes.iter().zip(0..) {
+        for (lane, client) in snapshot.lanes.iter().zip(0..) {
             let before = given.get(usize::from(client)).copied().unwrap_or(0);
             for (at, input) in lane.iter().enumerate() {
                 if at >= usize::from(before) && !self.asked.contains(&number) {
                     let name = format!("{input} of {}", ClientId(client));
-                    add(Sort::Input, name, "its client never asked it");
+                    add(Sort::Input, name, "never sent by its client");
                 }
                 number += 1;
             }

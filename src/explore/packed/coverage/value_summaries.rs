@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Forms, MOST, NodeForms, Part, reading};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::told::{LocalTold, PlaceTold, Told};
+use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeSnapshot, TableSnapshot};
 use crate::protocol::NodeId;
 use crate::shape::Shape;
 
 /// Summarises the local states and mailboxes of each node.
-pub(super) fn of_nodes(told: &Told, parts: PartsByNode) -> Vec<NodeForms> {
-    let places = told.places.iter().zip(parts).enumerate();
+pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<NodeForms> {
+    let places = snapshot.places.iter().zip(parts).enumerate();
     places
         .map(|(at, (place, parts))| {
             let (mails, most_letters) = of_mails(place);
@@ -27,10 +27,10 @@ pub(super) fn of_nodes(told: &Told, parts: PartsByNode) -> Vec<NodeForms> {
         .collect()
 }
 
-fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
+fn of_locals(place: &NodeSnapshot, parts: Vec<Vec<(String, String)>>) -> Forms {
     let mut table = Table::default();
     for (local, mut parts) in place.locals.iter().zip(parts) {
-        let LocalTold { state: _, timers, up, clock } = local;
+        let LocalSnapshot { state: _, timers, up, clock } = local;
         // These names contain spaces, so no field has them.
         parts.push(("its timers".to_string(), timers.clone()));
         parts.push(("up or down".to_string(), if *up { "up" } else { "down" }.to_string()));
@@ -41,9 +41,9 @@ fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
 }
 
 /// Summarises the budget usage.
-pub(super) fn of_ledgers(told: &Told) -> Forms {
+pub(super) fn of_ledgers(snapshot: &TableSnapshot) -> Forms {
     let mut table = Table::default();
-    for (ledger, panicked) in &told.ledgers {
+    for (ledger, panicked) in &snapshot.ledgers {
         let faults = ledger.faults;
         let spent = [
             ("crashes", faults.crashes),
@@ -54,7 +54,7 @@ pub(super) fn of_ledgers(told: &Told) -> Forms {
         ];
         let mut parts: Vec<(String, String)> =
             spent.iter().map(|(name, spent)| ((*name).to_string(), spent.to_string())).collect();
-        for ((rule, _), fired) in told.rules.iter().zip(&ledger.timers) {
+        for ((rule, _), fired) in snapshot.rules.iter().zip(&ledger.timers) {
             parts.push((rule.clone(), fired.to_string()));
         }
         for (client, given) in ledger.lanes.iter().enumerate() {
@@ -63,14 +63,14 @@ pub(super) fn of_ledgers(told: &Told) -> Forms {
         parts.extend(panicked.as_ref().map(|panicked| ("panic".into(), panicked.clone())));
         table.add(parts);
     }
-    forms(told.ledger_count, &table)
+    forms(snapshot.ledger_count, &table)
 }
 
 /// Summarises the monitors, with a part for each invariant.
-pub(super) fn of_monitors(told: &Told) -> Forms {
+pub(super) fn of_monitors(snapshot: &TableSnapshot) -> Forms {
     let mut table = Table::default();
-    told.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
-    forms(told.monitor_count, &table)
+    snapshot.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
+    forms(snapshot.monitor_count, &table)
 }
 
 fn forms(count: usize, table: &Table) -> Forms {
@@ -78,7 +78,7 @@ fn forms(count: usize, table: &Table) -> Forms {
 }
 
 /// Summarises a node's mailboxes by kind of message. Also returns the size of the largest.
-fn of_mails(place: &PlaceTold) -> (Forms, usize) {
+fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
     let (count, different) = (place.mail_count, mails.iter().collect::<BTreeSet<_>>().len());

@@ -20,20 +20,20 @@ use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, Any
 /// receiver depends on them.
 pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
-        (scenario.links == Links::Fifo, "on FIFO links it keeps others waiting"),
-        (!scenario.patience.is_empty(), "timers wait for mail"),
-        (scenario.has_world_boundary(), "the boundary looks at mail"),
-        (scenario.offers_by_mail(), "clients look at mail"),
-        (scenario.has_invariant_on("world"), "an invariant looks at mail"),
-        (scenario.waits_for_quiet().is_some(), "an invariant waits until there is no mail"),
-        (!scenario.waypoints.is_empty(), "the search goes by waypoints"),
+        (scenario.links == Links::Fifo, "on FIFO links they delay other messages"),
+        (!scenario.patience.is_empty(), "timers wait for messages in flight"),
+        (scenario.has_world_boundary(), "the state constraint reads messages in flight"),
+        (scenario.offers_by_mail(), "clients depend on messages in flight"),
+        (scenario.has_invariant_on("world"), "an invariant reads messages in flight"),
+        (scenario.waits_for_quiet().is_some(), "an invariant applies to quiescent states"),
+        (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];
     reasons.into_iter().find_map(|(stays, why)| stays.then_some(why))
 }
 
 /// Proves that the discarded messages were obsolete, or reports where the claim fails.
 pub(super) fn proved(values: &Values<'_>) -> DeadMail {
-    let letters = values.places.iter().map(|place| place.forgotten.len()).sum::<usize>();
+    let letters = values.places.iter().map(|place| place.discarded.len()).sum::<usize>();
     if letters == 0 {
         return DeadMail::None;
     }
@@ -54,7 +54,7 @@ pub(super) fn proved(values: &Values<'_>) -> DeadMail {
 /// Proves the claims of one node. Returns the number of checks, or the claim that fails.
 fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     let (place, me) = (&values.places[at], NodeId::at(at));
-    if place.forgotten.is_empty() {
+    if place.discarded.is_empty() {
         return Ok(0);
     }
     let protocol = &values.scenario.protocol;
@@ -63,8 +63,8 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     // By local state: a bit for each discarded message, set if it is claimed obsolete there.
     let mut claims: Vec<Vec<u64>> = Vec::with_capacity(place.locals.len());
     for node in place.locals.iter() {
-        let mut claimed = vec![0; place.forgotten.len().div_ceil(64)];
-        for (number, &letter) in place.forgotten.iter().enumerate() {
+        let mut claimed = vec![0; place.discarded.len().div_ceil(64)];
+        for (number, &letter) in place.discarded.iter().enumerate() {
             let letter = place.letter(letter);
             checks += 1;
             if protocol.ignores(me, &node.state, letter.from, &letter.message) {
@@ -90,7 +90,8 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
                     let step = values.seen_step(me, what);
                     let (old, new) = (place.local(before as u32), place.local(answer.local));
                     return Err(format!(
-                        "{me} ignores a message in {:?}, but after `{step}` no longer, in {:?}",
+                        "{me} ignores a message in {:?}, but after `{step}` no longer does, in \
+                         {:?}",
                         old.state, new.state
                     ));
                 }
@@ -109,7 +110,7 @@ fn does_nothing(
     out: &mut AnyOutbox,
 ) -> Result<(), String> {
     let AnyOccurrence::Message { from, message } = &what else {
-        unreachable!("only letters are forgotten");
+        unreachable!("only messages are discarded");
     };
     let said = format!("{message:?} from {from}");
     out.choices.chooser = Chooser::Script(Vec::new());
@@ -119,5 +120,8 @@ fn does_nothing(
     if came.is_ok() && silent && after == **node {
         return Ok(());
     }
-    Err(format!("{me} does not ignore {said} in {:?}, though its model says so", node.state))
+    Err(format!(
+        "{me} does not ignore {said} in {:?}, although Protocol::ignores says so",
+        node.state
+    ))
 }

@@ -18,8 +18,8 @@ use crate::system::situation::MailFate;
 use crate::system::untyped::{AnyAct, Value};
 
 /// A snapshot of a search's tables.
-pub(super) struct Told {
-    pub(super) places: Vec<PlaceTold>,
+pub(super) struct TableSnapshot {
+    pub(super) places: Vec<NodeSnapshot>,
     /// The kinds of action, sorted by content.
     pub(super) acts: Vec<(Sort, String)>,
     /// The kinds of event, sorted by content.
@@ -49,10 +49,10 @@ pub(super) struct Told {
 }
 
 /// A snapshot of one node's tables.
-pub(super) struct PlaceTold {
+pub(super) struct NodeSnapshot {
     pub(super) slots: usize,
     /// The analysed local states.
-    pub(super) locals: Vec<LocalTold>,
+    pub(super) locals: Vec<LocalSnapshot>,
     pub(super) local_count: usize,
     /// The sender and the text of every message that was ever in a mailbox.
     pub(super) letters: Vec<(NodeId, String)>,
@@ -61,13 +61,13 @@ pub(super) struct PlaceTold {
     pub(super) mail_count: usize,
     /// The kind of each cause of a handler call.
     pub(super) causes: Vec<(Sort, String)>,
-    pub(super) calls: Vec<CallTold>,
+    pub(super) calls: Vec<CallSnapshot>,
     /// The local states in which a message was lost (`true`) or duplicated (`false`).
     pub(super) faults: Vec<(u32, bool)>,
 }
 
 /// A local state as text.
-pub(super) struct LocalTold {
+pub(super) struct LocalSnapshot {
     pub(super) state: String,
     pub(super) timers: String,
     pub(super) up: bool,
@@ -75,7 +75,7 @@ pub(super) struct LocalTold {
 }
 
 /// A call of a handler.
-pub(super) struct CallTold {
+pub(super) struct CallSnapshot {
     pub(super) local: u32,
     pub(super) what: u32,
     /// Whether it had no effect.
@@ -86,14 +86,14 @@ pub(super) struct CallTold {
     pub(super) input: Option<u32>,
 }
 
-impl Told {
+impl TableSnapshot {
     /// Takes the snapshot.
-    pub(super) fn of(values: &Values<'_>, tables: &Tables) -> Told {
+    pub(super) fn of(values: &Values<'_>, tables: &Tables) -> TableSnapshot {
         let scenario = values.scenario;
         let timers = timers_set(values);
         let kind = |event: &Value| kind_of(event);
-        Told {
-            places: (0..values.places.len()).map(|at| place_told(values, tables, at)).collect(),
+        TableSnapshot {
+            places: (0..values.places.len()).map(|at| node_snapshot(values, tables, at)).collect(),
             acts: acts(values),
             events: named(in_order(values.observations.iter().flat_map(|it| &it.events))).collect(),
             observations: values
@@ -208,7 +208,7 @@ fn fault(act: &AnyAct) -> &'static str {
         AnyAct::Restart => FAULTS[2],
         AnyAct::Wiped => FAULTS[3],
         AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Input { .. } => {
-            unreachable!("letters, timers and inputs have numbers of their own")
+            unreachable!("messages, timers and inputs have their own causes")
         }
         AnyAct::Drop { .. } | AnyAct::Duplicate { .. } => {
             unreachable!("no handler is called for them")
@@ -246,9 +246,9 @@ fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
 }
 
 /// Takes the snapshot of one node.
-fn place_told(values: &Values<'_>, tables: &Tables, at: usize) -> PlaceTold {
+fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeSnapshot {
     let (place, calls) = (&values.places[at], &values.calls[at]);
-    let locals = place.locals.iter().take(MOST).map(|node| LocalTold {
+    let locals = place.locals.iter().take(MOST).map(|node| LocalSnapshot {
         state: debug(&node.state),
         timers: debug(&node.timers),
         up: node.up,
@@ -261,7 +261,7 @@ fn place_told(values: &Values<'_>, tables: &Tables, at: usize) -> PlaceTold {
         Cause::Input(input) => (Sort::Input, kind_of(&values.inputs[*input as usize].2)),
         Cause::Other(act) => (Sort::Fault, fault(act).to_string()),
     });
-    PlaceTold {
+    NodeSnapshot {
         slots: place.slots.len(),
         locals: locals.collect(),
         local_count: place.locals.len(),
@@ -269,21 +269,21 @@ fn place_told(values: &Values<'_>, tables: &Tables, at: usize) -> PlaceTold {
         mails: mails.map(|it| it.letters().iter().map(|it| it.message).collect()).collect(),
         mail_count: place.mails.len(),
         causes: causes.collect(),
-        calls: calls_told(values, at),
-        faults: faults_told(values, tables, at),
+        calls: call_snapshots(values, at),
+        faults: fault_snapshots(values, tables, at),
     }
 }
 
 /// Returns the calls of one node's handlers.
-fn calls_told(values: &Values<'_>, at: usize) -> Vec<CallTold> {
+fn call_snapshots(values: &Values<'_>, at: usize) -> Vec<CallSnapshot> {
     let calls = &values.calls[at];
-    let mut told = Vec::new();
+    let mut snapshot = Vec::new();
     for local in 0..values.places[at].locals.len() as u32 {
         for (number, range) in calls.known.row(local) {
             let (first, count) = calls.ranges[range as usize];
             let answers = &calls.answers[first as usize..][..count as usize];
             let what = &calls.causes[number];
-            told.push(CallTold {
+            snapshot.push(CallSnapshot {
                 local,
                 what: number,
                 idle: answers.iter().all(|answer| is_idle(values, at, local, what, answer)),
@@ -295,24 +295,24 @@ fn calls_told(values: &Values<'_>, at: usize) -> Vec<CallTold> {
             });
         }
     }
-    told
+    snapshot
 }
 
 /// Returns the losses and duplications of messages at one node.
-fn faults_told(values: &Values<'_>, tables: &Tables, at: usize) -> Vec<(u32, bool)> {
+fn fault_snapshots(values: &Values<'_>, tables: &Tables, at: usize) -> Vec<(u32, bool)> {
     let place = &tables.places[at];
-    let mut told = Vec::new();
+    let mut snapshot = Vec::new();
     for head in place.heads.iter().filter(|head| head.actions != UNKNOWN) {
         let actions = head.actions..head.actions + head.count.0;
         for action in actions.filter(|action| place.actions[*action as usize].count > 0) {
             match values.calls[at].actions[action as usize] {
-                ActionKind::Letter(MailFate::Drop, _) => told.push((head.local, true)),
-                ActionKind::Letter(MailFate::Duplicate, _) => told.push((head.local, false)),
+                ActionKind::Letter(MailFate::Drop, _) => snapshot.push((head.local, true)),
+                ActionKind::Letter(MailFate::Duplicate, _) => snapshot.push((head.local, false)),
                 ActionKind::Letter(MailFate::Deliver, _) | ActionKind::Call(_) => {}
             }
         }
     }
-    told
+    snapshot
 }
 
 /// Returns whether a call had no effect. The expiry of the timer that fired does not count.
