@@ -1,5 +1,5 @@
-//! What every search notes in the same way: what it found and counted, how it ended, and what it may
-//! say of that.
+//! What all searches share: their findings and counters, the waypoint driver, and the evidence for
+//! the verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,58 +24,61 @@ use crate::words::many;
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
-    /// A search that begins where these steps lead.
+    /// Creates a search that begins in the state after `way`.
     ///
     /// # Errors
-    /// Why another search has to look.
+    /// Returns the reason why another search must be used.
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         way: &[AnyStep],
     ) -> Result<Self, String>;
-    /// Searches to the waypoint with that number, or to the end.
+    /// Searches until the waypoint with index `to`, or to the end.
     ///
     /// # Errors
-    /// Why another search has to look.
+    /// Returns the reason why another search must be used.
     fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String>;
-    /// The steps from where the search began to a state.
+    /// Returns the steps from the start of the search to a state.
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
-    /// How many states there are.
+    /// Returns the number of states.
     fn states(&self) -> usize;
-    /// Shows a first world for each different tuple of nodes, and of mail, if that counts.
+    /// Visits the first state for each distinct tuple of nodes or, if `with_mail` is set, of nodes
+    /// and messages in flight.
     ///
     /// # Errors
-    /// Why the worlds are not known any more, or what `show` says.
+    /// Fails if the states are no longer available, or if `show` fails.
     fn worlds(&self, with_mail: bool, show: &mut Show<'_>) -> Result<(), String>;
-    /// Whether it recovers by all names from what the search stored once, if it stored anything so.
+    /// Proves that the result of a recovery search also holds for the states that symmetry
+    /// reduction left out.
     ///
     /// # Errors
-    /// Why that is not known.
-    fn recovers_alike(&self, _: &mut Recovery<'_>) -> Result<(), String> {
+    /// Returns the reason why the proof failed.
+    fn prove_recovery_symmetric(&self, _: &mut Recovery<'_>) -> Result<(), String> {
         Ok(())
     }
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
     fn discarded(&self, _: &mut NumberedParts<'_>) -> Vec<u32> {
         Vec::new()
     }
-    /// What it found, and how it searched; and what was covered, where that is wanted and known.
+    /// Ends the search, and returns its findings and statistics. The findings include coverage if
+    /// it is wanted and available.
     fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, Searched);
 }
 
-/// Where a state was reached from, in a search by values.
+/// The predecessor of a state, in a search that stores states by value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Parent {
-    /// The state it was reached from, by its number.
+    /// The number of the predecessor.
     pub(super) state: u32,
-    /// Which of that state's successors it is.
+    /// The index of the state among the predecessor's successors.
     pub(super) successor: u32,
 }
 
 impl Parent {
-    /// Of a state that a search begins with.
+    /// The parent of an initial state.
     pub(super) const NONE: Parent = Parent { state: u32::MAX, successor: 0 };
 
-    /// The steps from where a search began to a state: its first state, and each step behind it.
+    /// Returns the initial state from which `state` was reached, and the steps from there.
     pub(super) fn path(parents: &[Parent], state: usize) -> (usize, Vec<Parent>) {
         let (mut at, mut path) = (state, Vec::new());
         while parents[at].state != Parent::NONE.state {
@@ -87,14 +90,14 @@ impl Parent {
     }
 }
 
-/// How many states such a search expands between two looks of the observer.
+/// The number of states that a search by value expands between two calls of the observer.
 const LOOK_EVERY: usize = 1_024;
 
 /// Why a search ended.
 pub(super) enum Ended {
     /// Every state was expanded.
     Exhausted,
-    /// As many violations were found as were asked for.
+    /// The requested violations were found.
     Found,
     /// A limit or the observer ended it, before the state with this number was expanded.
     Stopped(String, usize),
@@ -104,29 +107,29 @@ pub(super) enum Ended {
     Missed(&'static str),
 }
 
-/// What a search has found and counted; a step is whatever the search writes down for one.
+/// The findings and counters of a search. `S` is its representation of a step.
 pub(super) struct Findings<S> {
     /// The number of the first state of each depth.
     pub(super) levels: Vec<usize>,
     pub(super) transitions: u64,
-    /// The violations with the steps to them from where the search began.
+    /// The violations, each with the steps from the start of the search.
     pub(super) found: Vec<(Violation, Vec<S>)>,
     pub(super) cut: BTreeSet<Bound>,
     pub(super) goals: Vec<(&'static str, Option<u32>)>,
     pub(super) marks: BTreeMap<&'static str, u64>,
     pub(super) quiet: u64,
-    /// Whether nothing was on its way any more where something had been.
+    /// Whether a step ever made the system quiescent.
     pub(super) came_to_rest: bool,
-    /// The monitors that noted nothing, by their places among the history invariants.
+    /// The monitors that never changed, by index among the history invariants.
     pub(super) unmoved: Vec<usize>,
-    /// How many states there are at each depth, where several are stored as one.
-    pub(super) by_all_names: Vec<usize>,
-    /// What was covered, if that was asked for and the search knows it.
+    /// With symmetry reduction: the unreduced number of states at each depth.
+    pub(super) unreduced: Vec<usize>,
+    /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
 }
 
 impl<S> Findings<S> {
-    /// Nothing found or counted yet.
+    /// Creates empty findings.
     pub(super) fn new(scenario: &AnyScenario) -> Findings<S> {
         Findings {
             levels: vec![0],
@@ -138,12 +141,12 @@ impl<S> Findings<S> {
             quiet: 0,
             came_to_rest: false,
             unmoved: Vec::new(),
-            by_all_names: Vec::new(),
+            unreduced: Vec::new(),
             coverage: None,
         }
     }
 
-    /// The same with steps written down in another way.
+    /// Converts the steps to another representation.
     pub(super) fn map_steps<T>(self, convert: impl Fn(Vec<S>) -> Vec<T>) -> Findings<T> {
         let found = self.found.into_iter();
         Findings {
@@ -156,24 +159,24 @@ impl<S> Findings<S> {
             quiet: self.quiet,
             came_to_rest: self.came_to_rest,
             unmoved: self.unmoved,
-            by_all_names: self.by_all_names,
+            unreduced: self.unreduced,
             coverage: self.coverage,
         }
     }
 
-    /// Notes what does not hold where the search begins, with how it starts there.
+    /// Records the violations in an initial state. `start` holds the initial choices.
     pub(super) fn begin_with(&mut self, violations: Vec<Violation>, start: &[S])
     where
         S: Clone,
     {
         for violation in violations {
-            if self.is_news(&violation) {
+            if self.is_new(&violation) {
                 self.found.push((violation, start.to_vec()));
             }
         }
     }
 
-    /// Notes the goals something seen has reached, and the lines that ran.
+    /// Records the goals that an observation reached, and the marks that were hit.
     pub(super) fn note(&mut self, depth: u32, shown: &Shown) {
         for &goal in &shown.goals {
             self.goals[goal].1.get_or_insert(depth);
@@ -183,7 +186,7 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Notes the goals that show in the nodes of a new state, and returns the panics of others.
+    /// Records the goals on nodes that a new state reaches, and returns the panics of goals.
     pub(super) fn look_for_goals(
         &mut self,
         scenario: &AnyScenario,
@@ -198,15 +201,15 @@ impl<S> Findings<S> {
             match state.reaches(scenario, goal) {
                 Ok(true) => self.goals[index].1 = Some(depth),
                 Ok(false) => {}
-                Err(panic) if self.is_news(&panic) => panics.push(panic),
+                Err(panic) if self.is_new(&panic) => panics.push(panic),
                 Err(_) => {}
             }
         }
         panics
     }
 
-    /// The sentence of the limit that ends a search by values, if one does: before the state `at` of so
-    /// many is expanded.
+    /// Returns the reason to end a search by value before it expands state `at` of `states`, if a
+    /// limit is reached.
     pub(super) fn limit(
         &self,
         scenario: &AnyScenario,
@@ -217,10 +220,10 @@ impl<S> Findings<S> {
         if let Some(most) = limits.states
             && states >= most
         {
-            return Some(format!("out of room: {} allowed", many(most, "state")));
+            return Some(format!("state limit reached: {} allowed", many(most, "state")));
         }
         if states >= u32::MAX as usize {
-            return Some("out of numbers for states".to_string());
+            return Some("too many states for 32-bit state numbers".to_string());
         }
         if !at.is_multiple_of(LOOK_EVERY) {
             return None;
@@ -235,7 +238,7 @@ impl<S> Findings<S> {
         })
     }
 
-    /// Whether as much was found as was asked for.
+    /// Returns whether the requested violations have been found.
     pub(super) fn done(&self, limits: &Limits) -> bool {
         match &limits.only {
             Some(only) => self.found.iter().any(|(violation, _)| violation.invariant == *only),
@@ -243,20 +246,20 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Whether no violation of that invariant is known yet.
-    pub(super) fn is_news(&self, violation: &Violation) -> bool {
+    /// Returns whether this is the first violation of its invariant.
+    pub(super) fn is_new(&self, violation: &Violation) -> bool {
         self.found.iter().all(|(known, _)| known.invariant != violation.invariant)
     }
 
-    /// How many steps lead to the state with that number.
+    /// Returns the depth of a state.
     pub(super) fn depth_of(&self, state: usize) -> u32 {
         (self.levels.partition_point(|&first| first <= state) - 1) as u32
     }
 
-    /// The number of states at each depth.
+    /// Returns the number of states at each depth.
     fn per_level(&self, states: usize) -> Vec<usize> {
-        if !self.by_all_names.is_empty() {
-            return self.by_all_names.clone();
+        if !self.unreduced.is_empty() {
+            return self.unreduced.clone();
         }
         let ends = self.levels[1..].iter().copied().chain([states]);
         self.levels.iter().zip(ends).map(|(first, end)| end - first).collect()
@@ -264,8 +267,8 @@ impl<S> Findings<S> {
 }
 
 impl Findings<AnyStep> {
-    /// Puts the steps to each violation into their steadiest order; those of the way to where the search
-    /// began stay.
+    /// Reorders each counterexample to switch between nodes as rarely as possible. The steps in
+    /// `way` keep their order.
     fn put_in_order(&mut self, scenario: &AnyScenario, way: &[AnyStep]) {
         for (violation, trace) in &mut self.found {
             let whole = [way, trace].concat();
@@ -277,10 +280,11 @@ impl Findings<AnyStep> {
     }
 }
 
-/// Explores a scenario behind its prefix, by way of its waypoints.
+/// Explores a scenario after its prefix and its waypoints.
 ///
 /// # Errors
-/// Why another search has to look; or what makes no sense in the scenario, and the others say so, too.
+/// Returns the reason why another search must be used, or why the scenario is invalid. Every search
+/// reports the latter.
 pub(super) fn by_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
@@ -297,10 +301,11 @@ pub(super) fn by_waypoints<'a, S: Search<'a>>(
     Ok(report(scenario, limits, (search, recovered), &ended, way, waypoints))
 }
 
-/// A shortest way by a scenario's waypoints, its prefix included; or why the next was not reached.
+/// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
+/// says why the next waypoint was not reached.
 ///
 /// # Errors
-/// As of [`by_waypoints`].
+/// The same as for [`by_waypoints`].
 pub(super) fn way<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
@@ -317,13 +322,13 @@ pub(super) fn way<'a, S: Search<'a>>(
     })
 }
 
-/// How far a search by waypoints came.
+/// The progress of a search through waypoints.
 struct Legs<S> {
-    /// The steps gone, from the first world on.
+    /// The steps from the initial state.
     way: Vec<AnyStep>,
-    /// The waypoints gone by, with the length of the way to each from the one before.
+    /// The waypoints reached, each with its distance from the previous one.
     waypoints: Vec<(&'static str, usize)>,
-    /// The search that did not come to the next one, and how it ended.
+    /// The search that missed the next waypoint, and how it ended.
     missed: Option<(S, Ended)>,
 }
 
@@ -363,7 +368,7 @@ fn report<'a, S: Search<'a>>(
     waypoints: Vec<(&'static str, usize)>,
 ) -> Exploration {
     let states = search.states();
-    // Who bounds the number of states knows that there are more.
+    // A caller who limits the number of states expects the search to be cut off.
     let unexpected = matches!(ended, Ended::Stopped(..)) && limits.states.is_none();
     let (mut findings, searched) = search.closed(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
@@ -376,8 +381,8 @@ fn report<'a, S: Search<'a>>(
     findings.put_in_order(scenario, &way);
     let odds = searched.fingerprint.map(|bits| odds(states, bits));
     let states_in_words = format!("{}{}", many(states, "state"), searched.symmetry.in_words());
-    let told_apart = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
-    let mut evidence = evidence(scenario, limits, &findings, ended, told_apart);
+    let size = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
+    let mut evidence = evidence(scenario, limits, &findings, ended, size);
     if let (Some(Omission::Stopped(why)), Some(grows)) = (evidence.omitted.first_mut(), grows) {
         why.push_str("; ");
         why.push_str(&grows);
@@ -392,7 +397,7 @@ fn report<'a, S: Search<'a>>(
         evidence.covered =
             format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
     }
-    // A search that ended early may have come to it yet.
+    // A search that ended early might have tested these later.
     let untested = match ended {
         Ended::Exhausted if findings.found.is_empty() => {
             untested(scenario, &findings.unmoved, findings.came_to_rest)
@@ -408,7 +413,7 @@ fn report<'a, S: Search<'a>>(
     let levels = findings.per_level(states);
     let found: Vec<Found> = findings.found.into_iter().map(whole).collect();
     let mut marks = findings.marks;
-    for line in found.iter().flat_map(|found| lines_behind(scenario, found)) {
+    for line in found.iter().flat_map(|found| continuation_marks(scenario, found)) {
         *marks.entry(line).or_default() += 1;
     }
     Exploration {
@@ -434,9 +439,9 @@ fn report<'a, S: Search<'a>>(
     }
 }
 
-/// The lines that run in the continuation that does not settle or recover, where that is what was found: it
-/// is behind the trace, so none of its steps was counted.
-fn lines_behind(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
+/// Returns the marks that are hit in the continuation of a `settles` or `recovers` violation. The
+/// continuation comes after the trace, so the search did not count its steps.
+fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
     match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
         Some(Scope::Settles(within, well)) => {
@@ -495,11 +500,11 @@ fn evidence(
             }
             let within = match odds {
                 "" => "exhaustively within these bounds",
-                _ => "within these bounds, but for what fingerprints may have missed",
+                _ => "within these bounds, unless fingerprints collided",
             };
             let after = match scenario.prefix {
                 None => "",
-                Some(_) => " behind the prefix and waypoints named",
+                Some(_) => " after the named prefix and waypoints",
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
         }
@@ -511,38 +516,37 @@ fn evidence(
     evidence
 }
 
-/// What has to be said with any verdict that rests on fingerprints of so many bits.
+/// Describes the risk of a missed state, which every verdict that uses fingerprints must state.
 ///
-/// As long as no two states had the same fingerprint, the search was exact. While it stored k
-/// states, the next different one was taken for one of them with a chance of k in 2^bits, were
-/// fingerprints drawn by lot. So the chance that it happened before more than `states` were stored
-/// is at most the sum over k from 1 to `states`, over 2^bits. (It is the birthday bound of one state
-/// more: the one that would have been missed.)
+/// The search is exact until two states have the same fingerprint. With `k` states stored and
+/// random fingerprints, the next new state collides with probability `k / 2^bits`. The probability
+/// of any collision is therefore at most the sum of that for `k` from 1 to `states`. This is the
+/// birthday bound for one more state: the one that would have been missed.
 fn odds(states: usize, bits: u32) -> String {
     let pairs = states as f64 * (states as f64 + 1.0) / 2.0;
     let one_in = 2_f64.powi(bits as i32) / pairs;
-    let told_apart =
-        format!("; states told apart by {bits}-bit fingerprints: the odds that one was missed are");
+    let intro =
+        format!("; states compared by {bits}-bit fingerprints: the odds that one was missed are");
     match one_in {
         none if none < 2.0 => {
-            format!("{told_apart} high, for there are too many states for so few bits")
+            format!("{intro} high, because there are too many states for so few bits")
         }
-        few if few < 10_000.0 => format!("{told_apart} at most 1 in {}", few.floor()),
+        few if few < 10_000.0 => format!("{intro} at most 1 in {}", few.floor()),
         many => {
             // Two digits, rounded down.
             let exponent = many.log10().floor() as i32;
             let digits = (many / 10_f64.powi(exponent - 1)).floor() / 10.0;
-            format!("{told_apart} at most 1 in {digits:.1}e{exponent}")
+            format!("{intro} at most 1 in {digits:.1}e{exponent}")
         }
     }
 }
 
-/// What should have been seen and was not.
+/// Returns what the search should have reached but did not.
 fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
     let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
     if let (Some(name), 0) = (scenario.waits_for_quiet(), findings.quiet) {
-        missing.push(format!("a quiet world, where `{name}` is checked"));
+        missing.push(format!("a quiescent state, where `{name}` is checked"));
     }
     missing
 }
@@ -558,7 +562,7 @@ mod tests {
             (10_000_000, 64, "are at most 1 in 3.6e5"),
             (1_000_000_000, 128, "are at most 1 in 6.8e20"),
             (100, 16, "are at most 1 in 12"),
-            (200, 8, "are high, for there are too many states for so few bits"),
+            (200, 8, "are high, because there are too many states for so few bits"),
             (1, 64, "are at most 1 in 1.8e19"),
         ] {
             let odds = odds(states, bits);

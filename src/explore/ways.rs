@@ -1,5 +1,5 @@
-//! Different ways to break an invariant. A search ends at the first; this one passes it by and goes on, over
-//! whole situations.
+//! Finds distinct counterexamples to one invariant, with a search over whole states that continues
+//! after a violation.
 
 use std::collections::BTreeSet;
 
@@ -18,29 +18,30 @@ use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
-/// What makes a way one of a kind: the reason without its values, and what happens on it.
-struct WayKind {
+/// What distinguishes counterexamples: the reason without its values, and the kinds of step.
+struct CounterexampleKind {
     reason: String,
     steps: BTreeSet<String>,
 }
 
-/// The ways found so far, each of a kind of its own.
-struct Ways<'a> {
+/// The distinct counterexamples found so far.
+struct DistinctCounterexamples<'a> {
     scenario: &'a AnyScenario,
     invariant: &'a str,
-    kinds: Vec<WayKind>,
+    kinds: Vec<CounterexampleKind>,
     found: Vec<Found>,
 }
 
-/// The states on the way, each with the number of the one before and the step from there.
+/// The visited states, each with its predecessor and the step from there, or else its initial
+/// steps.
 #[derive(Default)]
 struct Passed {
     states: IndexSet<Situation, FxBuildHasher>,
     before: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
 }
 
-/// Adds other ways to break what an exploration has found broken, each behind the first. A note says where they were
-/// not looked for, or not to the end.
+/// Adds further counterexamples after each violation of an exploration. Adds a warning where they
+/// were not searched for, or the search was incomplete.
 pub(crate) fn add_ways(
     scenario: &AnyScenario,
     explored: &mut Exploration,
@@ -50,24 +51,27 @@ pub(crate) fn add_ways(
     for first in std::mem::take(&mut explored.found) {
         let name = first.invariant.clone();
         let mut held = scenario.invariants.iter().filter(|held| held.name == name);
-        // What is found by going on from a state, or by asking a handler twice, is not found by a look at states.
+        // Checking single states finds neither recovery violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC && held.all(|held| held.looks_at() != "recovers");
         if explored.begun_at > 0 || !is_seen {
-            explored.untested.push(format!("other ways to break `{name}` were not looked for"));
+            explored
+                .untested
+                .push(format!("other counterexamples to `{name}` were not searched for"));
             explored.found.push(first);
             continue;
         }
         let (found, ended) = ways(scenario, (&name, Some(first)), limits.ways, limits, observer)?;
         explored.found.extend(found);
         if let Some(why) = ended {
-            let note = format!("there may be more ways to break `{name}`: {why}");
+            let note = format!("there may be more counterexamples to `{name}`: {why}");
             explored.untested.push(note);
         }
     }
     Ok(())
 }
 
-/// See [`ways`](super::ways()). One may be known; what ended the search comes with them, if anything did.
+/// See [`ways`](super::ways()). `known` is a counterexample that was already found. Also returns
+/// the reason if the search stopped early.
 pub(super) fn ways(
     scenario: &AnyScenario,
     (invariant, known): (&str, Option<Found>),
@@ -78,7 +82,8 @@ pub(super) fn ways(
     scenario.validate()?;
     scenario.promised(invariant)?;
     let prefix = replay::prefix(scenario)?;
-    let mut ways = Ways { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
+    let mut ways =
+        DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
     if let Some(Found { reason, trace, .. }) = known {
         ways.note(&reason, trace);
     }
@@ -101,7 +106,7 @@ pub(super) fn ways(
         let reached = (at, passed.states.len());
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(at) >= depth);
         ended = match too_deep {
-            true => Some("no deeper ones were looked for".to_string()),
+            true => Some("the depth bound was reached".to_string()),
             false => findings.limit(scenario, limits, reached, observer),
         };
         if ended.is_some() {
@@ -112,7 +117,7 @@ pub(super) fn ways(
             here.outcomes(scenario, &act, &mut out, |step, next, _| {
                 match next.violation(scenario, Some(step.node), Some(invariant)) {
                     Some(broken) => {
-                        let trace = [passed.way_to(at), vec![step]].concat();
+                        let trace = [passed.path_to(at), vec![step]].concat();
                         ways.note(&broken.reason, trace);
                     }
                     None if next.panicked.is_none() && scenario.includes(&next.world) => {
@@ -135,7 +140,7 @@ impl Passed {
         }
     }
 
-    fn way_to(&self, state: usize) -> Vec<AnyStep> {
+    fn path_to(&self, state: usize) -> Vec<AnyStep> {
         let (mut at, mut last) = (state, Vec::new());
         loop {
             match &self.before[at] {
@@ -152,13 +157,15 @@ impl Passed {
     }
 }
 
-impl Ways<'_> {
-    /// Notes a way, unless a known one breaks the invariant for such a reason by some of what happens here.
+impl DistinctCounterexamples<'_> {
+    /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
+    /// kinds of step.
     fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> = trace.iter().map(|step| self.kind_of(step)).collect();
-        let kind = WayKind { reason: kind_of(reason, self.scenario), steps };
-        let is_known =
-            |known: &WayKind| known.reason == kind.reason && known.steps.is_subset(&kind.steps);
+        let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };
+        let is_known = |known: &CounterexampleKind| {
+            known.reason == kind.reason && known.steps.is_subset(&kind.steps)
+        };
         if !self.kinds.iter().any(is_known) {
             self.kinds.push(kind);
             let (invariant, reason) = (self.invariant.to_string(), reason.to_string());
@@ -166,7 +173,7 @@ impl Ways<'_> {
         }
     }
 
-    /// What happens, without where and with which values: `deliver Vote`.
+    /// Returns the kind of a step, without its node and values, such as `deliver Vote`.
     fn kind_of(&self, step: &AnyStep) -> String {
         let (kind, value) = match &step.act {
             AnyAct::Deliver { message, .. } => ("deliver", clear(message)),

@@ -1,12 +1,12 @@
-//! What a check may not have put to the test: invariants that seem to have had nothing to look at. A
-//! verdict that rests on them says less than it seems to.
+//! Finds invariants that may hold vacuously, because the check gave them nothing to examine.
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Watch;
 use crate::system::situation::first_watches;
 
-/// The monitors that have noted nothing so far, by their places among the history invariants.
+/// Tracks the monitors that are still in their initial state, by index among the history
+/// invariants.
 #[derive(Debug)]
 pub(crate) struct Unmoved<P: Protocol> {
     first: Vec<Watch<P>>,
@@ -14,22 +14,22 @@ pub(crate) struct Unmoved<P: Protocol> {
 }
 
 impl<P: Protocol> Unmoved<P> {
-    /// All that can remember something.
+    /// Starts with every monitor that has state.
     pub(crate) fn first(scenario: &Scenario<P>) -> Unmoved<P> {
         let first = first_watches(scenario);
         let left = (0..first.len()).filter(|&at| first[at].monitor.remembers()).collect();
         Unmoved { first, left }
     }
 
-    /// Strikes out those that are no longer as they were at first.
+    /// Removes the monitors that have left their initial state.
     pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
         let first = &self.first;
         self.left.retain(|&at| watches[at] == first[at]);
     }
 }
 
-/// What may not have been put to the test, in words: by monitors that noted nothing, and by whether the
-/// protocol ever came to rest after a message had arrived.
+/// Returns warnings about what may not have been tested. `unmoved` lists the monitors that never
+/// changed. `came_to_rest` is whether a delivery ever made the system quiescent.
 pub(crate) fn untested<P: Protocol>(
     scenario: &Scenario<P>,
     unmoved: &[usize],
@@ -37,7 +37,7 @@ pub(crate) fn untested<P: Protocol>(
 ) -> Vec<String> {
     let mut untested = Vec::new();
     if scenario.invariants.is_empty() {
-        untested.push("there is no invariant: only goals and panics were looked for".to_string());
+        untested.push("there is no invariant: only goals and panics were checked".to_string());
     }
     if scenario.goals.is_empty() && scenario.storm.progress.is_none() {
         let hint =
@@ -48,15 +48,15 @@ pub(crate) fn untested<P: Protocol>(
     let idle: Vec<&str> = idle.map(|(_, name)| name).collect();
     match &idle[..] {
         [] => {}
-        [one] => untested.push(format!("perhaps not tested: {one} (its monitor noted nothing)")),
+        [one] => untested.push(format!("perhaps not tested: {one} (its monitor recorded nothing)")),
         several => untested.push(format!(
-            "perhaps not tested: {} (their monitors noted nothing)",
+            "perhaps not tested: {} (their monitors recorded nothing)",
             several.join(", ")
         )),
     }
     if let Some(name) = scenario.waits_for_quiet().filter(|_| !came_to_rest) {
         untested.push(format!(
-            "{name} is asked where no message is on its way, and after a message no new state was like that"
+            "{name} is checked only in quiescent states, and no delivery led to a new one"
         ));
     }
     untested

@@ -1,12 +1,13 @@
-//! The packed search of one scenario: a search by numbers, and the values behind them.
+//! The packed search of one scenario: a [`Core`] that works on ids, and the [`Values`] that they
+//! refer to.
 
 use std::collections::BTreeSet;
 
 use crate::explore::findings::{Ended, Findings, Search};
 use crate::explore::packed::check::goals_of_nodes;
 use crate::explore::packed::coverage::covered;
-use crate::explore::packed::dead::{must_stay, proved};
 use crate::explore::packed::level::{Core, Halt};
+use crate::explore::packed::obsolete_messages::{must_stay, proved};
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
@@ -29,11 +30,11 @@ pub(super) struct Packed<'a> {
     limits: &'a Limits,
     pub(super) values: Values<'a>,
     pub(super) core: Core<'a>,
-    /// How nodes chose to start, in each way there is.
+    /// The initial choices of each start.
     starts: Vec<Vec<AnyStep>>,
-    /// The steps behind which it begins.
+    /// The steps before the search begins.
     way: Vec<AnyStep>,
-    /// Why it did not go on from its checkpoint.
+    /// Why the checkpoint was refused, if it was.
     refused: Option<String>,
 }
 
@@ -46,14 +47,14 @@ impl<'a> Search<'a> for Packed<'a> {
         if scenario.timers.len() > 240 {
             return Err("it has more than 240 rules for timers".to_string());
         }
-        let forgets = !limits.full && must_stay(scenario).is_none();
-        let (mut values, mut tables) = Values::new(scenario, forgets);
+        let discards = !limits.full && must_stay(scenario).is_none();
+        let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
         let (mut starts, mut first, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
         let mut known = BTreeSet::new();
         let goals = goals_of_nodes(scenario);
         for Start { steps, here, shown, within } in Start::of_search(scenario, way) {
-            // It leaves no world to pack.
+            // There is no state to pack.
             if here.world.nodes.is_empty() {
                 return Err("a node panics as it starts".to_string());
             }
@@ -69,7 +70,7 @@ impl<'a> Search<'a> for Packed<'a> {
             all_reached.extend(reached);
             findings.begin_with(panics, &begun);
             let ids = values.ids_of(&mut tables, &here);
-            // Some may differ in nothing but dead mail.
+            // Some starts may differ only in obsolete messages.
             if known.insert(ids.clone()) {
                 first.push((starts.len() - 1, ids));
             }
@@ -85,7 +86,7 @@ impl<'a> Search<'a> for Packed<'a> {
     fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String> {
         let Packed { core, values, .. } = self;
         let in_memory =
-            |ended: Option<Ended>| ended.expect("the way to a waypoint stays in memory");
+            |ended: Option<Ended>| ended.expect("a search for a waypoint stays in memory");
         let ended = match to {
             Some(_) => core.run_in_memory(values, observer, to).map(in_memory),
             None => core.run_to_the_end(values, observer),
@@ -98,25 +99,25 @@ impl<'a> Search<'a> for Packed<'a> {
                 Ended::Stopped(error.to_string(), core.at)
             }
             Err(Halt::Refused(why)) => {
-                // Its tables are half filled.
+                // The tables are partly filled, so start again.
                 *self = Packed::begin(self.scenario, self.limits, &self.way)?;
                 self.refused = Some(why.clone());
                 Ended::Stopped(why, 0)
             }
         };
         self.core.close(&mut self.values)?;
-        self.values.ignore_alike()?;
+        self.values.check_ignores_symmetric()?;
         Ok(ended)
     }
 
-    fn recovers_alike(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
-        self.values.recover_alike(recovery)
+    fn prove_recovery_symmetric(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
+        self.values.check_recovery_symmetric(recovery)
     }
 
     fn discarded(&self, parts: &mut NumberedParts<'_>) -> Vec<u32> {
         let mut numbers = Vec::new();
         for (to, place) in self.scenario.node_ids().zip(&self.values.places) {
-            let letters = place.forgotten.iter().map(|&letter| place.letter(letter));
+            let letters = place.discarded.iter().map(|&letter| place.letter(letter));
             numbers.extend(letters.map(|letter| parts.number_of_message(to, letter)));
         }
         numbers
@@ -124,7 +125,7 @@ impl<'a> Search<'a> for Packed<'a> {
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
         let way = self.core.trace_to(state);
-        let way = way.expect("a waypoint that cannot be gone to ends the search");
+        let way = way.expect("a waypoint without a trace ends the search");
         steps_of(&self.values, &self.starts, way)
     }
 
@@ -143,7 +144,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let mut unmoved = Unmoved::first(self.scenario);
         values.watches.iter().for_each(|watches| unmoved.look(watches));
         self.core.findings.unmoved = unmoved.left;
-        self.core.findings.came_to_rest = self.core.looked.came_to_rest;
+        self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;
         if wants_coverage {
             let goals = &self.core.findings.goals;
             self.core.findings.coverage = Some(covered(values, &self.core.tables, goals));
@@ -155,7 +156,7 @@ impl<'a> Search<'a> for Packed<'a> {
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused,
             key_bits: stored.key_bits,
-            fingerprint: stored.print_bits,
+            fingerprint: stored.fingerprint_bits,
             slots: values.places.iter().map(|place| place.slots.len()).sum(),
             handler_calls: values.handler_calls,
             bytes: stored.bytes + self.core.bytes() + values.bytes(),
@@ -176,7 +177,7 @@ impl<'a> Search<'a> for Packed<'a> {
                 }
             },
             dead_mail: match must_stay(self.scenario) {
-                _ if self.limits.full => DeadMail::Kept { why: "as was asked".to_string() },
+                _ if self.limits.full => DeadMail::Kept { why: "as requested".to_string() },
                 Some(why) => DeadMail::Kept { why: why.to_string() },
                 None => proved(values),
             },
@@ -184,7 +185,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let findings = self.core.findings;
         let mut findings = findings.map_steps(|steps| steps_of(values, &self.starts, steps));
         if values.names.is_some() {
-            // The reason was that of the stored state, and its nodes may have other names in the trace.
+            // The reason describes the stored state, whose nodes may have other names in the trace.
             for (violation, trace) in &mut findings.found {
                 let whole = [&self.way[..], trace].concat();
                 let again = replay(self.scenario, &whole, Some(&violation.invariant));
@@ -197,7 +198,7 @@ impl<'a> Search<'a> for Packed<'a> {
     }
 }
 
-/// The steps that numbers stand for.
+/// Converts steps from ids to values.
 fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers>) -> Vec<AnyStep> {
     let steps_of = |step: StepNumbers| match step.as_begun() {
         Some(start) => starts[start].clone(),
@@ -206,8 +207,7 @@ fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers
     steps.into_iter().flat_map(steps_of).collect()
 }
 
-/// Those of these goals, by their places among all, that show in the nodes there; and the panics of
-/// others.
+/// Returns those of `goals` that the nodes of a state reach, and the panics of goals.
 fn reached(
     scenario: &AnyScenario,
     there: &Situation,
@@ -224,14 +224,13 @@ fn reached(
     (reached, panics)
 }
 
-/// What a search asks of the values behind its numbers: rarely, when the tables lack something, and when a
-/// state holds something that nobody looked at yet.
+/// The checks that need values instead of ids. They run only for states with an unchecked part.
 impl Values<'_> {
-    /// What is so in the state of these ids, to which a step of that node led: every invariant that
-    /// does not hold, and those of these goals, by their places among all, that show in its nodes.
+    /// Checks the state with these ids, which a step of `node` led to. Returns the violations, and
+    /// those of `goals` that it reaches.
     ///
     /// # Errors
-    /// Something else is so by other names.
+    /// Fails if the result differs under a renaming.
     pub(super) fn look(
         &self,
         ids: &[u32],
@@ -239,11 +238,11 @@ impl Values<'_> {
         goals: &[usize],
     ) -> Result<(Vec<Violation>, Vec<usize>), String> {
         let seen = self.judge(&self.situation(ids, self.judges_mail), node, goals);
-        self.judge_alike(ids, node, goals, &seen)?;
+        self.check_invariants_symmetric(ids, node, goals, &seen)?;
         Ok(seen)
     }
 
-    /// The same of a situation.
+    /// Like [`look`](Self::look), for an unpacked state and without the symmetry check.
     pub(super) fn judge(
         &self,
         there: &Situation,
@@ -256,28 +255,32 @@ impl Values<'_> {
         (broken, reached)
     }
 
-    /// Whether the state of these ids lies past the scenario's boundary.
+    /// Returns whether the state with these ids is outside the state constraint.
     ///
     /// # Errors
-    /// It does by other names only.
+    /// Fails if the result differs under a renaming.
     pub(super) fn is_outside(&self, ids: &[u32]) -> Result<bool, String> {
         let there = self.situation(ids, true);
         if there.panicked.is_some() {
             return Ok(false);
         }
         let slots = &ids[..self.places.len()];
-        self.same_by_all_names("the boundary", &there.world, slots, true, |_, world| {
-            !self.scenario.includes(world)
-        })
+        self.evaluate_under_renamings(
+            "the state constraint",
+            &there.world,
+            slots,
+            true,
+            |_, world| !self.scenario.includes(world),
+        )
     }
 
-    /// Whether that waypoint is reached there.
+    /// Returns whether the state with these ids is at a waypoint.
     pub(super) fn is_at(&self, waypoint: usize, ids: &[u32]) -> bool {
         let there = self.situation(ids, false);
         there.panicked.is_none() && self.scenario.is_at(waypoint, &there.world.nodes)
     }
 
-    /// The violation of a handler that is no function.
+    /// Returns the violation for a nondeterministic handler.
     pub(super) fn impurity(&self, step: StepNumbers) -> Violation {
         let (differs, step) = (self.differs(step), self.step(step));
         Violation::of_purity(&AnyStep { choices: Vec::new(), ..step }, differs)

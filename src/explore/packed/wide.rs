@@ -1,12 +1,12 @@
 //! Words of more than 128 bits.
 //!
-//! They are what candidates, and the bases of what is asleep, are held in while they are worked on.
-//! What is *stored* of a state is the root of a [`Tree`], 64 bits whatever the width.
+//! They hold candidates and the bases of sleep sets during expansion. A state is *stored* as the
+//! root of a [`Tree`], which has 64 bits for any width.
 
 use crate::explore::packed::key::{Field, Layout, Word, folded};
 use crate::explore::packed::tree::Tree;
 
-/// An integer of N times 64 bits, the lowest first. N is a power of two, and at least 4.
+/// An integer of `N` 64-bit limbs, lowest first. `N` is a power of two, and at least 4.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Wide<const N: usize>([u64; N]);
 
@@ -16,7 +16,7 @@ impl<const N: usize> Default for Wide<N> {
     }
 }
 
-/// Which limb a bit lies in, and where in it.
+/// Returns the limb that contains a bit, and the bit's position in it.
 #[inline]
 fn place(bit: u32) -> (usize, u32) {
     ((bit / u64::BITS) as usize, bit % u64::BITS)
@@ -29,7 +29,7 @@ impl<const N: usize> Word for Wide<N> {
     #[inline]
     fn field(self, field: Field) -> u32 {
         let (limb, bit) = place(field.shift);
-        // A field may straddle two limbs. The shift in two steps is right for bit 0, too.
+        // A field may straddle two limbs. Shifting in two steps also works for bit 0.
         let above = self.0.get(limb + 1).map_or(0, |above| above << 1 << (63 - bit));
         (self.0[limb] >> bit | above) as u32 & field.mask
     }
@@ -58,7 +58,7 @@ impl<const N: usize> Word for Wide<N> {
     #[inline]
     fn hash(self) -> u64 {
         self.0.iter().fold(0x9E37_79B9_7F4A_7C15, |hash, &limb| {
-            // The hash goes in a second time, so that no limb can wipe out those before it.
+            // Mix the hash in again, so that no limb can cancel the earlier ones.
             folded(hash ^ limb, 0xD6E8_FEB8_6659_FD93) ^ hash.rotate_left(23)
         })
     }
@@ -110,15 +110,15 @@ impl<const N: usize> Word for Wide<N> {
 mod tests {
     use super::*;
 
-    struct Draws(u64);
+    struct TestRandom(u64);
 
-    impl Draws {
+    impl TestRandom {
         fn next(&mut self, below: u64) -> u64 {
             self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_889);
             (self.0 >> 33) % below
         }
 
-        /// Numbers of ids whose fields take no more than that many bits in all.
+        /// Returns random id counts whose fields take at most `bits` bits in total.
         fn counts(&mut self, bits: u64) -> Vec<usize> {
             let (mut counts, mut left) = (Vec::new(), bits);
             while left > 0 && counts.len() < 40 {
@@ -135,12 +135,12 @@ mod tests {
     }
 
     #[test]
-    fn a_wide_word_reckons_as_an_integer_does() {
-        let mut draws = Draws(1);
+    fn a_wide_word_behaves_like_an_integer() {
+        let mut random = TestRandom(1);
         for _ in 0..2_000 {
-            let counts = draws.counts(128);
+            let counts = random.counts(128);
             let layout = Layout::tight(&counts);
-            let (ids, others) = (draws.ids(&counts), draws.ids(&counts));
+            let (ids, others) = (random.ids(&counts), random.ids(&counts));
             let (one, other) = (layout.pack::<u128>(&ids), layout.pack::<u128>(&others));
             let wide = [layout.pack::<Wide<4>>(&ids), layout.pack::<Wide<4>>(&others)];
             let limbs = |key: u128| Wide([key as u64, (key >> 64) as u64, 0, 0]);
@@ -158,16 +158,16 @@ mod tests {
 
     #[test]
     fn ids_come_back_from_a_wide_word_wherever_its_fields_lie() {
-        let mut draws = Draws(2);
+        let mut random = TestRandom(2);
         let mut back = Vec::new();
         for _ in 0..1_000 {
-            let counts = draws.counts(512);
+            let counts = random.counts(512);
             let layout = Layout::tight(&counts);
-            let (ids, others) = (draws.ids(&counts), draws.ids(&counts));
+            let (ids, others) = (random.ids(&counts), random.ids(&counts));
             let key = layout.pack::<Wide<8>>(&ids);
             layout.unpack(key, &mut back);
             assert_eq!(back, ids, "{counts:?}");
-            let at = draws.next(counts.len() as u64) as usize;
+            let at = random.next(counts.len() as u64) as usize;
             layout.unpack(key.joined(layout.below(at), layout.pack(&others)), &mut back);
             assert_eq!((&back[..at], &back[at..]), (&ids[..at], &others[at..]));
         }

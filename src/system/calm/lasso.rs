@@ -6,7 +6,7 @@ use std::fmt;
 use crate::system::calm::fairness::{Cycles, Fairness};
 use crate::system::calm::graph::Graph;
 use crate::system::calm::loops::{LoopSummary, Prospect, components_within};
-use crate::system::calm::numbered::{CalmAction, Key, WorldStep};
+use crate::system::calm::numbered::{Key, RecoveryAction, WorldStep};
 use crate::system::calm::terms::NumberedPart;
 use crate::system::untyped::AnyStep;
 use crate::words::many;
@@ -14,18 +14,18 @@ use crate::words::many;
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
 const TRIED: usize = 60;
 
-/// How the reason of a run starts that loses no message at the moment when faults stop.
+/// The start of the violation reason if no message is lost when faults stop.
 pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
 
 const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
                              only when no message is in flight";
-const NO_BOUND: &str = "timers can fire any number of times while a node takes a message only in \
-                        between, and defers it otherwise";
+const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
+    intermittently, and defers it otherwise";
 
 /// A run that does not recover.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LostRun {
-    /// What happens after the trace.
+    /// The steps after faults stop.
     pub(crate) steps: Vec<AnyStep>,
     /// How many of the first steps drop the messages that were in flight.
     pub(crate) dropped: usize,
@@ -35,7 +35,7 @@ pub(crate) struct LostRun {
     pub(crate) hopeless: Option<usize>,
     /// Whether some other schedule is known to recover from the last state.
     pub(crate) has_way_out: bool,
-    /// What the invariant says of the last state.
+    /// Why the invariant does not hold in the last state.
     pub(crate) wrong: String,
 }
 
@@ -73,7 +73,7 @@ pub(super) struct Lasso {
     /// The number of the state of the main search in which faults stop.
     pub(super) start: usize,
     /// The states, each with the action taken there if it matters which.
-    worlds: Vec<(u32, Option<(usize, CalmAction)>)>,
+    worlds: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     again: Option<usize>,
     panicked: Option<String>,
 }
@@ -125,7 +125,7 @@ impl ShortestPaths {
         &self,
         graph: &Graph<'_>,
         last: u32,
-        round: Vec<(u32, Option<(usize, CalmAction)>)>,
+        round: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     ) -> Lasso {
         let (mut worlds, mut first) = (Vec::new(), last);
         while self.before[first as usize] != first {
@@ -182,8 +182,8 @@ impl Analysis {
     }
 }
 
-/// Returns the failing run with the fewest steps, counting those before faults stop and one round of its
-/// loop. A panic comes before all others.
+/// Returns the failing run with the fewest steps, counting those before faults stop and one round
+/// of its loop. A panic comes before all others.
 fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
     let paths = ShortestPaths::of(graph);
     let order = || paths.order.iter().copied();
@@ -229,7 +229,7 @@ impl Lasso {
         self.worlds[self.again.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
     }
 
-    /// Returns its steps from `here`, the state in which it starts, with terms as high as they really are.
+    /// Returns its steps from `here`, the state in which it starts, with the actual terms.
     pub(super) fn run(
         &self,
         graph: &mut Graph<'_>,

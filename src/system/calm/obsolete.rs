@@ -1,7 +1,8 @@
 //! Delivers obsolete messages ([`Protocol::ignores`]) at once, instead of in every order.
 //!
-//! Such a delivery is checked to have no effect, so a counterexample is a real run whatever the protocol
-//! claims. A pass also needs the message to have no effect at any later time, which `stay_obsolete` proves.
+//! Such a delivery is checked to have no effect, so a counterexample is a real run whatever the
+//! protocol claims. A pass also needs the message to have no effect at any later time, which
+//! `stay_obsolete` proves.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
@@ -10,7 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::protocol::Protocol;
 use crate::protocol::mail::Links;
-use crate::system::calm::numbered::{Brings, CalmAction, Key, NumberedParts};
+use crate::system::calm::numbered::{InFlightPayload, Key, NumberedParts, RecoveryAction};
 
 pub(super) struct Obsolete {
     /// Whether obsolete messages are delivered at once. On FIFO links they wait their turn.
@@ -29,7 +30,7 @@ impl NumberedParts<'_> {
     /// Whether the protocol claims that the node ignores the message.
     pub(super) fn is_obsolete(&self, node: u32, letter: u32) -> bool {
         let (me, node) = self.node_of(node);
-        let Brings::Message { from, message } = &self.letters[letter as usize].what else {
+        let InFlightPayload::Message { from, message } = &self.letters[letter as usize].what else {
             return false;
         };
         self.scenario.protocol.ignores(*me, &node.state, *from, message)
@@ -40,7 +41,7 @@ impl NumberedParts<'_> {
     }
 
     fn does_nothing(&mut self, node: u32, letter: u32) -> bool {
-        self.call(node, CalmAction::Arrives(letter)).iter().all(|outcome| {
+        self.call(node, RecoveryAction::Arrives(letter)).iter().all(|outcome| {
             outcome.node == node
                 && outcome.choices.is_empty()
                 && outcome.letters.is_empty()
@@ -61,8 +62,8 @@ impl NumberedParts<'_> {
         flushed
     }
 
-    /// Removes the obsolete messages from a state and returns them. Only those are considered that
-    /// `may_be_new` accepts, given the receiver's place and the message.
+    /// Removes the obsolete messages from a state and returns them. Considers only those that
+    /// `may_be_new` accepts, given the receiver's index and the message.
     pub(super) fn flush(
         &mut self,
         key: &mut Key,
@@ -85,11 +86,11 @@ impl NumberedParts<'_> {
         self.obsolete.known.iter().filter(|(_, flushed)| **flushed).map(|(pair, _)| *pair).collect()
     }
 
-    /// Proves that, in every local state of the search, each of these messages has no effect if it is
-    /// claimed obsolete, and that every handler call keeps the claim.
+    /// Proves that, in every local state of the search, each of these messages has no effect if it
+    /// is claimed obsolete, and that every handler call keeps the claim.
     ///
     /// # Errors
-    /// The claim that fails.
+    /// Describes the claim that fails.
     pub(crate) fn stay_obsolete(&mut self, letters: &[u32]) -> Result<(), String> {
         let mut by_receiver = vec![Vec::new(); self.scenario.nodes];
         for &letter in letters {
@@ -130,7 +131,7 @@ impl NumberedParts<'_> {
             }
             claimed[at / 64] |= 1 << (at % 64);
             if self.can_take(node, letter) && !self.does_nothing(node, letter) {
-                let step = self.step_of(node, CalmAction::Arrives(letter)).expect("a delivery");
+                let step = self.step_of(node, RecoveryAction::Arrives(letter)).expect("a delivery");
                 return Err(format!("`{step}` has an effect in {:?}", self.node_of(node).1.state));
             }
         }

@@ -1,4 +1,4 @@
-//! Scenarios through the seam, and steps both ways.
+//! Erases the types of scenarios, and converts steps in both directions.
 
 use std::any::{Any, TypeId};
 use std::borrow::Cow;
@@ -25,7 +25,7 @@ use crate::system::untyped::{
 };
 
 impl<P: Protocol> Scenario<P> {
-    /// The scenario as the engines know it.
+    /// Returns the type-erased scenario that the engines run.
     pub(crate) fn system(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
@@ -36,7 +36,7 @@ impl<P: Protocol> Scenario<P> {
 }
 
 impl<P: Saved> Scenario<P> {
-    /// The same, of a protocol whose values are saved in files.
+    /// Like [`system`](Self::system), but the result can also read and write its values.
     pub(crate) fn saved_system(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
@@ -46,10 +46,10 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
-/// What a function says that is asked behind the seam, through `Rules`.
-macro_rules! behind {
+/// The body of a placeholder function. The real one is called through `Rules`.
+macro_rules! via_rules {
     () => {
-        unreachable!("it is asked behind the seam")
+        unreachable!("the typed function is called through `Rules`")
     };
 }
 
@@ -68,15 +68,15 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
         timers: each(&scenario.timers, timer_rule),
         patience: each(&scenario.patience, |assumed| Patience {
             sentence: assumed.sentence,
-            of: |_| behind!(),
-            awaits: |_, _| behind!(),
+            of: |_| via_rules!(),
+            awaits: |_, _| via_rules!(),
         }),
         lanes: each(&scenario.lanes, lane),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
-            Offered::Nodes(_) => Offered::Nodes(|_, _, _| behind!()),
-            Offered::About(..) => Offered::About(|_| behind!(), |_, _| behind!()),
-            Offered::World(_) => Offered::World(|_, _, _| behind!()),
+            Offered::Nodes(_) => Offered::Nodes(|_, _, _| via_rules!()),
+            Offered::About(..) => Offered::About(|_| via_rules!(), |_, _| via_rules!()),
+            Offered::World(_) => Offered::World(|_, _, _| via_rules!()),
         }),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
@@ -88,20 +88,20 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
         boundary: scenario.boundary.as_ref().map(|boundary| Boundary {
             sentence: boundary.sentence,
             within: match boundary.within {
-                Within::World(_) => Within::World(|_, _| behind!()),
-                Within::Nodes(_) => Within::Nodes(|_, _, _| behind!()),
+                Within::World(_) => Within::World(|_, _| via_rules!()),
+                Within::Nodes(_) => Within::Nodes(|_, _, _| via_rules!()),
             },
         }),
         prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, untyped_steps(steps))),
         waypoints: each(&scenario.waypoints, |way| Waypoint {
             sentence: way.sentence,
-            reached: |_, _| behind!(),
+            reached: |_, _| via_rules!(),
         }),
         storm: storm(&scenario.storm),
     }
 }
 
-/// Nodes as the engines know them.
+/// Erases the type of nodes.
 pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode>> {
     let cast = |node: &Shared<Node<P>>| match (node as &dyn Any).downcast_ref::<Shared<AnyNode>>() {
         Some(same) => same.clone(),
@@ -114,7 +114,7 @@ pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode
     each(nodes, cast)
 }
 
-/// A world as the engines know it.
+/// Erases the type of a global state.
 pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
     match (world as &dyn Any).downcast_ref::<AnyWorld>() {
         Some(same) => same.clone(),
@@ -125,7 +125,7 @@ pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
     }
 }
 
-/// A look at nodes as the engines take it.
+/// Erases the type of a predicate on nodes.
 pub(crate) fn untyped_look<P: Protocol>(
     look: &Arc<OfNodes<P, Held>>,
 ) -> Arc<OfNodes<AnyProtocol, Held>> {
@@ -150,7 +150,7 @@ fn lane<P: Protocol>(lane: &Lane<P>) -> Lane<AnyProtocol> {
     Lane { inputs: each(&lane.inputs, |(to, input)| (*to, value(input))) }
 }
 
-/// What a client asks, in the words of its protocol.
+/// Restores the type of a client script.
 pub(super) fn typed_lane<P: Protocol>(lane: &Lane<AnyProtocol>) -> Lane<P> {
     Lane { inputs: each(&lane.inputs, |(to, input)| (*to, typed(input))) }
 }
@@ -171,7 +171,7 @@ fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
     let operations = storm.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
-        request: |_, _| behind!(),
+        request: |_, _| via_rules!(),
     });
     Storm {
         stormy: storm.stormy,
@@ -182,11 +182,13 @@ fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
         keeps: storm.keeps,
         clients: storm.clients,
         repeats: storm.repeats,
-        request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| behind!() }),
+        request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
         operations,
-        answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| behind!() }),
+        answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
         progress: storm.progress.clone().map(|goal| goal.seen_through()),
-        counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> { (*name, |_| behind!()) }),
+        counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> {
+            (*name, |_| via_rules!())
+        }),
     }
 }
 
@@ -201,7 +203,7 @@ fn typed<T: Data>(value: &Value) -> T {
 /// Converts steps to those of another protocol.
 pub(crate) type ConvertSteps<P, Q> = fn(&[Step<P>]) -> Vec<Step<Q>>;
 
-/// Steps as the engines know them.
+/// Erases the type of steps.
 pub(crate) fn untyped_steps<P: Protocol>(steps: &[Step<P>]) -> Vec<AnyStep> {
     let convert = |step: &Step<P>| Step {
         node: step.node,
@@ -214,7 +216,7 @@ pub(crate) fn untyped_steps<P: Protocol>(steps: &[Step<P>]) -> Vec<AnyStep> {
     }
 }
 
-/// Steps as their protocol knows them.
+/// Restores the type of steps.
 pub(crate) fn typed_steps<P: Protocol>(steps: &[AnyStep]) -> Vec<Step<P>> {
     let convert = |step: &AnyStep| Step {
         node: step.node,
@@ -227,7 +229,7 @@ pub(crate) fn typed_steps<P: Protocol>(steps: &[AnyStep]) -> Vec<Step<P>> {
     }
 }
 
-/// The same steps, where both protocols are one.
+/// Returns a copy of the steps if `P` and `Q` are the same type.
 fn as_they_are<P: Protocol, Q: Protocol>(steps: &[Step<P>]) -> Option<Vec<Step<Q>>> {
     let same = |step: &Step<P>| (step as &dyn Any).downcast_ref().cloned().expect("the same");
     (TypeId::of::<P>() == TypeId::of::<Q>()).then(|| each(steps, same))

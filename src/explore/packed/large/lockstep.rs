@@ -1,12 +1,12 @@
-//! How the workers keep their tables equal.
+//! Keeps the tables of all workers equal.
 //!
-//! No worker learns anything alone. It shows all others the states of which its tables lack something.
-//! Then each goes through all those states in one order, and so asks the same questions.
+//! No worker fills in a table entry alone. Each broadcasts the states for which entries are
+//! missing. All workers then process these states in the same order, and so assign the same ids.
 
 use std::io;
 
 use crate::explore::packed::candidates::Finder;
-use crate::explore::packed::expand::{Came, Expander};
+use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::block::StateBlock;
 use crate::explore::packed::large::encoding::{take_value, value_part};
@@ -18,9 +18,9 @@ use crate::explore::packed::visited::Visited;
 use crate::explore::peers::{Peers, gather};
 
 impl Core<'_> {
-    /// Expands all states of the window as one batch, while the other workers do the same. Nothing if
-    /// ids have outgrown the layout. The inner error says where names matter, which only this worker
-    /// may have seen.
+    /// Expands all states of the window as one batch, in lockstep with the other workers. Returns
+    /// `None` if the ids have outgrown the layout. The inner error is a failure of the assumed
+    /// symmetry, which other workers may not have seen.
     pub(super) fn fill_window_in_lockstep<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
@@ -45,7 +45,7 @@ impl Core<'_> {
         let lacking: Vec<usize> = if bottom {
             let lacks = |at: &usize| {
                 let here = (visited.keys.get(*at), Sleep::none());
-                expander.expand(&self.tables, layout, here, true, idle) == Came::Short
+                expander.expand(&self.tables, layout, here, true, idle) == ExpansionResult::Short
             };
             (0..end).filter(lacks).collect()
         } else {
@@ -55,7 +55,7 @@ impl Core<'_> {
         for block in show(peers, values, &StateBlock::of(visited, &lacking, &[], !bottom))? {
             for here in block.read(layout) {
                 let mut came = expander.expand(&self.tables, layout, here, bottom, idle);
-                while came == Came::Short {
+                while came == ExpansionResult::Short {
                     self.learn(layout, values, here.0, &expander.misses)?;
                     if !layout.holds(values.counts()) {
                         return Ok(false);
@@ -79,7 +79,8 @@ impl Core<'_> {
     ) -> Result<bool, Halt> {
         let Some(forms) = &self.tables.forms else { return Ok(true) };
         let all = team.iter().flat_map(|it| it.candidates.keys.iter().zip(&it.candidates.sleep));
-        let lacking = all.filter(|(key, sleep)| forms.least_with(layout, **key, sleep).is_err());
+        let lacking =
+            all.filter(|(key, sleep)| forms.canonical_with_sleep(layout, **key, sleep).is_err());
         let (keys, sleep): (Vec<W>, Vec<Sleep<W>>) = lacking.unzip();
         for block in show(peers, values, &StateBlock::new(layout, &keys, &sleep, &[]))? {
             for (key, sleep) in block.read::<W>(layout) {
@@ -92,7 +93,7 @@ impl Core<'_> {
     }
 }
 
-/// Shows states to all workers, and returns those of each.
+/// Broadcasts a block of states, and returns the blocks of all workers.
 fn show(peers: &dyn Peers, values: &Values<'_>, own: &StateBlock) -> io::Result<Vec<StateBlock>> {
     let counts: Vec<usize> = values.counts().collect();
     let mut message = value_part(&counts);
@@ -107,7 +108,7 @@ fn show(peers: &dyn Peers, values: &Values<'_>, own: &StateBlock) -> io::Result<
     gather(peers, message)?.iter().enumerate().map(block).collect()
 }
 
-/// Sees to it that all workers got the same answers.
+/// Checks that the tables of all workers have the same digest.
 pub(super) fn compare_answers(peers: &dyn Peers, digest: u64) -> io::Result<()> {
     let all = gather(peers, digest.to_le_bytes().to_vec())?;
     let differs = all.iter().position(|other| other[..] != digest.to_le_bytes());
@@ -116,6 +117,7 @@ pub(super) fn compare_answers(peers: &dyn Peers, digest: u64) -> io::Result<()> 
 
 fn answers_differ(worker: usize) -> io::Error {
     io::Error::other(format!(
-        "handlers answer otherwise in process {worker}: do they read a file, a clock or the environment?"
+        "handlers behave differently in process {worker}: do they read a file, a clock or the \
+         environment?"
     ))
 }

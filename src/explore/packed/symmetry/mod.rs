@@ -1,20 +1,21 @@
-//! Symmetry: states that differ in nothing but the names of nodes are searched once.
+//! Symmetry reduction: states that differ only in the names of nodes are searched once.
 //!
-//! Nobody declares it. [`by_all_names`] asks handlers, monitors and invariants by all names, and so learns what a state
-//! becomes by other names, and proves it. [`group`] is the renamings there are, [`orbits`] what numbers
-//! become by them. A state is stored in its least form, which [`least_forms`] finds, and counts for all that it
-//! stands for: so a search says the same numbers as one that stores them all.
+//! Symmetry need not be declared. [`proof`] evaluates handlers, monitors and invariants under every
+//! renaming, which both derives the images of a state and proves the symmetry. [`group`] holds the
+//! renamings, and [`orbits`] the images of ids. Each state is stored in its [`canonical`] form and
+//! counted for all states that it represents, so the reported counts equal those of an unreduced
+//! search.
 //!
-//! Which nodes are interchangeable is found out by short searches, two nodes at a time. Where names matter
-//! only later, the search begins anew without them: nothing is lost but time.
+//! Short searches detect the symmetric nodes, one pair at a time. If the proof fails later, the
+//! search starts again without that symmetry, which only costs time.
 
 mod asymmetry;
-pub(super) mod by_all_names;
+pub(super) mod canonical;
 pub(super) mod group;
-pub(super) mod least_forms;
 mod matching;
-mod once_calm;
 pub(super) mod orbits;
+pub(super) mod proof;
+mod recovery_proof;
 
 use crate::explore::findings::by_waypoints;
 use crate::explore::packed::key::{Layout, Word};
@@ -22,8 +23,8 @@ use crate::explore::packed::level::Core;
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
+use crate::explore::packed::symmetry::canonical::{CanonicalState, CanonicalWithSleep};
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
-use crate::explore::packed::symmetry::least_forms::{Least, LeastAsleep};
 use crate::explore::packed::team::Worker;
 use crate::explore::packed::values::Values;
 use crate::explore::{Exploration, Limits, Symmetry};
@@ -32,23 +33,23 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Violation;
 use crate::system::untyped::AnyScenario;
 
-/// The largest cluster of which states have other names.
+/// The largest cluster for which symmetry reduction is used.
 pub(super) const MOST_NODES: usize = 8;
 
-/// The most renamings of a search: five nodes have half of them. A byte holds their number.
+/// The largest symmetry group: twice that of five nodes. The size must fit in a byte.
 pub(super) const MOST_RENAMINGS: usize = 240;
 
-/// A search of fewer states is over before symmetry would gain anything.
+/// A search of fewer states ends before symmetry reduction would pay off.
 const SMALL: usize = 30_000;
 
-/// One exchange alone halves the states at best, which takes so many to be worth it.
+/// The number of states from which a single exchange pays off. It at most halves the states.
 const PAIR: usize = 300_000;
 
-/// A violation among fewer states is found again by name.
+/// A violation that is found among fewer states is searched for again without the reduction.
 const AGAIN: usize = 10_000_000;
 
-/// How many states are searched to find out whether two nodes are interchangeable; and again, more of them,
-/// where they were not.
+/// The number of states searched to test whether two nodes are symmetric: at first, and after a
+/// proof has failed.
 const PROBES: [usize; 2] = [2_000, 50_000];
 
 /// Explores a scenario, and uses its symmetry if it is large and has one.
@@ -63,15 +64,15 @@ pub(super) fn explored(
     if limits.states.is_some() || from == usize::MAX {
         return by_name(observer);
     }
-    if let Some(why) = names_count(scenario, limits) {
+    if let Some(why) = symmetry_obstacle(scenario, limits) {
         let explored = by_name(observer)?;
-        return Ok(if explored.states < from { explored } else { told_apart(explored, why) });
+        return Ok(if explored.states < from { explored } else { without_symmetry(explored, why) });
     }
-    let mut asks = Asks { scenario, limits, from, observer, found: None };
+    let mut asks = SymmetryProbe { scenario, limits, from, observer, found: None };
     let explored = by_name(&mut asks)?;
     let exchanges = match asks.found {
         None => return Ok(explored),
-        Some(Err(why)) => return Ok(told_apart(explored, &why)),
+        Some(Err(why)) => return Ok(without_symmetry(explored, &why)),
         Some(Ok(exchanges)) => exchanges,
     };
     let found =
@@ -82,8 +83,9 @@ pub(super) fn explored(
             Ok(_) | Err(_) => Err(why),
         });
     match found {
-        Err(why) => Ok(told_apart(by_name(observer)?, &why)),
-        // Its trace and its numbers are to be those of a search that goes by name, if that comes so far.
+        Err(why) => Ok(without_symmetry(by_name(observer)?, &why)),
+        // Prefer the trace and the counts of the unreduced search, if it finds a violation within
+        // the limits.
         Ok(found) if from > 0 && !found.found.is_empty() && found.states < AGAIN => {
             let again = by_name(observer).ok().filter(|again| !again.found.is_empty());
             Ok(again.unwrap_or(found))
@@ -92,10 +94,10 @@ pub(super) fn explored(
     }
 }
 
-/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them behave
-/// differently is a violation. If the proof merely fails, the result says why, and the caller reports
-/// that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
-pub(super) fn explored_alike(
+/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them
+/// behave differently is a violation. If the proof merely fails, the result says why, and the
+/// caller reports that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
+pub(super) fn explore_declared_symmetry(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
@@ -104,20 +106,20 @@ pub(super) fn explored_alike(
     let stays = |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
     let among_them = |it: &Renaming| named.iter().filter(|node| !stays(it, **node)).count() == 2;
     let exchanges: Vec<Renaming> = exchanges(scenario).into_iter().filter(among_them).collect();
-    let why = match names_count(scenario, limits) {
+    let why = match symmetry_obstacle(scenario, limits) {
         Some(why) => Some(why),
         None if exchanges.len() < named.len() * (named.len() - 1) / 2 => {
-            Some("the scenario does not treat these nodes alike")
+            Some("the scenario does not treat these nodes symmetrically")
         }
         None if Group::of(&exchanges, scenario).is_none() => Some("there are too many of them"),
         None => None,
     };
     if let Some(why) = why {
-        return Ok(told_apart(by_waypoints::<Packed<'_>>(scenario, limits, observer)?, why));
+        return Ok(without_symmetry(by_waypoints::<Packed<'_>>(scenario, limits, observer)?, why));
     }
     explored_with(scenario, limits, observer, &exchanges).or_else(|reason| {
         let explored = by_waypoints::<Packed<'_>>(scenario, limits, observer)?;
-        let mut explored = told_apart(explored, &reason);
+        let mut explored = without_symmetry(explored, &reason);
         if explored.found.is_empty()
             && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
         {
@@ -130,24 +132,24 @@ pub(super) fn explored_alike(
     })
 }
 
-fn told_apart(mut explored: Exploration, why: &str) -> Exploration {
+fn without_symmetry(mut explored: Exploration, why: &str) -> Exploration {
     explored.searched.symmetry = Symmetry::None { why: why.to_string() };
     explored
 }
 
-/// Looks on for another observer. Once a search is large, it asks which nodes are interchangeable, and ends it where some
-/// are.
-struct Asks<'a> {
+/// Wraps an observer. Once the search is large, it tests for symmetric nodes, and stops the search
+/// if there are any.
+struct SymmetryProbe<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
-    /// How many states are worth it.
+    /// The number of states at which to test.
     from: usize,
     observer: &'a mut dyn Observer,
-    /// The exchanges that change nothing, or why there are none, once that was asked.
+    /// After the test: the exchanges that passed, or why there are none.
     found: Option<Result<Vec<Renaming>, String>>,
 }
 
-impl Observer for Asks<'_> {
+impl Observer for SymmetryProbe<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         if let Progress::Exploring { states, .. } = progress
             && *states >= self.from
@@ -162,7 +164,7 @@ impl Observer for Asks<'_> {
             }
         }
         match &self.found {
-            Some(Ok(_)) => Some("some nodes are interchangeable".to_string()),
+            Some(Ok(_)) => Some("some nodes are symmetric".to_string()),
             _ => self.observer.look(progress),
         }
     }
@@ -180,27 +182,28 @@ impl Observer for Asks<'_> {
     }
 }
 
-/// Why states are told apart by the names of nodes, whatever the protocol does.
-fn names_count(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
+/// Returns why symmetry reduction cannot be used for this scenario, whatever the protocol does.
+fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
     let looks = scenario.offered.is_some() || !scenario.patience.is_empty();
     let reasons = [
         (scenario.nodes > MOST_NODES, "there are more than 8 nodes"),
-        (!scenario.waypoints.is_empty(), "the search goes by waypoints"),
+        (!scenario.waypoints.is_empty(), "the search uses waypoints"),
         (
             looks && scenario.has_invariant_on("recovers"),
-            "an invariant asks for recovery, where clients or timers look at others",
+            "a recovery invariant is combined with conditional inputs or timing assumptions",
         ),
         (scenario.protocol.learns().is_some(), "the protocol merges states"),
-        (limits.coverage, "what was covered is told by name"),
+        (limits.coverage, "coverage is reported for each node"),
         (limits.fingerprint.is_some(), "only fingerprints are kept"),
     ];
     reasons.into_iter().find_map(|(counts, why)| counts.then_some(why))
 }
 
-/// The exchanges of nodes and of clients that change nothing, as far as searches of so many states tell.
+/// Returns the exchanges of nodes and of clients that are symmetries within the first `probe`
+/// states.
 ///
 /// # Errors
-/// Why there are none.
+/// Returns the reason why there are none.
 fn interchangeable(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -208,7 +211,7 @@ fn interchangeable(
 ) -> Result<Vec<Renaming>, String> {
     let mut why = match scenario.nodes {
         1 => "there is one node".to_string(),
-        _ => "the scenario names each node".to_string(),
+        _ => "the scenario treats each node differently".to_string(),
     };
     let few = Limits { states: Some(probe), spill: None, ..limits.for_a_side_search() };
     let (mut found, mut known) = (Vec::new(), Group::of(&[], scenario));
@@ -226,10 +229,10 @@ fn interchangeable(
     if found.is_empty() { Err(why) } else { Ok(found) }
 }
 
-/// Explores, with these exchanges taken to change nothing.
+/// Explores a scenario, assuming that these exchanges are symmetries.
 ///
 /// # Errors
-/// Where one does.
+/// Describes where the proof fails.
 fn explored_with(
     scenario: &AnyScenario,
     limits: &Limits,
@@ -241,7 +244,7 @@ fn explored_with(
     by_waypoints::<Packed<'_>>(scenario, &limits, observer).map_err(|why| scenario.in_names(&why))
 }
 
-/// The renamings of a search that was told what is interchangeable.
+/// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.
 pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group> {
     let exchanges = limits.interchangeable.iter().cloned();
     let exchanges: Vec<Renaming> =
@@ -250,7 +253,8 @@ pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group
 }
 
 impl Core<'_> {
-    /// Gives each successor of a batch its least form. False if ids have outgrown the layout.
+    /// Replaces each successor of a batch with its canonical form. Returns `false` if the ids have
+    /// outgrown the layout.
     pub(super) fn rename<W: Word>(
         &mut self,
         layout: &Layout,
@@ -263,8 +267,10 @@ impl Core<'_> {
             for at in 0..candidates.keys.len() {
                 let least =
                     self.least(layout, values, candidates.keys[at], &candidates.sleep[at])?;
-                let Some((Least { key, by, stands_for }, sleep)) = least else { return Ok(false) };
-                let forms = self.tables.forms.as_ref().expect("nodes have other names");
+                let Some((CanonicalState { key, by, stands_for }, sleep)) = least else {
+                    return Ok(false);
+                };
+                let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
                 let node = forms.group.node(by, usize::from(candidates.via[at]));
                 candidates.keys[at] = key;
                 candidates.via[at] = node as u8;
@@ -275,7 +281,8 @@ impl Core<'_> {
         Ok(true)
     }
 
-    /// A state in its least form, and what is asleep there. Nothing if ids have outgrown the layout.
+    /// Returns the canonical form of a state with its sleep set, or `None` if the ids have outgrown
+    /// the layout.
     #[inline(always)]
     pub(super) fn least<W: Word>(
         &mut self,
@@ -283,10 +290,10 @@ impl Core<'_> {
         values: &mut Values<'_>,
         key: W,
         sleep: &Sleep<W>,
-    ) -> Result<Option<LeastAsleep<W>>, String> {
+    ) -> Result<Option<CanonicalWithSleep<W>>, String> {
         loop {
-            let forms = self.tables.forms.as_ref().expect("nodes have other names");
-            match forms.least_with(layout, key, sleep) {
+            let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
+            match forms.canonical_with_sleep(layout, key, sleep) {
                 Ok(renamed) => return Ok(Some(renamed)),
                 Err(miss) => values.fill(&mut self.tables, miss, &[])?,
             }
@@ -296,7 +303,7 @@ impl Core<'_> {
         }
     }
 
-    /// How many states one stands for that is stored.
+    /// Returns the number of states that a stored state represents.
     pub(super) fn stands_for<W: Word>(
         &mut self,
         layout: &Layout,

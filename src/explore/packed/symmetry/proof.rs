@@ -1,19 +1,21 @@
-//! Handlers, monitors and invariants, asked by all names.
+//! Proves symmetry by evaluating handlers, monitors and invariants under every renaming.
 //!
-//! Nobody writes down how a state is renamed. If node n0 came from a state to the next by the answer to a
-//! question, then the next one, renamed, is what n1 comes to by the answer to the renamed question. So each
-//! handler is called by all names, which takes no more calls than to search all states. The answers say
-//! what states and messages become by other names. And they are the proof: whatever is reached in two ways
-//! must have been renamed alike. Where it is not, the proof has failed, and the search ends with an
-//! error that says where. That is no evidence that nodes differ: see [`asymmetry`](super::asymmetry).
+//! The user writes no permutation function. If a step takes n0 from state `s` to `t`, then the
+//! image of `t` is the state that the renamed step takes n1 to from the image of `s`. Each handler
+//! is therefore called under every renaming, which takes no more calls than an unreduced search.
+//!
+//! The results define the images of states and messages. They are also the proof: a value that is
+//! reached along two paths must get the same images. If it does not, the proof fails, and the
+//! search ends with an error that says where. That is no evidence that the nodes differ; see
+//! [`asymmetry`](super::asymmetry).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::Rows;
+use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
-use crate::explore::packed::symmetry::least_forms::LeastForms;
 use crate::explore::packed::symmetry::matching::{names_a_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
@@ -26,19 +28,19 @@ use crate::scenario::invariant::Violation;
 use crate::system::situation::{MailFate, Situation};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
-/// What the values behind the numbers become by other names.
-pub(crate) struct OtherNames {
+/// The images of the interned values under every renaming.
+pub(crate) struct ValueImages {
     pub(crate) group: Arc<Group>,
     pub(crate) locals: Orbits,
     pub(crate) letters: Orbits,
     observations: Orbits,
-    /// Kinds of slots, by their least form: node, local state, letters.
+    /// The kinds of slot, each given by its least image: node, local state and messages.
     kinds: Interned<Vec<u32>>,
-    /// By node: the local states and letters of which it was compared whether the one takes the other.
+    /// By node: the pairs of a local state and a message for which `defers` was already compared.
     taken: Vec<Rows>,
 }
 
-impl OtherNames {
+impl ValueImages {
     pub(crate) fn bytes(&self) -> usize {
         let taken = self.taken.iter().map(Rows::bytes).sum::<usize>();
         let kinds = self.kinds.iter().map(|form| 32 + form.len() * 4).sum::<usize>();
@@ -47,18 +49,20 @@ impl OtherNames {
 }
 
 impl Values<'_> {
-    fn names(&self) -> &OtherNames {
-        self.names.as_ref().expect("nodes have other names")
+    fn names(&self) -> &ValueImages {
+        self.names.as_ref().expect("symmetry reduction is in use")
     }
 
-    /// A node as it is here, and by each other name: who it is then, in which local state, and by which renaming.
+    /// Returns the image of a node and its local state under each renaming but the identity, with
+    /// that renaming.
     fn renamed(&self, at: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
-        let OtherNames { group, locals, .. } = self.names();
+        let ValueImages { group, locals, .. } = self.names();
         let by = 1..group.len() as u16;
         by.map(move |by| (group.node(by, at), locals.image(group, at, local, by), by))
     }
 
-    /// Begins with the first state: what a node is there, each other is by its name.
+    /// Starts the proof in the initial state, where the image of each node's local state is that of
+    /// the renamed node.
     pub(crate) fn begin_renaming(
         &mut self,
         tables: &mut Tables,
@@ -66,8 +70,8 @@ impl Values<'_> {
         ids: &[u32],
     ) -> Result<(), String> {
         let (group, nodes) = (Arc::new(group), self.places.len());
-        let mut forms = LeastForms::new(Arc::clone(&group), nodes);
-        let mut names = OtherNames {
+        let mut forms = CanonicalForms::new(Arc::clone(&group), nodes);
+        let mut names = ValueImages {
             group: Arc::clone(&group),
             locals: Orbits::of_nodes(nodes),
             letters: Orbits::of_nodes(nodes),
@@ -75,11 +79,11 @@ impl Values<'_> {
             kinds: Interned::default(),
             taken: (0..nodes).map(|_| Rows::default()).collect(),
         };
-        // Nothing observed stays nothing, and monitors begin alike.
+        // The empty observation and the initial monitors are their own images.
         let same = |id: u32| vec![id; group.len()];
         let fits = names.observations.learn(&group, 0, &same(0)).is_ok()
             && forms.watches.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
-        assert!(fits, "what is first does not contradict anything");
+        assert!(fits, "the first images contradict nothing");
         for node in 0..nodes {
             let local = |renaming: &Renaming| {
                 let to = usize::from(renaming.nodes[node]);
@@ -90,7 +94,8 @@ impl Values<'_> {
                 let other = group.node(by, node);
                 return Err(format!("n{node} and n{other} start differently"));
             }
-            // What was sent as nodes started: the n-th letter from one node to another is the n-th one.
+            // Of the messages sent at startup, the n-th on a link corresponds to the n-th on the
+            // renamed link.
             let letters = |node: usize| {
                 let mail = self.places[node].mail(self.places[node].parts(ids[node]).1).letters();
                 mail.iter().map(|letter| (letter.from.0, letter.message)).collect::<Vec<_>>()
@@ -107,16 +112,18 @@ impl Values<'_> {
                 let images: Option<Vec<u32>> = group.renamings().map(image).collect();
                 let fits = images.is_some_and(|it| names.letters.learn(&group, node, &it).is_ok());
                 if !fits {
-                    return Err(format!("the first mail of n{node} tells others apart"));
+                    return Err(format!("the initial messages to n{node} are not symmetric"));
                 }
             }
         }
         self.names = Some(names);
         tables.forms = Some(forms);
         for (node, &slot) in ids[..nodes].iter().enumerate() {
-            self.look_alike(node, self.places[node].parts(slot).0)?;
+            self.check_local_symmetric(node, self.places[node].parts(slot).0)?;
             let letters = self.places[node].mail(self.places[node].parts(slot).1).letters();
-            letters.iter().try_for_each(|letter| self.await_alike(node, letter.message))?;
+            letters
+                .iter()
+                .try_for_each(|letter| self.check_waits_symmetric(node, letter.message))?;
         }
         let ledger = ids[nodes];
         self.find_ledgers(tables, ledger)?;
@@ -124,12 +131,13 @@ impl Values<'_> {
         let is_same = |by: u16| ledgers.image(&group, 0, ledger, by) == ledger;
         match (0..group.len() as u16).all(is_same) {
             true => Ok(()),
-            false => Err("clients have asked for different things before".to_string()),
+            false => Err("the clients have already sent different requests".to_string()),
         }
     }
 
-    /// Whether what the engine itself sees of a local state is the same by any name.
-    fn look_alike(&self, at: usize, local: u32) -> Result<(), String> {
+    /// Checks that the timers, clock, liveness and state constraint of a local state are the same
+    /// under every renaming.
+    fn check_local_symmetric(&self, at: usize, local: u32) -> Result<(), String> {
         let one = self.places[at].local(local);
         let has_names = one.timers.iter().any(|(timer, _)| names_a_node(timer));
         for (to, local, by) in self.renamed(at, local) {
@@ -145,15 +153,15 @@ impl Values<'_> {
             }
             let includes = |at, node| self.scenario.includes_node(NodeId::at(at), node);
             if includes(at, one) != includes(to, other) {
-                return Err(only_one("is past the boundary", at, to));
+                return Err(only_one("is outside the state constraint", at, to));
             }
         }
         Ok(())
     }
 
-    /// Whether the same timers wait for a letter by any name.
-    fn await_alike(&self, at: usize, letter: u32) -> Result<(), String> {
-        let OtherNames { group, letters, .. } = self.names();
+    /// Checks that a message holds back the same timers under every renaming.
+    fn check_waits_symmetric(&self, at: usize, letter: u32) -> Result<(), String> {
+        let ValueImages { group, letters, .. } = self.names();
         let awaits = |rule: usize, me: usize, to: usize, letter: u32| {
             let Letter { from, message } = self.places[to].letter(letter);
             let flight = Flight { from: *from, to: NodeId::at(to), message };
@@ -176,7 +184,7 @@ impl Values<'_> {
 
     /// Returns what a cause in a local state becomes under a renaming.
     fn cause_renamed(&self, at: usize, local: u32, cause: &Cause, by: u16) -> Cause {
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         match cause {
             Cause::Letter(letter) => Cause::Letter(letters.image(group, at, *letter, by)),
             Cause::Input(input) => {
@@ -187,15 +195,17 @@ impl Values<'_> {
                     self.places[group.node(by, at)].local(locals.image(group, at, local, by));
                 let image = timer_image(timer, &group.renaming(by).nodes, there);
                 Cause::Timer(
-                    there.timers[image.expect("`look_alike` matched the timers")].0.clone(),
+                    there.timers[image.expect("`check_local_symmetric` matched the timers")]
+                        .0
+                        .clone(),
                 )
             }
             same @ (Cause::Timer(_) | Cause::Other(_)) => same.clone(),
         }
     }
 
-    /// Calls a handler by all names, and learns from the answers what they become.
-    pub(crate) fn ask_by_all_names(
+    /// Calls a handler under every renaming, and learns the images of its results.
+    pub(crate) fn call_under_renamings(
         &mut self,
         tables: &mut Tables,
         at: usize,
@@ -203,7 +213,7 @@ impl Values<'_> {
         cause: u32,
     ) -> Result<(), String> {
         let group = Arc::clone(&self.names().group);
-        // By renaming: the node asked, and where its answers begin.
+        // By renaming: the node called, and the index of its first result.
         let mut asked = Vec::with_capacity(group.len());
         let (_, count) = self.answers_of(tables, at, local, cause);
         for by in 0..group.len() as u16 {
@@ -228,24 +238,25 @@ impl Values<'_> {
                 self.differs_there(at, local, cause, group.node(by, at), how)
             })?;
             let HandlerAnswer { local, sent, .. } = &self.calls[at].answers[answers[0].1 as usize];
-            self.look_alike(at, *local)?;
-            sent.iter().try_for_each(|(to, letter)| self.await_alike(*to as usize, *letter))?;
+            self.check_local_symmetric(at, *local)?;
+            sent.iter()
+                .try_for_each(|(to, letter)| self.check_waits_symmetric(*to as usize, *letter))?;
         }
         Ok(())
     }
 
-    /// After the same, one node does not do what the other does.
+    /// Describes a handler call whose renamed call at node `other` has a different result.
     fn differs_there(&self, at: usize, local: u32, cause: u32, other: usize, how: &str) -> String {
         let (step, before) = (self.seen_step(NodeId::at(at), cause), self.places[at].local(local));
         let who = match other == at {
-            true => format!("n{at} answers otherwise if others exchange names,"),
-            false => format!("n{other} does not answer as n{at} does"),
+            true => format!("n{at} behaves differently if other nodes are exchanged,"),
+            false => format!("n{other} does not behave like n{at}"),
         };
         format!("{who} after `{step}` in {:?}: {how}", before.state)
     }
 
-    /// Learns from one answer, given by all names, what its parts become; or by which name it does not fit, and
-    /// how.
+    /// Learns images from one result under every renaming. The error has the renaming that
+    /// contradicts known images, and the difference.
     fn learn_from(
         &mut self,
         group: &Group,
@@ -261,7 +272,7 @@ impl Values<'_> {
         }
         let locals: Vec<u32> = answers.iter().map(|answer| answer.local).collect();
         let observed: Vec<u32> = answers.iter().map(|answer| answer.observed).collect();
-        // By receiver: its letters by all names, each in the place in which it was sent.
+        // For each message, by receiver and in the order sent: its image under every renaming.
         let mut letters: Vec<(usize, Vec<u32>)> = Vec::new();
         for to in 0..self.places.len() {
             let sent = |by: usize| {
@@ -271,24 +282,25 @@ impl Values<'_> {
             };
             let count = sent(0).count();
             if let Some(by) = (0..group.len()).find(|by| sent(*by).count() != count) {
-                return Err((by as u16, "it sends to others"));
+                return Err((by as u16, "it sends to other nodes"));
             }
             let all: Vec<Vec<u32>> = (0..group.len()).map(|by| sent(by).collect()).collect();
             letters.extend((0..count).map(|place| (to, all.iter().map(|it| it[place]).collect())));
         }
-        let names = self.names.as_mut().expect("nodes have other names");
+        let names = self.names.as_mut().expect("symmetry reduction is in use");
         let fits = names.locals.learn(group, at, &locals);
-        fits.map_err(|by| (by, "it comes to another state"))?;
+        fits.map_err(|by| (by, "it reaches another state"))?;
         for (to, images) in &letters {
             let fits = names.letters.learn(group, *to, images);
             fits.map_err(|by| (by, "it sends other messages"))?;
         }
         let fits = names.observations.learn(group, 0, &observed);
-        fits.map_err(|by| (by, "monitors see something else"))
+        fits.map_err(|by| (by, "monitors observe something else"))
     }
 
-    /// What monitors become by an observation, by all names.
-    pub(crate) fn see_by_all_names(
+    /// Applies an observation to the monitors under every renaming, and learns the images of the
+    /// result.
+    pub(crate) fn observe_under_renamings(
         &mut self,
         tables: &mut Tables,
         watches: u32,
@@ -307,16 +319,16 @@ impl Values<'_> {
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
             Some(other) => Err(format!(
-                "an invariant remembers {:?}, and by other names {:?}",
+                "the monitors are {:?}, but {:?} if nodes are exchanged",
                 self.watches[images[0]], self.watches[images[other]]
             )),
         }
     }
 
-    /// The kind of a slot: the number of the least form that it can be renamed to.
+    /// Computes the kind of a slot: the id of its least image.
     pub(crate) fn find_kind(&mut self, tables: &mut Tables, at: usize, slot: u32) {
         let (local, mail) = self.places[at].parts(slot);
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         let mut least: Vec<u32> = Vec::new();
         for by in 0..group.len() as u16 {
             let to = group.node(by, at);
@@ -327,7 +339,7 @@ impl Values<'_> {
             let mail = self.places[at].mail(mail).letters().iter();
             form.extend(mail.map(|letter| letters.image(group, at, letter.message, by)));
             match self.scenario.links {
-                // From each sender in its order.
+                // Keep the order of each sender's messages.
                 Links::Fifo => form[2..].sort_by_key(|letter| self.places[to].letter(*letter).from),
                 Links::Unordered | Links::Set => form[2..].sort_unstable(),
             }
@@ -335,11 +347,12 @@ impl Values<'_> {
                 least = form;
             }
         }
-        let kind = self.names.as_mut().expect("nodes have other names").kinds.number_of(least);
+        let kind =
+            self.names.as_mut().expect("symmetry reduction is in use").kinds.number_of(least);
         forms_of(tables).set_kind(at, slot, kind);
     }
 
-    /// What a slot becomes by a renaming.
+    /// Computes the image of a slot under a renaming.
     pub(crate) fn find_image(
         &mut self,
         tables: &mut Tables,
@@ -351,7 +364,7 @@ impl Values<'_> {
             self.find_kind(tables, at, slot);
         }
         let (local, mail) = self.places[at].parts(slot);
-        let OtherNames { group, locals, letters, .. } = self.names();
+        let ValueImages { group, locals, letters, .. } = self.names();
         let (group, to) = (Arc::clone(group), group.node(by, at));
         let mut renamed = Mailbox::default();
         for letter in self.places[at].mail(mail).letters() {
@@ -372,7 +385,7 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// What a ledger becomes by all names: clients take each other's places.
+    /// Computes the images of a budget usage under all renamings, which permute the clients.
     pub(crate) fn find_ledgers(&mut self, tables: &mut Tables, ledger: u32) -> Result<(), String> {
         let group = Arc::clone(&self.names().group);
         let mut images = Vec::with_capacity(group.len());
@@ -387,18 +400,18 @@ impl Values<'_> {
             images.push(self.ledger(tables, Arc::new(renamed), panicked));
         }
         let learned = forms_of(tables).ledgers.learn(&group, 0, &images);
-        learned.map_err(|_| "clients are not interchangeable".to_string())
+        learned.map_err(|_| "the clients are not symmetric".to_string())
     }
 
-    /// Whether a node accepts an input as each other does by its name.
-    pub(crate) fn accept_alike(
+    /// Checks that `accepts` gives the same result under every renaming.
+    pub(crate) fn check_accepts_symmetric(
         &self,
         at: usize,
         local: u32,
         input: u32,
         accepts: bool,
     ) -> Result<(), String> {
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(()) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
         for (to, local, by) in self.renamed(at, local) {
             let input = input_renamed(self.scenario, group.renaming(by), input);
             let (node, (_, _, asked)) =
@@ -410,8 +423,8 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Whether a node takes a letter, or defers it, as each other does by its name.
-    pub(crate) fn take_alike(
+    /// Checks that `defers` gives the same result under every renaming.
+    pub(crate) fn check_defers_symmetric(
         &mut self,
         at: usize,
         local: u32,
@@ -423,7 +436,7 @@ impl Values<'_> {
             return Ok(());
         }
         names.taken[at].put(local, letter, u32::from(takes));
-        let OtherNames { group, letters, .. } = self.names();
+        let ValueImages { group, letters, .. } = self.names();
         for (to, local, by) in self.renamed(at, local) {
             let letter = letters.image(group, at, letter, by);
             let place = &self.places[to];
@@ -434,20 +447,22 @@ impl Values<'_> {
         Ok(())
     }
 
-    /// Whether what was forgotten as dead is claimed dead by all names, in every local state; and sees to it that the
-    /// proof asks each node. See [`dead`](crate::explore::packed::dead).
-    pub(crate) fn ignore_alike(&mut self) -> Result<(), String> {
-        let Some(OtherNames { group, letters, .. }) = &self.names else { return Ok(()) };
+    /// Checks that `ignores` gives the same result under every renaming, for each discarded message
+    /// in every local state. Also marks the images as discarded, so that
+    /// [`obsolete_messages`](crate::explore::packed::obsolete_messages) proves the claim at every
+    /// node.
+    pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
+        let Some(ValueImages { group, letters, .. }) = &self.names else { return Ok(()) };
         let ignores = |at: usize, local: u32, letter: u32| {
             let (place, protocol) = (&self.places[at], &self.scenario.protocol);
             let letter = place.letter(letter);
             let state = &place.local(local).state;
             protocol.ignores(NodeId::at(at), state, letter.from, &letter.message)
         };
-        let mut forgotten = Vec::new();
+        let mut discarded = Vec::new();
         for (at, place) in self.places.iter().enumerate() {
-            // What was dead as the search began has no other name: nobody else had such mail.
-            for &letter in place.forgotten.iter().filter(|it| letters.knows(at, **it)) {
+            // A message that was already obsolete in the initial state has no images.
+            for &letter in place.discarded.iter().filter(|it| letters.knows(at, **it)) {
                 let image = |by: u16| letters.image(group, at, letter, by);
                 for local in 0..place.locals.len() as u32 {
                     let here = ignores(at, local, letter);
@@ -458,24 +473,25 @@ impl Values<'_> {
                         return Err(only_one("ignores a message (Protocol::ignores)", at, to));
                     }
                 }
-                forgotten.extend((1..group.len() as u16).map(|by| (group.node(by, at), image(by))));
+                discarded.extend((1..group.len() as u16).map(|by| (group.node(by, at), image(by))));
             }
         }
-        for (to, letter) in forgotten {
-            self.places[to].forgotten.number_of(letter);
+        for (to, letter) in discarded {
+            self.places[to].discarded.number_of(letter);
         }
         Ok(())
     }
 
-    /// Asks the invariants and goals of a state by all names: what was seen must be seen by each.
-    pub(crate) fn judge_alike(
+    /// Checks that a state violates the same invariants and reaches the same goals under every
+    /// renaming.
+    pub(crate) fn check_invariants_symmetric(
         &self,
         ids: &[u32],
         node: usize,
         goals: &[usize],
         (broken, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), String> {
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(()) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
         for by in 1..group.len() as u16 {
             let there = self.situation_renamed(ids, by);
             let (others, also) = self.judge(&there, group.node(by, node), goals);
@@ -483,24 +499,28 @@ impl Values<'_> {
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(broken), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
-                return Err(format!("`{invariant}` holds by some names, and not by all"));
+                return Err(format!(
+                    "`{invariant}` is not symmetric: its result changes if nodes are exchanged"
+                ));
             }
             if also != *reached {
-                return Err("a goal is reached by some names, and not by all".to_string());
+                return Err("a goal is not symmetric: its result changes if nodes are exchanged"
+                    .to_string());
             }
         }
         Ok(())
     }
 
-    /// A situation by other names; what monitors remember stays.
+    /// Returns a state with its nodes and messages renamed. The monitors are unchanged.
     fn situation_renamed(&self, ids: &[u32], by: u16) -> Situation {
         let world = self.world_renamed(&ids[..self.places.len()], by, self.judges_mail);
         Situation { world, ..self.situation(ids, false) }
     }
 
-    /// The nodes in these slots by other names, and their mail if it is asked for.
+    /// Returns the renamed nodes of these slots, and their messages in flight if `with_mail` is
+    /// set.
     fn world_renamed(&self, slots: &[u32], by: u16, with_mail: bool) -> AnyWorld {
-        let (OtherNames { group, locals, letters, .. }, links) =
+        let (ValueImages { group, locals, letters, .. }, links) =
             (self.names(), self.scenario.links);
         let from = |to: usize| group.node(group.inverse(by), to);
         let parts = |to: usize| self.places[from(to)].parts(slots[from(to)]);
@@ -522,11 +542,12 @@ impl Values<'_> {
         AnyWorld { nodes: all.map(node).collect(), mail }
     }
 
-    /// What is so of a world, which must be so by all names: the function is told by which, and shown the world.
+    /// Evaluates a predicate on a global state, and on its image under every renaming. The
+    /// predicate also receives the renaming.
     ///
     /// # Errors
-    /// It is not, and what looked at the world.
-    pub(crate) fn same_by_all_names(
+    /// Fails if the results differ. The message names the predicate as `looks`.
+    pub(crate) fn evaluate_under_renamings(
         &self,
         looks: &str,
         world: &AnyWorld,
@@ -535,20 +556,20 @@ impl Values<'_> {
         is_so: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
     ) -> Result<bool, String> {
         let here = is_so(None, world);
-        let Some(OtherNames { group, .. }) = &self.names else { return Ok(here) };
+        let Some(ValueImages { group, .. }) = &self.names else { return Ok(here) };
         for by in 1..group.len() as u16 {
             let other = self.world_renamed(slots, by, with_mail);
             if is_so(Some(group.renaming(by)), &other) != here {
-                return Err(format!("{looks} tells nodes apart by their names"));
+                return Err(format!("{looks} depends on the names of nodes"));
             }
         }
         Ok(here)
     }
 
-    /// The step that numbers stand for, by the names by which it happened.
+    /// Converts a step from ids to values, with the node names that it has in the trace.
     pub(crate) fn step_renamed(&self, step: StepNumbers) -> AnyStep {
         let whole = self.step(step);
-        let Some(OtherNames { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
+        let Some(ValueImages { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
         else {
             return whole;
         };
@@ -563,10 +584,11 @@ impl Values<'_> {
         };
         let (local, _) = self.places[at].parts(step.slot);
         let renamed = self.cause_renamed(at, local, &cause, step.by);
-        let number = self.calls[to].causes.find(&renamed).expect("it was called by all names");
+        let number =
+            self.calls[to].causes.find(&renamed).expect("it was called under every renaming");
         let mut there = self.seen_step(NodeId::at(to), number);
         if step.nth != UNCHOSEN {
-            // The same answer may take other choices under another name.
+            // The corresponding result may have other choices under the renaming.
             let answer = &self.known_answers(at, local, &cause)[step.nth as usize];
             let local = self.names().locals.image(group, at, local, step.by);
             let others = self.known_answers(to, local, &renamed);
@@ -577,17 +599,18 @@ impl Values<'_> {
         there
     }
 
-    /// The answers of a handler call that has been made.
+    /// Returns the results of a cached handler call.
     fn known_answers(&self, at: usize, local: u32, cause: &Cause) -> &[HandlerAnswer] {
         let calls = &self.calls[at];
         let known = calls.causes.find(cause).and_then(|cause| calls.known.get(local, cause));
-        let (first, count) = calls.ranges[known.expect("it was called by all names") as usize];
+        let (first, count) =
+            calls.ranges[known.expect("it was called under every renaming") as usize];
         &calls.answers[first as usize..][..count as usize]
     }
 
-    /// Returns whether `other` is what an answer of the node `at` becomes under a renaming.
+    /// Returns whether `other` is the image of a result of the node `at` under a renaming.
     fn is_image(&self, at: usize, answer: &HandlerAnswer, by: u16, other: &HandlerAnswer) -> bool {
-        let OtherNames { group, locals, letters, observations, .. } = self.names();
+        let ValueImages { group, locals, letters, observations, .. } = self.names();
         let image = |&(to, letter): &(u32, u32)| {
             (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
         };
@@ -600,24 +623,25 @@ impl Values<'_> {
     }
 }
 
-fn forms_of(tables: &mut Tables) -> &mut LeastForms {
-    tables.forms.as_mut().expect("nodes have other names")
+fn forms_of(tables: &mut Tables) -> &mut CanonicalForms {
+    tables.forms.as_mut().expect("symmetry reduction is in use")
 }
 
-/// The input of the client that takes the place of another.
+/// Returns the corresponding input of the renamed client.
 pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: u32) -> u32 {
     let first = |lane: usize| -> u32 {
         scenario.lanes[..lane].iter().map(|lane| lane.inputs.len() as u32).sum()
     };
     let lane = (0..scenario.lanes.len()).rev().find(|lane| first(*lane) <= input);
-    let lane = lane.expect("an input of some lane");
+    let lane = lane.expect("an input of some client");
     first(renaming.lanes[lane].into()) + input - first(lane)
 }
 
-/// Only one of two nodes does something; or one does it, but not if others exchange names.
+/// Describes something that only one of two nodes does, or that one node does only until others are
+/// renamed.
 fn only_one(does: &str, one: usize, other: usize) -> String {
     match one == other {
-        true => format!("n{one} {does}, but no longer if others exchange names"),
+        true => format!("n{one} {does}, but not if other nodes are exchanged"),
         false => format!("of n{one} and n{other} only one {does}"),
     }
 }

@@ -1,17 +1,18 @@
-//! What nodes, mailboxes, ledgers and monitors can be, and what they differ by.
+//! Summarises the distinct local states, mailboxes, budget usage and monitors, and the parts in
+//! which they differ.
 
 use std::collections::BTreeSet;
 
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Forms, MOST, NodeForms, Part, reading};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::told::{LocalTold, PlaceTold, Told};
+use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeSnapshot, TableSnapshot};
 use crate::protocol::NodeId;
 use crate::shape::Shape;
 
-/// What each node can be. The parts of its local states are consumed.
-pub(super) fn of_nodes(told: &Told, parts: PartsByNode) -> Vec<NodeForms> {
-    let places = told.places.iter().zip(parts).enumerate();
+/// Summarises the local states and mailboxes of each node.
+pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<NodeForms> {
+    let places = snapshot.places.iter().zip(parts).enumerate();
     places
         .map(|(at, (place, parts))| {
             let (mails, most_letters) = of_mails(place);
@@ -26,11 +27,11 @@ pub(super) fn of_nodes(told: &Told, parts: PartsByNode) -> Vec<NodeForms> {
         .collect()
 }
 
-fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
+fn of_locals(place: &NodeSnapshot, parts: Vec<Vec<(String, String)>>) -> Forms {
     let mut table = Table::default();
     for (local, mut parts) in place.locals.iter().zip(parts) {
-        let LocalTold { state: _, timers, up, clock } = local;
-        // No field has a space in its name, so that these are not taken for fields.
+        let LocalSnapshot { state: _, timers, up, clock } = local;
+        // These names contain spaces, so no field has them.
         parts.push(("its timers".to_string(), timers.clone()));
         parts.push(("up or down".to_string(), if *up { "up" } else { "down" }.to_string()));
         parts.extend(clock.map(|clock| ("its clock".to_string(), clock.to_string())));
@@ -39,10 +40,10 @@ fn of_locals(place: &PlaceTold, parts: Vec<Vec<(String, String)>>) -> Forms {
     forms(place.local_count, &table)
 }
 
-/// The ledgers, by what is spent.
-pub(super) fn of_ledgers(told: &Told) -> Forms {
+/// Summarises the budget usage.
+pub(super) fn of_ledgers(snapshot: &TableSnapshot) -> Forms {
     let mut table = Table::default();
-    for (ledger, panicked) in &told.ledgers {
+    for (ledger, panicked) in &snapshot.ledgers {
         let faults = ledger.faults;
         let spent = [
             ("crashes", faults.crashes),
@@ -53,7 +54,7 @@ pub(super) fn of_ledgers(told: &Told) -> Forms {
         ];
         let mut parts: Vec<(String, String)> =
             spent.iter().map(|(name, spent)| ((*name).to_string(), spent.to_string())).collect();
-        for ((rule, _), fired) in told.rules.iter().zip(&ledger.timers) {
+        for ((rule, _), fired) in snapshot.rules.iter().zip(&ledger.timers) {
             parts.push((rule.clone(), fired.to_string()));
         }
         for (client, given) in ledger.lanes.iter().enumerate() {
@@ -62,22 +63,22 @@ pub(super) fn of_ledgers(told: &Told) -> Forms {
         parts.extend(panicked.as_ref().map(|panicked| ("panic".into(), panicked.clone())));
         table.add(parts);
     }
-    forms(told.ledger_count, &table)
+    forms(snapshot.ledger_count, &table)
 }
 
-/// The monitors, by invariant.
-pub(super) fn of_monitors(told: &Told) -> Forms {
+/// Summarises the monitors, with a part for each invariant.
+pub(super) fn of_monitors(snapshot: &TableSnapshot) -> Forms {
     let mut table = Table::default();
-    told.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
-    forms(told.monitor_count, &table)
+    snapshot.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
+    forms(snapshot.monitor_count, &table)
 }
 
 fn forms(count: usize, table: &Table) -> Forms {
     Forms { count, looked_at: count.min(MOST), different: table.different(), parts: table.parts() }
 }
 
-/// The mailboxes of a node, by kind of message, and the most letters in one.
-fn of_mails(place: &PlaceTold) -> (Forms, usize) {
+/// Summarises a node's mailboxes by kind of message. Also returns the size of the largest.
+fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
     let (count, different) = (place.mail_count, mails.iter().collect::<BTreeSet<_>>().len());
@@ -104,12 +105,12 @@ fn of_mails(place: &PlaceTold) -> (Forms, usize) {
     (Forms { count, looked_at: count.min(MOST), different, parts }, most)
 }
 
-/// By what the letters of one kind differ: the sender, fields.
+/// Returns the parts in which the messages of one kind differ: the sender, or fields.
 fn differ_by(letters: &[(NodeId, String)], kind: &str) -> Vec<String> {
     let mut table = Table::default();
     for (from, text) in letters.iter().filter(|(_, text)| reading::kind(text) == kind) {
         let sender = ("its sender".to_string(), from.to_string());
-        // Fields of fields go with what they are in.
+        // Nested fields count with their parent.
         let parts = reading::parts(&Shape::clear(text)).into_iter();
         let parts = parts.filter(|(name, _)| !name.contains('.'));
         table.add(parts.chain([sender]));

@@ -1,11 +1,12 @@
-//! Dead mail: messages that change nothing where they are, nor ever after.
+//! Obsolete messages: those whose delivery has no effect, now or later.
 //!
-//! A model claims such messages ([`Protocol::ignores`]); the search forgets them, and worlds that
-//! differ only in dead mail become one. That is sound if delivery of what was forgotten does
-//! nothing in any state in which the claim is made, and if every step of the node keeps the claim.
-//! Both are facts about one node and not about schedules, so that they are proved by visiting each
-//! local state and each remembered handler call once: of all letters that were forgotten anywhere
-//! at the node, in all local states the search has met there.
+//! A model declares such messages with [`Protocol::ignores`]. The search discards them, which
+//! merges states that differ only in obsolete messages. This is sound if delivering a discarded
+//! message has no effect in any local state that claims it, and if every step of the node keeps the
+//! claim.
+//!
+//! Both conditions concern one node and no schedule. The proof therefore visits each local state
+//! and each cached handler call once, for all messages that were ever discarded at that node.
 
 use crate::explore::DeadMail;
 use crate::explore::packed::values::Values;
@@ -15,24 +16,24 @@ use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
 
-/// Why dead mail must be kept in this scenario, if it must: something other than its receiver
-/// looks at it.
+/// Returns why obsolete messages must be kept in this scenario, if something other than their
+/// receiver depends on them.
 pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
-        (scenario.links == Links::Fifo, "on FIFO links it keeps others waiting"),
-        (!scenario.patience.is_empty(), "timers wait for mail"),
-        (scenario.has_world_boundary(), "the boundary looks at mail"),
-        (scenario.offers_by_mail(), "clients look at mail"),
-        (scenario.has_invariant_on("world"), "an invariant looks at mail"),
-        (scenario.waits_for_quiet().is_some(), "an invariant waits until there is no mail"),
-        (!scenario.waypoints.is_empty(), "the search goes by waypoints"),
+        (scenario.links == Links::Fifo, "on FIFO links they delay other messages"),
+        (!scenario.patience.is_empty(), "timers wait for messages in flight"),
+        (scenario.has_world_boundary(), "the state constraint reads messages in flight"),
+        (scenario.offers_by_mail(), "clients depend on messages in flight"),
+        (scenario.has_invariant_on("world"), "an invariant reads messages in flight"),
+        (scenario.waits_for_quiet().is_some(), "an invariant applies to quiescent states"),
+        (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];
     reasons.into_iter().find_map(|(stays, why)| stays.then_some(why))
 }
 
-/// Proves that what was forgotten was dead, or names where it was not.
+/// Proves that the discarded messages were obsolete, or reports where the claim fails.
 pub(super) fn proved(values: &Values<'_>) -> DeadMail {
-    let letters = values.places.iter().map(|place| place.forgotten.len()).sum::<usize>();
+    let letters = values.places.iter().map(|place| place.discarded.len()).sum::<usize>();
     if letters == 0 {
         return DeadMail::None;
     }
@@ -50,20 +51,20 @@ pub(super) fn proved(values: &Values<'_>) -> DeadMail {
     DeadMail::Forgotten { letters, checks }
 }
 
-/// The number of checks made at one node, or the claim that fails.
+/// Proves the claims of one node. Returns the number of checks, or the claim that fails.
 fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     let (place, me) = (&values.places[at], NodeId::at(at));
-    if place.forgotten.is_empty() {
+    if place.discarded.is_empty() {
         return Ok(0);
     }
     let protocol = &values.scenario.protocol;
     let mut out = values.scenario.outbox();
     let mut checks = 0;
-    // By local state: which of the forgotten letters are claimed dead there, a bit for each.
+    // By local state: a bit for each discarded message, set if it is claimed obsolete there.
     let mut claims: Vec<Vec<u64>> = Vec::with_capacity(place.locals.len());
     for node in place.locals.iter() {
-        let mut claimed = vec![0; place.forgotten.len().div_ceil(64)];
-        for (number, &letter) in place.forgotten.iter().enumerate() {
+        let mut claimed = vec![0; place.discarded.len().div_ceil(64)];
+        for (number, &letter) in place.discarded.iter().enumerate() {
             let letter = place.letter(letter);
             checks += 1;
             if protocol.ignores(me, &node.state, letter.from, &letter.message) {
@@ -89,7 +90,8 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
                     let step = values.seen_step(me, what);
                     let (old, new) = (place.local(before as u32), place.local(answer.local));
                     return Err(format!(
-                        "{me} ignores a message in {:?}, but after `{step}` no longer, in {:?}",
+                        "{me} ignores a message in {:?}, but after `{step}` no longer does, in \
+                         {:?}",
                         old.state, new.state
                     ));
                 }
@@ -99,7 +101,7 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
     Ok(checks)
 }
 
-/// Delivers a letter that is claimed dead.
+/// Checks that delivering a message that is claimed obsolete has no effect.
 fn does_nothing(
     protocol: &AnyProtocol,
     me: NodeId,
@@ -108,7 +110,7 @@ fn does_nothing(
     out: &mut AnyOutbox,
 ) -> Result<(), String> {
     let AnyOccurrence::Message { from, message } = &what else {
-        unreachable!("only letters are forgotten");
+        unreachable!("only messages are discarded");
     };
     let said = format!("{message:?} from {from}");
     out.choices.chooser = Chooser::Script(Vec::new());
@@ -118,5 +120,8 @@ fn does_nothing(
     if came.is_ok() && silent && after == **node {
         return Ok(());
     }
-    Err(format!("{me} does not ignore {said} in {:?}, though its model says so", node.state))
+    Err(format!(
+        "{me} does not ignore {said} in {:?}, although Protocol::ignores says so",
+        node.state
+    ))
 }
