@@ -1,18 +1,18 @@
-//! What a step changed in a node: the differing places of two values, from their printed form.
+//! Describes what a step changed in a node, by comparing `Debug` output.
 
 use std::fmt::Debug;
 
 use crate::shape::{Shape, folded};
 
-/// Values are folded to this many columns.
+/// Values are shortened to this many columns.
 const WIDEST: usize = 60;
 
-/// The differing places of two values, a line each.
+/// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
     Printout::of(one).changes_to(&Printout::of(other))
 }
 
-/// A value as it printed itself, read once for all it is compared with.
+/// The `Debug` output of a value, parsed once for all comparisons.
 #[derive(Clone)]
 pub(super) struct Printout {
     text: String,
@@ -25,7 +25,7 @@ impl Printout {
         Printout { shape: Shape::clear(&text), text }
     }
 
-    /// The differing places of two values, a line each: `term: 1 → 2`, `log: + [(1, x)]`.
+    /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
     pub(super) fn changes_to(&self, after: &Printout) -> Vec<String> {
         if self.text == after.text {
             return Vec::new();
@@ -33,7 +33,7 @@ impl Printout {
         let mut found = Vec::new();
         compare("", &self.shape, &after.shape, &mut found);
         if found.is_empty() {
-            // The texts differ in nothing that their shapes show, such as spaces.
+            // The texts differ only in something that parsing discards, such as spaces.
             let (before, after) = (folded(&self.text, WIDEST), folded(&after.text, WIDEST));
             note("", &format!("{before} → {after}"), &mut found);
         }
@@ -87,8 +87,8 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
     }
 }
 
-/// Lists that share their ends grew or shrank in between; lists of the same length changed place
-/// by place.
+/// Compares lists of equal length and few differences by index. Otherwise reports what was removed
+/// and added between their common prefix and suffix.
 fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Vec<String>) {
     if before.len() == after.len() {
         let differing = before.iter().zip(after).filter(|(old, new)| old != new).count();
@@ -135,7 +135,7 @@ fn compare_maps(
     }
 }
 
-/// `− [b] + [c, d]`; only the half that is not empty.
+/// Formats as `− [b] + [c, d]`, omitting an empty half.
 fn shrunk_and_grown(
     lost: Vec<&Shape>,
     won: Vec<&Shape>,

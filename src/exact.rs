@@ -1,5 +1,5 @@
-//! Whole numbers in files. JavaScript and jq read numbers as floats, which round whole ones from 2^53
-//! on: those are written as text. Both forms are read.
+//! Exact integers in JSON. JavaScript and jq read numbers as floats, which round integers from 2^53
+//! on, so those are written as strings. Both forms are read.
 
 use std::fmt;
 
@@ -7,10 +7,10 @@ use serde::de::{Deserializer, Error, Unexpected, Visitor};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
-/// The first whole number that a float cannot tell from its neighbour.
+/// The first integer that a float cannot distinguish from its successor.
 pub const ROUNDED_FROM: u64 = 1 << 53;
 
-/// A number as it is written: text where a float would round it.
+/// Returns `number` as JSON: a string if a float would round it.
 pub fn json(number: u64) -> Value {
     match number < ROUNDED_FROM {
         true => Value::from(number),
@@ -18,18 +18,18 @@ pub fn json(number: u64) -> Value {
     }
 }
 
-/// Writes a field as [`json`] does: `#[serde(with = "exact")]`.
+/// Serializes a field as [`json`] does: `#[serde(with = "exact")]`.
 ///
 /// # Errors
-/// What is written to cannot be.
+/// If the serializer fails.
 pub fn serialize<S: Serializer>(number: &u64, to: S) -> Result<S::Ok, S::Error> {
     json(*number).serialize(to)
 }
 
-/// Reads a field that is a number or its digits as text.
+/// Deserializes a number, or a string of its digits.
 ///
 /// # Errors
-/// It is neither.
+/// If the value is neither.
 pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     struct Number;
     impl Visitor<'_> for Number {

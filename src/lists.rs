@@ -1,7 +1,7 @@
-//! Lists that are made of others.
+//! A helper for mapping slices.
 
-/// What that function makes of each, in order. `map` and `collect` become several times as much code, which counts
-/// where it is compiled for each protocol anew.
+/// Maps a slice to a vector. `map` and `collect` generate several times as much code, which matters
+/// in functions that are compiled for each protocol.
 pub(crate) fn each<T, U>(list: &[T], mut make: impl FnMut(&T) -> U) -> Vec<U> {
     let mut made = Vec::with_capacity(list.len());
     for one in list {

@@ -1,4 +1,4 @@
-//! Watching an engine at work, and ending it.
+//! Progress reporting and cancellation for the engines.
 
 use std::time::Duration;
 
@@ -10,71 +10,72 @@ use crate::simulate::Books;
 /// How long an engine may go on after a limit was reached, to record and render what it has found.
 pub(crate) const GRACE: Duration = Duration::from_millis(700);
 
-/// How far an engine has come.
+/// The progress of an engine, as passed to [`Observer::look`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Progress<'a> {
     /// An exploration.
     Exploring {
-        /// Different states stored.
+        /// The number of distinct states stored.
         states: usize,
-        /// Steps taken from them.
+        /// The number of transitions taken.
         transitions: u64,
         /// The depth being expanded.
         depth: u32,
-        /// States stored and not expanded yet.
+        /// The number of stored states that are not yet expanded.
         frontier: usize,
-        /// The number of the first state of each depth found so far, from which
-        /// [`explore::estimate`](crate::explore::estimate()) guesses how many there may be in all.
+        /// The index of the first state at each depth so far.
+        /// [`explore::estimate`](crate::explore::estimate()) estimates the total from these.
         levels: &'a [usize],
-        /// The depth beyond which nothing is followed.
+        /// The depth limit, if any.
         deepest: Option<u32>,
     },
     /// A simulation.
     Simulating {
-        /// Runs made.
+        /// The number of finished runs.
         runs: u64,
-        /// Runs asked for, if a number was.
+        /// The requested number of runs, if any.
         of: Option<u64>,
-        /// Steps taken in all of them.
+        /// The number of steps in all runs.
         steps: u64,
-        /// Virtual time that has passed in all of them.
+        /// The virtual time of all runs.
         lasted: Span,
-        /// Virtual time asked for, if that was.
+        /// The requested virtual time, if any.
         of_time: Option<Span>,
-        /// How many of the scenario's goals some run has reached.
+        /// The number of goals that some run has reached.
         reached: usize,
-        /// How many goals there are.
+        /// The number of goals.
         goals: usize,
-        /// Runs that failed.
+        /// The number of failed runs.
         failures: u64,
-        /// How many kinds of fault have happened.
+        /// The number of kinds of fault that have occurred.
         faults: usize,
-        /// How many different things its runs have shown, where that is counted: in guided campaigns.
+        /// In a guided campaign, the number of distinct coverage signals seen.
         shown: Option<u64>,
     },
-    /// A shrinker.
+    /// The shrinking of a counterexample.
     Shrinking {
-        /// Traces replayed, and runs made, to see whether they still fail.
+        /// The number of candidate traces and runs tried.
         tries: u64,
-        /// The length of the shortest so far.
+        /// The length of the shortest counterexample so far.
         steps: usize,
     },
 }
 
-/// What an exploration has done with its states.
+/// A disk operation of an exploration; see [`Observer::stored`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DiskUse {
-    /// It has read them from a checkpoint.
+    /// It loaded its states from a checkpoint.
     Resumed,
-    /// It has written a checkpoint.
+    /// It wrote a checkpoint.
     Saved,
-    /// They have outgrown memory, and it goes on on disk.
+    /// Its states no longer fit in memory, and it continues on disk.
     Spilled,
 }
 
-/// Watches an engine, and may end it. Clocks and memory are its business: engines know none.
+/// Receives the progress of an engine, and can stop it. Engines never read a clock or the memory
+/// usage themselves, so such limits belong here.
 pub trait Observer {
-    /// Called now and then. Some sentence ends the work, as its reason: "out of time".
+    /// Called periodically. Return a reason, such as "out of time", to stop the engine.
     fn look(&mut self, progress: &Progress<'_>) -> Option<String>;
 
     /// Returns the condition that ends work between two calls of [`look`](Observer::look): in the middle of
@@ -93,37 +94,38 @@ pub trait Observer {
         let _ = (invariant, states);
     }
 
-    /// Called at once when something was found, before it is made shorter: `run 3 breaks `safety``.
+    /// Called as soon as a violation is found, before it is shrunk, with a short description.
     fn found(&mut self, what: &str) {
         let _ = what;
     }
 
-    /// Whether a campaign that goes on until it is told to end has made enough runs. Asked now and
-    /// then; an observer that does not know ends it at once.
+    /// Returns whether an open-ended campaign has done enough runs. Called periodically. The
+    /// default ends it at once.
     fn enough(&mut self) -> bool {
         true
     }
 
-    /// Called now and then during a campaign with what makes its books, and a `last` time when it has
-    /// ended, for observers that keep them. Runs that are made to shrink a failure have no books.
+    /// Called periodically during a campaign, and with `last` set at its end. `books` returns the
+    /// contents of the campaign file, for observers that save it. Not called for runs during
+    /// shrinking.
     fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
         let _ = (books, last);
     }
 
-    /// Whether it is time for a checkpoint. An exploration that keeps any asks often, and at the end of
-    /// each level. The answer should stay yes until it has [saved](DiskUse::Saved) one.
+    /// Returns whether a checkpoint is due. An exploration with checkpoints calls this often, and
+    /// at the end of each level. Keep returning `true` until one is [saved](DiskUse::Saved).
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
         level_ended
     }
 
-    /// Called when an exploration that has so many states has used the disk.
+    /// Called after an exploration with `states` states has used the disk.
     fn stored(&mut self, how: DiskUse, states: usize) {
         let _ = (how, states);
     }
 }
 
-/// Looks at what another observer looks at, and keeps no books: of work that is a part of a
-/// larger one.
+/// Forwards progress to another observer, but saves no campaign file. For work that is part of a
+/// larger task.
 pub(crate) struct LooksOnly<'a>(pub(crate) &'a mut dyn Observer);
 
 impl Observer for LooksOnly<'_> {
@@ -144,7 +146,8 @@ impl Observer for LooksOnly<'_> {
     }
 }
 
-/// Lets an engine run undisturbed.
+/// An observer that ignores progress and never stops the engine.
+#[doc(alias = "NoopObserver")]
 #[derive(Clone, Copy, Debug)]
 pub struct Undisturbed;
 

@@ -1,4 +1,4 @@
-//! Integer sampling on ChaCha8 streams: the same draws on every machine.
+//! Integer sampling from ChaCha8 streams, with the same results on every machine.
 
 use std::convert::Infallible;
 
@@ -6,23 +6,23 @@ use rand::SeedableRng;
 use rand::rand_core::{Rng, TryRng};
 use rand_chacha::ChaCha8Rng;
 
-/// What a stream of random numbers is for. Each purpose of a run has a stream of its own, so that
-/// another draw for one purpose moves no draw of another.
+/// The purpose of a random stream. Each has its own stream, so that an extra sample for one purpose
+/// does not shift the others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Purpose {
-    /// Which faults and which workload the run has.
+    /// The faults and the workload of the run.
     Plan = 0,
-    /// Delays, losses, timers: all that happens to the run.
+    /// Delays, losses and timers.
     Run = 1,
-    /// The choices its handlers ask for.
+    /// The choices of handlers.
     Choices = 2,
-    /// What the clients ask, where a workload says more than how often.
+    /// The contents of requests, if the workload specifies more than their rate.
     Workload = 5,
-    /// Which run a guided campaign makes next.
+    /// The next run of a guided campaign.
     Guide = 16,
 }
 
-/// The stream of that purpose of run number `run` under `seed`.
+/// Returns the stream for `purpose` in run number `run` of `seed`.
 pub(crate) fn stream(seed: u64, run: u64, purpose: Purpose) -> ChaCha8Rng {
     let mut key = [0; 32];
     key[..8].copy_from_slice(&seed.to_le_bytes());
@@ -32,15 +32,15 @@ pub(crate) fn stream(seed: u64, run: u64, purpose: Purpose) -> ChaCha8Rng {
     stream
 }
 
-/// A stream that is drawn from all the time, and often in vain. It draws what the stream would.
+/// A buffered stream that can skip values cheaply. It yields the same values as the stream itself.
 pub(crate) struct Draws {
     stream: ChaCha8Rng,
     ready: [u64; READY],
-    /// The place of the next draw; beyond the end by as many as were skipped.
+    /// The index of the next value. Skipping can move it past the end of the buffer.
     next: usize,
 }
 
-/// How many draws are made at a time: eight blocks of ChaCha.
+/// The number of buffered values: eight ChaCha blocks.
 const READY: usize = 64;
 
 impl Draws {
@@ -48,12 +48,12 @@ impl Draws {
         Draws { stream, ready: [0; READY], next: READY }
     }
 
-    /// Passes by a draw that decides nothing.
+    /// Skips a value that would not affect the result.
     pub(crate) fn skip(&mut self) {
         self.next += 1;
     }
 
-    /// As [`between`].
+    /// Like [`between`].
     #[inline]
     pub(crate) fn between(&mut self, least: u64, most: u64) -> u64 {
         if least == most {
@@ -67,7 +67,7 @@ impl Draws {
     fn make_ready(&mut self) {
         let (passed, place) = ((self.next / READY - 1) as u128, self.next % READY);
         if passed > 0 {
-            // A draw takes two words of the stream.
+            // Each value takes two words of the stream.
             let words = passed * 2 * READY as u128;
             self.stream.set_word_pos(self.stream.get_word_pos() + words);
         }
@@ -101,23 +101,24 @@ impl TryRng for Draws {
     }
 }
 
-/// A whole number in `0..n`, by the high half of a product: its bias is below `n / 2^64`.
-/// `n` is at least 1.
+/// Samples from `0..n`, using the high half of a product. The bias is below `n / 2^64`. `n` must be
+/// at least 1.
 pub(crate) fn below(stream: &mut impl Rng, n: u64) -> u64 {
     ((u128::from(stream.next_u64()) * u128::from(n)) >> 64) as u64
 }
 
-/// A whole number in `least..=most`.
+/// Samples from `least..=most`.
 pub(crate) fn between(stream: &mut impl Rng, least: u64, most: u64) -> u64 {
     least + below(stream, (most - least).saturating_add(1))
 }
 
-/// True `millionths` times in a million.
+/// Returns `true` with probability `millionths / 1_000_000`.
 pub(crate) fn chance(stream: &mut impl Rng, millionths: u32) -> bool {
     below(stream, 1_000_000) < u64::from(millionths)
 }
 
-/// A whole number with the exponential distribution of that mean, at most 44 times it.
+/// Samples from the exponential distribution with this mean. The result is at most 44 times the
+/// mean.
 pub(crate) fn exponential(stream: &mut impl Rng, mean: u64) -> u64 {
     ((u128::from(minus_ln(stream.next_u64() | 1)) * u128::from(mean)) >> 32) as u64
 }

@@ -1,7 +1,7 @@
-//! The shape of a value, read from what its derived `Debug` prints.
+//! Parses derived `Debug` output into a tree.
 //!
-//! States and messages are only known to be `Debug`, so this text is all there is to compare and
-//! to shorten. Whatever does not look like derived output is an atom: nothing is ever refused.
+//! States and messages are only known to implement `Debug`, so that text is all there is to compare
+//! and shorten. Parsing never fails: anything that does not look like derived output is an atom.
 
 use std::fmt;
 
@@ -9,10 +9,10 @@ use std::fmt;
 /// are refused when they reach it. Deeper parts of a shape stay unparsed, as atoms.
 pub(crate) const MAX_DEPTH: usize = 128;
 
-/// A value, as printed.
+/// The structure of a printed value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Shape {
-    /// A number, a string, a unit variant; or whatever was not understood.
+    /// A number, a string, a unit variant, or text that could not be parsed.
     Atom(String),
     /// `Name { field: value }`.
     Struct { name: String, fields: Vec<(String, Shape)> },
@@ -27,16 +27,16 @@ pub(crate) enum Shape {
 }
 
 impl Shape {
-    /// Reads what `Debug` printed, on one line.
+    /// Parses single-line `Debug` output.
     pub(crate) fn read(text: &str) -> Shape {
         let text = text.trim();
         let atom = || Shape::Atom(text.to_string());
         Printed::of(text).map_or_else(atom, |printed| printed.read(printed.whole(), 0))
     }
 
-    /// Reads what `Debug` printed, and drops the names of newtypes that only repeat their field's:
-    /// `term: 2` for `term: Term(2)`, and for `last_term: Term(2)`. Any other name may be that of
-    /// a variant, and says something.
+    /// Parses `Debug` output, and drops newtype names that repeat the field's name: `term: Term(2)`
+    /// becomes `term: 2`, and likewise `last_term: Term(2)`. Other names are kept, because they may
+    /// be variants.
     pub(crate) fn clear(text: &str) -> Shape {
         Shape::read(text).cleared()
     }
@@ -75,7 +75,7 @@ impl Shape {
         }
     }
 
-    /// With no more spaces than needed: `Vote{term:2, for:n1}`.
+    /// Formats with fewer spaces: `Vote{term:2, for:n1}`.
     fn tight(&self) -> String {
         match self {
             Shape::Struct { name, fields } => {
@@ -93,7 +93,7 @@ impl Shape {
         }
     }
 
-    /// Without the names of fields: `Vote(2, n1)`.
+    /// Formats without field names: `Vote(2, n1)`.
     fn positional(&self) -> String {
         match self {
             Shape::Struct { name, fields } => {
@@ -103,8 +103,8 @@ impl Shape {
         }
     }
 
-    /// With `…` for what lies within that many brackets: `Leader { followers: […] }` for 1. Brackets
-    /// around one plain value are none: `Some(3)`.
+    /// Formats with `…` for everything nested deeper than `depth`: `Leader { followers: […] }` for
+    /// 1. Brackets around a single atom, as in `Some(3)`, do not count.
     fn to_depth(&self, depth: usize) -> String {
         match (self, depth) {
             (Shape::Atom(text), _) => text.clone(),
@@ -119,7 +119,7 @@ impl Shape {
         }
     }
 
-    /// In at most `width` columns: what lies deepest is left out first.
+    /// Formats in at most `width` columns, omitting the deepest parts first.
     pub(super) fn folded(&self, width: usize) -> String {
         let fits = |text: &String| text.chars().count() <= width;
         let whole = self.to_string();
@@ -130,7 +130,7 @@ impl Shape {
         shallower.unwrap_or_else(|| folded(&whole, width))
     }
 
-    /// Whether it has an only field, of a plain value: its name is hardly missed.
+    /// Whether this is a struct with a single atomic field, whose name adds little.
     fn is_clear_without_names(&self) -> bool {
         match self {
             Shape::Struct { fields, .. } => matches!(fields.as_slice(), [(_, Shape::Atom(_))]),
@@ -138,7 +138,7 @@ impl Shape {
         }
     }
 
-    /// Its text, its parts written by `part`.
+    /// Formats the top level, using `part` for the children.
     fn with(&self, part: &dyn Fn(&Shape) -> String) -> String {
         match self {
             Shape::Atom(text) => text.clone(),
@@ -160,7 +160,7 @@ impl Shape {
     }
 }
 
-/// As it was printed.
+/// Formats like the original output.
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.with(&|part| part.to_string()))
@@ -171,13 +171,13 @@ fn joined(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(", ")
 }
 
-/// A value as it prints itself, without names of newtypes that only repeat their field's.
+/// Returns the `Debug` output of `value` without redundant newtype names.
 pub(crate) fn clear(value: &impl fmt::Debug) -> String {
     Shape::clear(&format!("{value:?}")).to_string()
 }
 
-/// A value's text in at most `width` columns, and whether it still says everything. The name of a
-/// variant is what survives longest.
+/// Shortens a printed value to `width` columns, and returns whether it is still complete. The
+/// variant's name is kept longest.
 pub(super) fn shortened(text: &str, width: usize) -> (String, bool) {
     let fits = |text: &str| text.chars().count() <= width;
     let shape = Shape::clear(text);
@@ -205,7 +205,7 @@ pub(super) fn shortened(text: &str, width: usize) -> (String, bool) {
     (cut, false)
 }
 
-/// A text in at most `width` columns, with `…` for what is left out at its end.
+/// Truncates `text` to `width` columns, ending in `…` if it was cut.
 pub(super) fn folded(text: &str, width: usize) -> String {
     if text.chars().count() <= width {
         return text.to_string();
@@ -216,20 +216,20 @@ pub(super) fn folded(text: &str, width: usize) -> String {
 
 /// A bracket, comma or colon outside of quotes.
 struct Mark {
-    /// Its place in the text, in bytes.
+    /// The byte offset in the text.
     at: usize,
     mark: u8,
-    /// Of an opening bracket, which mark closes it; of all others, which they are themselves.
+    /// For an opening bracket, the index of the closing mark. Otherwise the mark's own index.
     ends: usize,
 }
 
-/// A text, and its marks in order: it is gone through once, however deep it is nested.
+/// A text and its marks in order, so that it is scanned once however deeply it is nested.
 struct Printed<'a> {
     text: &'a str,
     marks: Vec<Mark>,
 }
 
-/// What lies between two places of a text, without the spaces around it, and its marks.
+/// A trimmed range of the text, and the range of its marks.
 #[derive(Clone, Copy)]
 struct TextPart {
     from: usize,
@@ -238,7 +238,7 @@ struct TextPart {
 }
 
 impl<'a> Printed<'a> {
-    /// Nothing if brackets or quotes do not match.
+    /// Returns `None` if brackets or quotes are unbalanced.
     fn of(text: &'a str) -> Option<Self> {
         let bytes = text.as_bytes();
         let mut marks: Vec<Mark> = Vec::new();
@@ -289,7 +289,7 @@ impl<'a> Printed<'a> {
         &self.text[part.from..part.to]
     }
 
-    /// The marks of a part that lie in no bracket, each with its number.
+    /// Returns the marks of `part` that are outside all brackets, with their indexes.
     fn outermost(&self, part: TextPart) -> impl Iterator<Item = (usize, &Mark)> {
         let (mut next, end) = part.marks;
         std::iter::from_fn(move || {
@@ -306,7 +306,7 @@ impl<'a> Printed<'a> {
         understood.unwrap_or_else(|| Shape::Atom(self.text(part).to_string()))
     }
 
-    /// A name and brackets around parts, if that is what the text is from start to end.
+    /// Parses `part` if it consists of an optional name and one bracketed list.
     fn composite(&self, part: TextPart, depth: usize) -> Option<Shape> {
         let (opens, open) = self.outermost(part).find(|(_, mark)| b"([{".contains(&mark.mark))?;
         let close = self.marks[open.ends].at;
@@ -346,7 +346,7 @@ impl<'a> Printed<'a> {
         }
     }
 
-    /// The parts between commas that lie in no bracket. An empty last one is none.
+    /// Splits at top-level commas, and drops an empty last part.
     fn split(&self, part: TextPart) -> Vec<TextPart> {
         let mut parts = Vec::new();
         let (mut begun, mut first) = (part.from, part.marks.0);
@@ -361,7 +361,7 @@ impl<'a> Printed<'a> {
         parts
     }
 
-    /// What stands before and behind the first `: ` that lies in no bracket.
+    /// Splits at the first top-level `: `.
     fn pair(&self, part: TextPart) -> Option<(TextPart, TextPart)> {
         let is_colon =
             |mark: &Mark| mark.mark == b':' && self.text[mark.at + 1..part.to].starts_with(' ');
@@ -371,7 +371,7 @@ impl<'a> Printed<'a> {
     }
 }
 
-/// The text or the letter that stands in quotes, as it is: `Debug` escapes what a terminal may not show.
+/// Returns the contents of a quoted string or character, undoing the escapes of `Debug`.
 pub(super) fn unquoted(printed: &str) -> Option<String> {
     let quote = printed.chars().next().filter(|it| matches!(it, '"' | '\''))?;
     let mut rest = printed.strip_prefix(quote)?.strip_suffix(quote)?.chars();
@@ -390,7 +390,7 @@ pub(super) fn unquoted(printed: &str) -> Option<String> {
                 }
                 same => same,
             },
-            // Two texts side by side are none.
+            // An unescaped quote means that this is not a single literal.
             letter if letter == quote => return None,
             letter => letter,
         });
@@ -398,7 +398,7 @@ pub(super) fn unquoted(printed: &str) -> Option<String> {
     Some(text)
 }
 
-/// How many bytes further a text in quotes ends; nothing if it does not.
+/// Returns the offset of the closing quote of a string, if there is one.
 fn quoted(text: &[u8]) -> Option<usize> {
     let mut escaped = false;
     let end = text[1..].iter().position(|byte| {
@@ -409,7 +409,7 @@ fn quoted(text: &[u8]) -> Option<usize> {
     Some(end + 1)
 }
 
-/// How many bytes further a `char` literal ends; none if the quote is just an apostrophe.
+/// Returns the offset of the closing quote of a `char` literal, or 0 for a plain apostrophe.
 fn quoted_character(text: &str) -> usize {
     let mut behind = text.char_indices().skip(1);
     match (behind.next(), behind.next()) {

@@ -1,6 +1,6 @@
-//! Words of commands that are printed to be pasted into a shell.
+//! Quoting for printed shell commands.
 
-/// A word that a shell hands over as it is: `'what is left.json'`.
+/// Quotes `text` as one shell word, if necessary: `'my file.json'`.
 pub fn word(text: &str) -> String {
     let plain = |letter: char| {
         letter.is_alphanumeric() || "-_.,:+@".contains(letter) || std::path::is_separator(letter)
@@ -11,7 +11,7 @@ pub fn word(text: &str) -> String {
     }
 }
 
-/// A path as such a word. One that begins with `-` would be taken for a flag.
+/// Quotes a path, and prefixes `./` if it would be taken for a flag.
 pub fn path(text: &str) -> String {
     match text.starts_with('-') {
         true => word(&format!("./{text}")),

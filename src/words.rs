@@ -1,8 +1,8 @@
-//! Numbers as they are said.
+//! Pluralisation.
 
 use std::fmt::Display;
 
-/// So many of something: `1 step`, `2 steps`.
+/// Formats a count with its noun: `1 step`, `2 steps`.
 pub(crate) fn many(number: impl Display, one: &str) -> String {
     let number = number.to_string();
     let s = if number == "1" { "" } else { "s" };

@@ -1,42 +1,41 @@
-//! What a handler asks of chance and of time, who answers it, and what was answered.
+//! The nondeterministic choices of a handler: their source, and the record of their results.
 
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::time::Span;
 use crate::random::below;
 
-/// One answer to [`Outbox::choose`](crate::Outbox::choose): which alternative was taken, of how
-/// many.
+/// The result of one call of [`Outbox::choose`](crate::Outbox::choose).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Choice {
     /// The alternative taken, from 0.
     pub taken: u32,
-    /// How many alternatives there were; 0 where a search tries the first alone
+    /// The number of alternatives; 0 if exploration tries only the first
     /// ([`Outbox::sample`](crate::Outbox::sample)).
     pub of: u32,
 }
 
-/// Who answers a handler's choices.
+/// The source of a handler's choices.
 #[derive(Debug)]
 pub(crate) enum Chooser {
-    /// The answers in order; beyond its end the first alternative.
+    /// Fixed results in order. After the last one, the first alternative is taken.
     Script(Vec<u32>),
     /// A random stream of the simulator.
     Draw(Box<ChaCha8Rng>),
 }
 
-/// The choices of one handler call: whoever answers them, and the answers so far.
+/// The choices of one handler call: their source, and the results so far.
 ///
-/// Handlers ask their [`Outbox`](crate::Outbox). Code that cannot borrow it, such as tasks that a
-/// handler runs, takes this out of it ([`Outbox::choices`](crate::Outbox::choices)), and puts it
-/// back before the handler returns.
+/// Handlers normally use their [`Outbox`](crate::Outbox). Code that cannot borrow it, such as a
+/// task that the handler polls, takes this value out with
+/// [`Outbox::choices`](crate::Outbox::choices) and puts it back before the handler returns.
 #[derive(Debug)]
 pub struct Choices {
     pub(crate) chooser: Chooser,
     pub(crate) made: Vec<Choice>,
     pub(crate) clock: Option<u64>,
     pub(crate) read_clock: bool,
-    /// The moment, in microseconds, in a simulated run.
+    /// The virtual time of a simulated run, in microseconds.
     pub(crate) now: Option<u64>,
 }
 
@@ -47,13 +46,14 @@ impl Default for Choices {
 }
 
 impl Choices {
-    /// Answers as they were [taken](Choices::taken) before; beyond their end the first alternative.
+    /// Replays choices that were [taken](Choices::taken) before. After the last one, the first
+    /// alternative is taken.
     pub fn again(taken: Vec<u32>) -> Choices {
         let chooser = Chooser::Script(taken);
         Choices { chooser, made: Vec::new(), clock: None, read_clock: false, now: None }
     }
 
-    /// Empties it for the next call.
+    /// Resets the record for the next handler call.
     #[inline]
     pub(crate) fn begin(&mut self, clock: Option<u64>) {
         self.clock = clock;
@@ -81,7 +81,7 @@ impl Choices {
         assert!(n > 0, "a choice among no alternatives");
         let next = self.made.len();
         let taken = match &mut self.chooser {
-            // Beyond the last alternative the last is taken; strict replay sees the difference.
+            // An out-of-range choice becomes the last alternative. Strict replay detects that.
             Chooser::Script(script) => script.get(next).copied().unwrap_or(0).min(n - 1),
             Chooser::Draw(stream) => below(stream, u64::from(n)) as u32,
         };
@@ -104,21 +104,21 @@ impl Choices {
         known + Span::micros(passed)
     }
 
-    /// The moment of a simulated run, which no trace keeps: only how long a timer runs may depend
-    /// on it.
+    /// Returns the virtual time of a simulated run. Traces do not record it, so only timer delays
+    /// may depend on it.
     pub fn moment(&self) -> Option<Span> {
         self.now.map(Span::micros)
     }
 
-    /// The alternatives that were taken, in order. Where a search would take the first alone, and
-    /// the last ones were the first, they go without saying.
+    /// Returns the alternatives taken, in order. Trailing samples that took the first alternative
+    /// are omitted.
     pub fn taken(&self) -> Vec<u32> {
         let matters = |choice: &Choice| choice.of > 0 || choice.taken > 0;
         let many = self.made.iter().rposition(matters).map_or(0, |last| last + 1);
         self.made[..many].iter().map(|choice| choice.taken).collect()
     }
 
-    /// The answers that come next after those the handler has just taken; none after the last.
+    /// Returns the next combination of choices to try, or `None` after the last.
     pub(crate) fn next_script(&self) -> Option<Vec<u32>> {
         let last =
             self.made.iter().rposition(|choice| choice.taken < choice.of.saturating_sub(1))?;

@@ -1,4 +1,4 @@
-//! Nodes and the mail between them, as data.
+//! The global state: the nodes and the messages in flight.
 
 use crate::protocol::mail::Mailbox;
 use crate::protocol::node::Node;
@@ -6,50 +6,53 @@ use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
 use std::sync::Arc;
 
-/// The nodes of a world, in order.
+/// All nodes, indexed by [`NodeId::index`]. Each element dereferences to a [`Node`].
 pub type Nodes<P> = [Shared<Node<P>>];
 
-/// Nodes and the mail on its way to each. Parts that a step leaves alone are shared with the world
-/// before it.
+/// The global state: the nodes and the messages in flight. Parts that a step does not change are
+/// shared with the previous state.
+#[doc(alias("GlobalState", "ActorModelState"))]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct World<P: Protocol> {
     /// The nodes, in order.
     pub nodes: Vec<Shared<Node<P>>>,
-    /// The mail on its way to each of them, in the same order.
+    /// The messages in flight to each node, in the same order.
     pub mail: Vec<Arc<Mailbox<P::Message>>>,
 }
 
-/// A message on its way between two nodes.
+/// A message in flight, with its sender and receiver.
+#[doc(alias = "Envelope")]
 #[derive(Debug)]
 pub struct Flight<'a, P: Protocol> {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// Where it goes.
+    /// The receiver.
     pub to: NodeId,
-    /// What it says.
+    /// The message.
     pub message: &'a P::Message,
 }
 
-/// What a scenario's functions say where they are another protocol's. A scenario holds these as plain
-/// function pointers, in place of which no closure can stand. Assumptions and waypoints go by their places.
+/// Evaluates the functions of a typed scenario for its type-erased counterpart. A scenario stores
+/// function pointers, which cannot be wrapped in closures. Assumptions and waypoints are identified
+/// by index.
 #[doc(hidden)]
 pub trait Rules<P: Protocol> {
-    /// The protocol whose scenario has these functions, configured as that one is.
+    /// Returns this protocol with the configuration of `like`.
     fn configured(&self, like: &P) -> P;
-    /// Whether an assumption on timing is about that timer.
+    /// Whether a timing assumption applies to `timer`.
     fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool;
-    /// Whether a message on its way makes it hold timers back at a node.
+    /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
     fn awaits(&self, assumption: usize, me: NodeId, flight: &Flight<'_, P>) -> bool;
-    /// Which node an input is about, where inputs are offered by a look at it.
+    /// Returns the node that `input` is about, if the input guard reads a single node.
     fn about(&self, input: &P::Input) -> Option<NodeId>;
-    /// Whether an input is offered, that node being as it is.
+    /// Whether the guard allows `input`, given the node that it is about.
     fn offers_about(&self, input: &P::Input, node: &Node<P>) -> bool;
-    /// Whether an input is offered at a node now.
+    /// Whether the guard allows sending `input` to node `me`.
     fn offers(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool;
-    /// Whether a node lies within the boundary of nodes.
+    /// Whether `node` satisfies the per-node constraint.
     fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool;
-    /// Whether a world lies within the boundary.
+    /// Whether `world` satisfies the state constraint.
     fn includes(&self, world: &World<P>) -> bool;
-    /// Whether the nodes are at that waypoint.
+    /// Whether `nodes` have reached the waypoint.
     fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool;
 }

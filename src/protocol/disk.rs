@@ -1,40 +1,42 @@
-//! A node's disk: what it wrote, in order, and how much of that is synced.
+//! A node's disk: an append-only list of records, of which a prefix is synced.
 
 use crate::protocol::Data;
 
-/// A file that a node only ever appends to, as the node sees it: a log, a journal. It is a value in
-/// the node's state; what happens to it goes through the [`Outbox`](crate::Outbox):
+/// An append-only file, such as a write-ahead log, whose unsynced records a crash may lose.
 ///
-/// - [`persist`](crate::Outbox::persist) writes a record at its end. A running node reads what it
-///   wrote, synced or not.
-/// - [`sync`](crate::Outbox::sync) makes everything written so far durable, and
-///   [`sync_to`](crate::Outbox::sync_to) what was written when a slower sync began.
-/// - [`recover`](crate::Outbox::recover), in [`restart`](crate::Protocol::restart), is what a crash
-///   leaves: everything synced; of what was not, as many records as it happens to; and perhaps half
-///   of the next one, a torn tail. An exploration tries every way, a simulation draws one where the
-///   power fails ([`Fault::PowerCut`](crate::simulate::Fault::PowerCut)), and where only the process
-///   dies, everything written is there, synced or not: a recovery that goes on from what it finds
-///   has to sync that first.
+/// Keep it in the node's state and access it through the [`Outbox`](crate::Outbox):
 ///
-/// Records that were synced are never lost and never torn, and what is written reaches the disk in
-/// order. Not modelled: disks that lie about syncs, records that go bad later, and syncs that fail.
+/// - [`persist`](crate::Outbox::persist) appends a record. A running node can read it at once.
+/// - [`sync`](crate::Outbox::sync) makes all records durable, and
+///   [`sync_to`](crate::Outbox::sync_to) a prefix of them.
+/// - [`recover`](crate::Outbox::recover), called in [`restart`](crate::Protocol::restart), returns
+///   what survived a crash: all synced records, any prefix of the others, and possibly a torn
+///   record after those.
+///
+/// Exploration tries every outcome of a crash. Simulation picks one at random after a [power
+/// failure](crate::simulate::Fault::PowerCut). If only the process dies, all records are still
+/// there but may be unsynced, so recovery code must sync them before relying on them.
+///
+/// Synced records are never lost or torn, and writes reach the disk in order. Not modelled: disks
+/// that ignore syncs, later corruption, and failing syncs.
+#[doc(alias("WAL", "fsync"))]
 #[derive(
     Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
 )]
 pub struct Disk<R> {
     records: Vec<Written<R>>,
-    /// How many of them are synced.
+    /// The number of synced records.
     synced: usize,
 }
 
-/// A record as it is found on a disk.
+/// A record as read from a [`Disk`].
 #[derive(
     Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
 )]
 pub enum Written<R> {
-    /// All of it.
+    /// A complete record.
     Whole(R),
-    /// A part of it, as a checksum tells: a crash came while it was written.
+    /// A partial record that fails its checksum, because a crash interrupted the write.
     Torn,
 }
 
@@ -45,18 +47,18 @@ impl<R> Default for Disk<R> {
 }
 
 impl<R: Data> Disk<R> {
-    /// An empty disk.
+    /// Creates an empty disk.
     pub fn new() -> Disk<R> {
         Disk::default()
     }
 
-    /// What is on it, in the order in which it was written.
+    /// Returns all records, in the order written.
     pub fn records(&self) -> &[Written<R>] {
         &self.records
     }
 
-    /// The records that can be read from its beginning on: up to the first torn one, where a reader
-    /// that goes by lengths and checksums loses its way.
+    /// Returns the records before the first torn one. A reader that relies on lengths and checksums
+    /// cannot get past that.
     pub fn readable(&self) -> impl Iterator<Item = &R> {
         self.records.iter().map_while(|written| match written {
             Written::Whole(record) => Some(record),
@@ -64,37 +66,38 @@ impl<R: Data> Disk<R> {
         })
     }
 
-    /// How many records it holds.
+    /// Returns the number of records.
     pub fn len(&self) -> usize {
         self.records.len()
     }
 
-    /// Whether it holds none.
+    /// Returns whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
 
-    /// How many of its records are synced.
+    /// Returns the number of synced records.
     pub fn synced(&self) -> usize {
         self.synced
     }
 
-    /// Cuts off everything from that record on: what a recovery does at a torn one, and what
-    /// compaction does. It is durable at once, as the renaming of a file is.
+    /// Keeps only the first `records` records, for example to remove a torn tail or to compact. The
+    /// change is durable immediately, like an atomic rename.
     pub fn truncate(&mut self, records: usize) {
         self.records.truncate(records);
         self.synced = self.synced.min(records);
     }
 
-    /// Lets go of the first so many records: what is done once something else makes up for them, as
-    /// a checkpoint does for the log before it. It is durable at once, as the deletion of a file is.
+    /// Discards the first `records` records, for example after a checkpoint. The change is durable
+    /// immediately, like deleting a file.
+    #[doc(alias = "discard_prefix")]
     pub fn let_go(&mut self, records: usize) {
         let records = records.min(self.records.len());
         self.records.drain(..records);
         self.synced = self.synced.saturating_sub(records);
     }
 
-    /// The record that is torn, if one is.
+    /// Returns the index of the first torn record, if any.
     pub fn torn(&self) -> Option<usize> {
         self.records.iter().position(|written| matches!(written, Written::Torn))
     }
@@ -107,16 +110,17 @@ impl<R: Data> Disk<R> {
         self.synced = self.synced.max(records.min(self.records.len()));
     }
 
-    /// In how many ways a crash can leave it.
+    /// Returns the number of possible outcomes of a crash.
     pub(crate) fn ways(&self) -> u32 {
         let unsynced = self.records.len() - self.synced;
         u32::try_from(2 * unsynced + 1).expect("a disk with that many records unsynced")
     }
 
-    /// As a crash leaves it, in one of those ways: 0 keeps all; then each loses one record more;
-    /// then, in the same order, with half of the first lost one. Where something is lost, what is
-    /// left was read back from the disk, and so it is synced. Where nothing is, perhaps only the
-    /// process died, and what was not synced is still in memory: it is as it was.
+    /// Returns the disk after a crash with outcome number `way`. Outcome 0 keeps everything. The
+    /// next ones each lose one more record. The rest repeat those, with the first lost record torn.
+    ///
+    /// If anything is lost, the remainder was read back from the disk and so is synced. Otherwise
+    /// only the process may have died, and unsynced records stay unsynced.
     pub(crate) fn after_crash(mut self, way: u32) -> (Disk<R>, LostWrites) {
         let unsynced = self.records.len() - self.synced;
         let way = way as usize;
@@ -133,12 +137,12 @@ impl<R: Data> Disk<R> {
     }
 }
 
-/// What a crash took from disks.
+/// The writes that a crash lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LostWrites {
-    /// Records that were written and not synced.
+    /// The number of unsynced records that were lost.
     pub(crate) records: u64,
-    /// Those of them that are half there.
+    /// How many of those were torn.
     pub(crate) torn: u64,
 }
 

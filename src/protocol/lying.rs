@@ -1,8 +1,8 @@
-//! A protocol among liars: it runs at the honest nodes, and what liars say comes to them out of nowhere.
+//! Runs a protocol in a cluster with Byzantine nodes ("liars").
 //!
-//! A liar may say anything of its list at any time. So it loses nothing if it speaks just before it is
-//! heard, and no lie has to be on its way. A lie is therefore one step, at the node that hears it: a timer
-//! there, which is always set. It adds no state but what the hearer makes of it.
+//! A Byzantine node may send any message of its list at any time. Sending it just before delivery
+//! is therefore no restriction, and it never needs to be in flight. Each such message is modelled
+//! as a timer at the receiver that is always set, so it adds no state except its effect there.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -15,33 +15,33 @@ use crate::protocol::shared::Shared;
 use crate::protocol::time::Delay;
 use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Saved, Terms};
 
-/// The protocol `P` in a cluster in which some nodes lie; see
+/// The protocol `P` in a cluster with Byzantine nodes; see
 /// [`Scenario::with_liars`](crate::Scenario::with_liars).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(bound(serialize = "P: Saved", deserialize = "P: Saved"), deny_unknown_fields)]
 #[non_exhaustive]
 pub struct WithLiars<P: Protocol> {
-    /// What the honest nodes run.
+    /// The protocol of the honest nodes.
     pub honest: P,
-    /// Each liar, with all that it may say.
+    /// The Byzantine nodes, each with the messages that it may send.
     pub liars: BTreeMap<NodeId, Vec<P::Message>>,
 }
 
-/// The state of a node among liars. That of an honest node prints as it does without them.
+/// The state of an honest or Byzantine node. An honest node has the `Debug` output of `S`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Conduct<S> {
     lies: bool,
-    /// Of a liar, the state in which it would have started: invariants of `P` want one for each node.
+    /// For a Byzantine node, the initial state: the invariants of `P` need a state for every node.
     state: S,
 }
 
 impl<S> Conduct<S> {
-    /// Whether the node is a liar.
+    /// Returns whether the node is Byzantine.
     pub fn is_liar(&self) -> bool {
         self.lies
     }
 
-    /// What the node remembers, if it is honest.
+    /// Returns the node's state if it is honest.
     pub fn honest(&self) -> Option<&S> {
         (!self.lies).then_some(&self.state)
     }
@@ -56,7 +56,7 @@ impl<S: Debug> Debug for Conduct<S> {
     }
 }
 
-/// The honest nodes in order, be they up or down, each with what it remembers.
+/// Returns the honest nodes and their states in order, including nodes that are down.
 pub fn honest<P: Protocol>(
     nodes: &Nodes<WithLiars<P>>,
 ) -> impl Iterator<Item = (NodeId, &P::State)> + Clone {
@@ -64,17 +64,17 @@ pub fn honest<P: Protocol>(
     all.filter_map(|(at, node)| Some((NodeId::at(at), node.state.honest()?)))
 }
 
-/// What may happen at an honest node at any moment.
+/// A timer of an honest node, or the delivery of a Byzantine message to it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum TimerOrLie<T, M> {
-    /// A timer of its own fires. It prints as it does without liars.
+    /// The node's own timer. It has the `Debug` output of `T`.
     Own(T),
-    /// It hears a liar.
+    /// A message from a Byzantine node.
     Lie {
-        /// The liar.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: M,
     },
 }
@@ -90,15 +90,15 @@ impl<T: Debug, M: Debug> Debug for TimerOrLie<T, M> {
     }
 }
 
-/// What the engines ask of a protocol that has liars: to name them, to tell a lie as the message that it
-/// is, and to silence them once the faults are over.
+/// Lets the engines identify Byzantine nodes, show their timers as messages, and silence them after
+/// faults stop.
 #[doc(hidden)]
 pub trait Liars<P: Protocol> {
-    /// Whether that node lies.
+    /// Whether `node` is Byzantine.
     fn include(&self, node: NodeId) -> bool;
-    /// All that a liar may say.
+    /// Returns the messages that `liar` may send.
     fn messages_of(&self, liar: NodeId) -> Vec<P::Message>;
-    /// Who says what, if that timer is a lie.
+    /// Returns the sender and the message if `timer` stands for a Byzantine message.
     fn lie_in(&self, timer: &P::Timer) -> Option<(NodeId, P::Message)>;
 }
 
@@ -120,8 +120,8 @@ impl<P: Protocol> Liars<WithLiars<P>> for WithLiars<P> {
 }
 
 impl<P: Protocol> WithLiars<P> {
-    /// Runs a handler of an honest node. What it sends to liars is left out: they may say all they can
-    /// without it.
+    /// Runs a handler of an honest node. Its messages to Byzantine nodes are discarded, because
+    /// their behaviour does not depend on what they receive.
     fn honestly<T>(&self, out: &mut Outbox<Self>, handler: impl FnOnce(&mut Outbox<P>) -> T) -> T {
         let result = out.embed_telling(out.cluster(), handler, |out, event| out.emit(event));
         out.sends.retain(|(to, _)| !self.include(*to));
@@ -132,7 +132,7 @@ impl<P: Protocol> WithLiars<P> {
         self.honestly(out, |out| hand_on(&self.honest, &mut node.state, what, out));
     }
 
-    /// Lets a node that begins to run hear every lie. A cluster that was shrunk may have lost liars.
+    /// Enables every Byzantine message at a starting node. Shrinking may have removed some senders.
     fn listen(&self, out: &mut Outbox<Self>) {
         for (&from, messages) in self.liars.range(..NodeId::at(out.cluster())) {
             for message in messages {
@@ -175,7 +175,7 @@ impl<P: Protocol> Protocol for WithLiars<P> {
             TimerOrLie::Own(timer) => self.happen(node, Occurrence::Timeout(timer), out),
             TimerOrLie::Lie { from, message } => {
                 out.set_timer(TimerOrLie::Lie { from, message: message.clone() }, Delay::ANY);
-                // A lie that would have to wait can as well be told again later.
+                // A deferred message can be dropped, because it can be sent again later.
                 if !self.defers(out.me(), node, from, &message) {
                     self.happen(node, Occurrence::Message { from, message }, out);
                 }
@@ -209,7 +209,7 @@ impl<P: Protocol> Protocol for WithLiars<P> {
     }
 
     fn terms_in_state(&self, node: &mut Self::State, terms: &mut Terms<'_>) {
-        // A liar stays in its first term, and must not keep the others' terms from being moved.
+        // A Byzantine node stays in its first term, which must not prevent shifting the others.
         if !node.lies {
             self.honest.terms_in_state(&mut node.state, terms);
         }
@@ -253,7 +253,7 @@ impl<P: Protocol> Protocol for WithLiars<P> {
     }
 }
 
-/// To invariants and goals of `P`, a liar is a node that has been down from the start.
+/// The invariants and goals of `P` see a Byzantine node as one that has always been down.
 impl<P: Protocol> Embeds<P> for WithLiars<P> {
     fn inner(&self) -> &P {
         &self.honest

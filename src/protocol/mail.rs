@@ -1,30 +1,33 @@
-//! A node's mailbox: the messages on their way to it, and what its links promise.
+//! The messages in flight to a node, and the delivery guarantees of links.
 
 use serde::{Deserialize, Serialize};
 
 use crate::lists::each;
 use crate::protocol::{Data, NodeId};
 
-/// What the links between nodes promise. The verdict prints it.
+/// The delivery guarantees of the network. They are printed with every verdict.
+#[doc(alias = "Network")]
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Links {
-    /// Messages overtake each other; each is delivered at most once. Never delivering is allowed,
-    /// so loss is free.
+    /// Messages arrive in any order, each at most once. A message may be delayed forever, so safety
+    /// checks cover message loss without a budget of drops.
     #[default]
     Unordered,
-    /// Messages from one node to another arrive in the order they were sent; losing one takes a
-    /// `Drop`.
+    /// Messages from one node to another arrive in the order sent. Losing one requires a budget of
+    /// [`drops`](crate::Faults::drops).
+    #[doc(alias("ordered", "TCP"))]
     Fifo,
-    /// A message once sent can be delivered at any later time, any number of times: loss,
-    /// duplication and reordering without a budget.
+    /// A sent message can be delivered at any later time, any number of times, like the message set
+    /// of a TLA+ specification. Loss, duplication and reordering need no budget.
+    #[doc(alias = "unordered_duplicating")]
     Set,
 }
 
 impl Links {
-    /// The promise in words, for verdicts.
+    /// Describes the guarantees for a report.
     pub fn in_words(self) -> &'static str {
         match self {
             Links::Unordered => "unordered links: any order, any delay, each message at most once",
@@ -34,20 +37,20 @@ impl Links {
     }
 }
 
-/// A message on its way, and who sent it.
+/// A message in flight and its sender.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Letter<M> {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// What it says.
+    /// The message.
     pub message: M,
 }
 
-/// The messages on their way to one node, in a normal form: two mailboxes that allow the same
+/// The messages in flight to one node, in a canonical form: two mailboxes that allow the same
 /// deliveries are equal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Mailbox<M> {
-    /// By sender and content; on FIFO links by sender and then in the order sent.
+    /// Sorted by sender, then by content or, on FIFO links, in the order sent.
     letters: Vec<Letter<M>>,
 }
 
@@ -58,23 +61,23 @@ impl<M> Default for Mailbox<M> {
 }
 
 impl<M: Data> Mailbox<M> {
-    /// Every letter in it, copies included.
+    /// Returns all messages, including duplicates.
     pub fn letters(&self) -> &[Letter<M>] {
         &self.letters
     }
 
-    /// The same letters with their messages converted, in the same order.
+    /// Converts each message, and keeps the order.
     pub(crate) fn map<N>(&self, message: impl Fn(&M) -> N) -> Mailbox<N> {
         let letter = |it: &Letter<M>| Letter { from: it.from, message: message(&it.message) };
         Mailbox { letters: each(&self.letters, letter) }
     }
 
-    /// Whether nothing is on its way.
+    /// Returns whether no message is in flight.
     pub fn is_empty(&self) -> bool {
         self.letters.is_empty()
     }
 
-    /// Puts a letter in. On set links a second copy changes nothing.
+    /// Adds a message. On set links, a duplicate changes nothing.
     pub(crate) fn put(&mut self, links: Links, from: NodeId, message: M) {
         let letter = Letter { from, message };
         let at = match links {
@@ -88,7 +91,7 @@ impl<M: Data> Mailbox<M> {
         self.letters.insert(at, letter);
     }
 
-    /// The letters that can be delivered now: each content once, in order.
+    /// Returns the distinct messages that can be delivered now, in order.
     pub(crate) fn deliverable(&self, links: Links) -> impl Iterator<Item = &Letter<M>> {
         let mut last: Option<&Letter<M>> = None;
         self.letters.iter().filter(move |letter| {
@@ -101,13 +104,14 @@ impl<M: Data> Mailbox<M> {
         })
     }
 
-    /// The message as it was sent, if it can be delivered now. Whoever asks may know it from a file.
+    /// Returns the stored message that equals `message`, if it can be delivered now. The argument
+    /// may come from a file and lack the original's contents.
     pub(crate) fn ready(&self, links: Links, from: NodeId, message: &M) -> Option<&M> {
         self.position(links, from, message).map(|at| &self.letters[at].message)
     }
 
-    /// Takes one copy of a letter that can be delivered out of the box; on set links it stays.
-    /// Says whether it was there.
+    /// Removes one copy of a deliverable message, except on set links. Returns whether it was
+    /// there.
     pub(crate) fn take(&mut self, links: Links, from: NodeId, message: &M) -> bool {
         match (self.position(links, from, message), links) {
             (Some(at), Links::Unordered | Links::Fifo) => {
@@ -119,7 +123,7 @@ impl<M: Data> Mailbox<M> {
         }
     }
 
-    /// Adds a copy of a letter that can be delivered; on FIFO links right behind the head.
+    /// Duplicates a deliverable message. On FIFO links, the copy directly follows the original.
     pub(crate) fn copy(&mut self, links: Links, from: NodeId, message: &M) -> bool {
         match (self.position(links, from, message), links) {
             (Some(at), Links::Unordered | Links::Fifo) => {
@@ -148,12 +152,11 @@ impl<M: Data> Mailbox<M> {
     }
 }
 
-/// Messages that have arrived and that their nodes [defer](crate::Protocol::defers), in the order in
-/// which they arrived.
+/// Messages that their receivers have [deferred](crate::Protocol::defers), in order of arrival.
 #[derive(Debug)]
 pub(crate) struct Deferred<T> {
     links: Links,
-    /// To whom, from whom, and what.
+    /// Receiver, sender and message.
     letters: Vec<(NodeId, NodeId, T)>,
 }
 
@@ -167,7 +170,7 @@ impl<T> Deferred<T> {
         self.letters.is_empty()
     }
 
-    /// Whether a message that arrives has to wait for one before it.
+    /// Whether a new message must wait for an earlier one on the same link.
     #[inline]
     pub(crate) fn hold_back(&self, to: NodeId, from: NodeId) -> bool {
         let mut before = self.letters.iter();
@@ -178,7 +181,7 @@ impl<T> Deferred<T> {
         self.letters.push((to, from, what));
     }
 
-    /// The place of the first that is taken now, if one is. On FIFO links none overtakes another.
+    /// Returns the index of the first message that its receiver takes now, respecting FIFO order.
     pub(crate) fn first(&self, taken: impl Fn(NodeId, NodeId, &T) -> bool) -> Option<usize> {
         let mut held = Vec::new();
         self.letters.iter().position(|(to, from, what)| {

@@ -1,13 +1,13 @@
-//! A protocol: the code of one node as pure handlers, and the outbox they speak through.
+//! The [`Protocol`] trait, and the [`Outbox`] through which handlers act.
 //!
-//! - `node` is a node as the engines hold it, the one place that calls handlers; `disk` is what it wrote,
-//!   `time` how long its timers run, `raw` a node that is called by hand;
-//! - `choices` is what a handler asks of chance and of time;
-//! - `mail` is what is on its way to a node, `cluster` all nodes with their mail;
-//! - `step` is the alphabet of all that can happen;
-//! - `lying` runs a protocol among nodes that lie;
-//! - `transitions` makes a protocol of a plain transition system, and `foreign` holds values of other
-//!   people's types.
+//! - `node`: a node's state and timers; the only module that calls handlers.
+//! - `raw`: a node without an engine, for unit tests.
+//! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
+//! - `mail`, `cluster`: the messages in flight and the global state.
+//! - `step`: the steps of a trace.
+//! - `lying`: Byzantine nodes.
+//! - `transitions`: plain transition systems as protocols.
+//! - `foreign`: wrappers for the types of other crates.
 
 pub(crate) mod choices;
 pub(crate) mod cluster;
@@ -39,35 +39,39 @@ use crate::protocol::shared::Shared;
 use crate::protocol::time::{Delay, Span};
 use crate::protocol::transitions::Steps;
 
-/// What every part of a protocol is: plain values that can be copied, compared, ordered, hashed
-/// and shown. Implemented for everything that derives those.
+/// The traits that every type of a protocol needs. It is implemented for all types that have them;
+/// [`#[data]`](crate::data) derives them.
 pub trait Data: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {}
 
 impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Data for T {}
 
-/// One participant of a cluster; written `n0`, `n1`, …
+/// The id of a node, printed as `n0`, `n1`, …
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
 
 impl NodeId {
-    /// The node's place in the cluster, from 0.
+    /// Returns the node's index in the cluster, from 0.
     pub fn index(self) -> usize {
         usize::from(self.0)
     }
 
-    /// The node at that place. Panics beyond 255: clusters are smaller.
+    /// Returns the id of the node at `index`.
+    ///
+    /// # Panics
+    /// If `index` is above 255.
     #[inline]
     pub fn at(index: usize) -> NodeId {
         NodeId(u8::try_from(index).expect("a cluster has at most 256 nodes"))
     }
 
-    /// The node that prints itself as that word.
+    /// Parses an id in exactly its printed form.
     pub(crate) fn printed(word: &str) -> Option<NodeId> {
         let node = NodeId(word.strip_prefix('n')?.parse().ok()?);
         (node.to_string() == word).then_some(node)
     }
 
-    /// A text with other names for the nodes in it. What a node is only a part of, such as `1.n3`, stays.
+    /// Replaces the node ids in `text` with names. An id inside a compound, such as `1.n3`, is
+    /// kept.
     pub(crate) fn renamed(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
         let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
         let joins = |sign: Option<char>| matches!(sign, Some('.' | ':'));
@@ -90,11 +94,11 @@ impl NodeId {
     }
 }
 
-/// One client (or operator) that asks something of the nodes; written `c0`, `c1`, …
+/// The id of a client or operator that sends inputs to nodes, printed as `c0`, `c1`, …
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ClientId(pub u8);
 
-/// Gives an id its one-letter written form, in text and in files.
+/// Implements printing, parsing and serde for an id with a one-letter prefix.
 macro_rules! written_as {
     ($id:ident, $letter:literal, $what:literal) => {
         impl fmt::Display for $id {
@@ -137,30 +141,43 @@ macro_rules! written_as {
 written_as!(NodeId, "n", "node: write n0, n1, n2 and so on");
 written_as!(ClientId, "c", "client: write c0, c1, c2 and so on");
 
-/// The code of one node, as pure handlers; the value itself is the node's configuration.
+/// The code of one node, as a deterministic state machine.
 ///
-/// A handler is a function of the node's state, of what reached it, of the local clock if it reads
-/// it ([`Outbox::now`]) and of the choice if it asks for one ([`Outbox::choose`]). It changes
-/// `state` and speaks through the [`Outbox`]. No real clock, randomness, I/O, floats or global
-/// state, and no collection whose order differs from run to run.
+/// The value that implements this trait is the configuration, which all nodes share. Each handler
+/// updates the node's [`State`](Protocol::State) and acts through the [`Outbox`]. The [crate
+/// documentation](crate) has an example.
 ///
-/// Unit tests call handlers through a [`RawNode`](crate::RawNode).
+/// Only [`start`](Protocol::start) and [`on_message`](Protocol::on_message) are required. Add
+/// [`on_timeout`](Protocol::on_timeout) for timers, [`on_input`](Protocol::on_input) for client
+/// requests, and [`restart`](Protocol::restart) for durable state. Use [`Nothing`] for an
+/// associated type that the protocol does not need.
+///
+/// Handlers must be pure. They may depend only on their arguments, [`Outbox::now`] and
+/// [`Outbox::choose`]. Do not use real clocks, randomness, I/O, floats, global state, or
+/// collections with an unstable order such as `HashMap`.
+///
+/// To unit-test handlers, use a [`RawNode`](crate::RawNode).
+#[doc(alias = "Actor")]
 pub trait Protocol: Data {
-    /// What one node remembers.
+    /// The state of one node.
     type State: Data;
-    /// What nodes say to each other.
+    /// The messages that nodes send to each other.
     type Message: Data;
-    /// The names of its timers.
+    /// The names of timers. A node has at most one pending timer of each name.
     type Timer: Data;
-    /// What the outside asks of a node.
+    /// The requests that clients send to a node.
     type Input: Data;
-    /// What a node tells the outside; monitors see it, nodes never do.
+    /// The outputs of a node, such as a response or "elected". Monitors and goals see them; other
+    /// nodes do not.
     type Event: Data;
 
-    /// The first state of node `out.me()`; one of several, if it [chooses](Outbox::choose).
+    /// Returns the initial state of node `out.me()`. Call [`Outbox::choose`] for several possible
+    /// initial states.
+    #[doc(alias = "on_start")]
     fn start(&self, out: &mut Outbox<Self>) -> Self::State;
 
-    /// A message has arrived.
+    /// Handles a message from node `from`.
+    #[doc(alias = "on_msg")]
     fn on_message(
         &self,
         state: &mut Self::State,
@@ -169,7 +186,7 @@ pub trait Protocol: Data {
         out: &mut Outbox<Self>,
     );
 
-    /// A timer has fired; it is no longer set.
+    /// Handles a timer that has fired. The timer is no longer set. The default panics.
     fn on_timeout(&self, state: &mut Self::State, timer: Self::Timer, out: &mut Outbox<Self>) {
         let _ = state;
         no_handler::<Self>(
@@ -178,7 +195,7 @@ pub trait Protocol: Data {
         )
     }
 
-    /// The outside asks something of this node.
+    /// Handles an input from a client. The default panics.
     fn on_input(&self, state: &mut Self::State, input: Self::Input, out: &mut Outbox<Self>) {
         let _ = state;
         no_handler::<Self>(
@@ -187,21 +204,24 @@ pub trait Protocol: Data {
         )
     }
 
-    /// Whether this node would act on the input at all (a client that waits takes no second
-    /// request). An input that is not accepted is not offered.
+    /// Returns whether the node can take `input` now. Clients send only inputs that are accepted.
+    /// By default all are.
+    ///
+    /// For example, a node that awaits a response may refuse a second request.
     fn accepts(&self, me: NodeId, state: &Self::State, input: &Self::Input) -> bool {
         let _ = (me, state, input);
         true
     }
 
-    /// Whether the message has to wait, the node being as it is: a server that is busy leaves the
-    /// next request where it is. The message can be delivered once the node's state has changed,
-    /// and can be lost meanwhile as any other. On FIFO links those behind it from the same sender
-    /// wait, too.
+    /// Returns whether `message` has to wait until the node's state changes, for example because a
+    /// server is busy. By default no message waits.
     ///
-    /// A world in which live nodes defer all that could be delivered is quiet: nodes that wait for
-    /// each other for ever are found by [`Invariant::quiet`](crate::Invariant::quiet). In a
-    /// simulated run a crash takes what the node has deferred.
+    /// A deferred message can be lost like any other. On FIFO links, later messages from the same
+    /// sender also wait. In simulation, a crash loses the messages that the node has deferred.
+    ///
+    /// A state in which running nodes defer every deliverable message is quiescent, so
+    /// [`Invariant::quiescent`](crate::Invariant::quiescent) finds nodes that wait for each other
+    /// forever.
     fn defers(
         &self,
         me: NodeId,
@@ -213,11 +233,17 @@ pub trait Protocol: Data {
         false
     }
 
-    /// Whether this message would change nothing at this node, now or ever after: a vote of an old
-    /// term. Exhaustive search forgets such mail, which makes the space smaller by far, and proves
-    /// the claim: at every state it reaches, delivery must do nothing at all, and every step of the
-    /// node must keep the claim true, a crash and a restart included. It asks that of every such
-    /// message in every such state, even if the two never meet. When in doubt, say no.
+    /// Returns whether `message` is obsolete: it can have no effect on this node now **or in any
+    /// later state**, like a vote from an old term. The default is `false`, which is always safe.
+    ///
+    /// This is an optimisation, not a filter. Exploration discards obsolete messages, which can
+    /// make the state space much smaller.
+    ///
+    /// Exploration also verifies the claim. In every state that it reaches, delivering the message
+    /// must do nothing, and the message must stay obsolete after every step of the node, including
+    /// crashes and restarts. This applies to every such pair of state and message, even if they
+    /// never occur together.
+    #[doc(alias("obsolete", "is_obsolete"))]
     fn ignores(
         &self,
         me: NodeId,
@@ -229,50 +255,53 @@ pub trait Protocol: Data {
         false
     }
 
-    /// Shows the terms in a state: numbers that grow for ever, and that nodes only compare with
-    /// each other and count on from.
+    /// Visits the terms in a state: ever-growing numbers, such as ballots, that nodes only compare
+    /// and increment.
     ///
-    /// Where it is asked whether a system [recovers](crate::Invariant::recovers), worlds that
-    /// differ only by how high their terms are count as one. So a run that goes round for ever is
-    /// seen to do so, though its terms grow. The search checks the claim: it calls each handler
-    /// again with higher terms, and the answer must be the same with higher terms. The term 0 stays
-    /// 0: it may mean that there is none. If a handler counts on from 0, states that still hold a current
-    /// term of 0 are not merged with others. No states are merged if a node can start again at a low term
-    /// after that.
+    /// The check of [`Invariant::recovers`](crate::Invariant::recovers) merges states that differ
+    /// only by a shift of their terms. That lets it detect a livelock in which terms keep growing.
+    /// It verifies the claim by calling each handler again with higher terms; the result must be
+    /// the same apart from the shift.
+    ///
+    /// Term 0 is never shifted, because it may mean "none". If a handler increments 0, states that
+    /// still have a current term of 0 are not merged with others. No states are merged if a node
+    /// can start again at a low term after that.
     fn terms_in_state(&self, state: &mut Self::State, terms: &mut Terms<'_>) {
         let _ = (state, terms);
     }
 
-    /// Shows the terms in a message; see [`terms_in_state`](Protocol::terms_in_state).
+    /// Visits the terms in a message; see [`terms_in_state`](Protocol::terms_in_state).
     fn terms_in_message(&self, message: &mut Self::Message, terms: &mut Terms<'_>) {
         let _ = (message, terms);
     }
 
-    /// Names the few fields by which logs and tests of a real system speak of a state:
+    /// Selects the fields of a state that logs and generated tests of a real system refer to:
     /// `summary.field("last_index", state.log.len())`. See [`conformance`](crate::conformance).
     ///
-    /// By default they speak of the whole state, as `Debug` prints it. A state that grows for ever needs a
-    /// summary, or a long log takes long.
+    /// By default they use the `Debug` output of the whole state. A state that grows without bound
+    /// needs a summary, or long logs are slow to check.
     fn summarize(&self, state: &Self::State, summary: &mut Summary) {
         let _ = (state, summary);
     }
 
-    /// What a node remembers after a crash: the one place that says what is durable.
+    /// Returns the state after a restart, given the state at the crash. This method defines what is
+    /// durable.
     ///
-    /// By default nothing is, and a restarted node starts afresh.
+    /// By default nothing is durable: it calls [`start`](Protocol::start). A crash cancels all
+    /// timers, so set them again here.
     fn restart(&self, crashed: &Self::State, out: &mut Outbox<Self>) -> Self::State {
         let _ = crashed;
         self.start(out)
     }
 
-    /// What the step is called in which that timer fires, where timers stand for the actions that
-    /// are possible: `fill the big jug`. Traces then tell of actions, and not of timers.
+    /// Returns a name for the step in which `timer` fires, such as `fill the big jug`, if timers
+    /// stand for actions. Traces then show the action instead of a timeout.
     fn action(&self, timer: &Self::Timer) -> Option<String> {
         let _ = timer;
         None
     }
 
-    /// The same, told by the node in which it fires.
+    /// Like [`action`](Protocol::action), with access to the node's state.
     fn action_at(&self, state: &Self::State, timer: &Self::Timer) -> Option<String> {
         let _ = state;
         self.action(timer)
@@ -288,7 +317,7 @@ pub trait Protocol: Data {
         false
     }
 
-    /// What a search of it leaves out, in words. It is printed with every verdict of a search.
+    /// Describes what exploration of this protocol omits. It is printed with the verdict.
     fn leaves_out(&self) -> Option<String> {
         None
     }
@@ -307,34 +336,33 @@ pub trait Protocol: Data {
         None
     }
 
-    /// Whether it has found out, since it was last asked, that it took different states for equal
-    /// ones: a search then begins anew. `None` if it never takes any for equal that are not.
+    /// Returns whether the protocol has discovered, since the last call, that it merged distinct
+    /// states. The search then restarts. Returns `None` if it never merges distinct states.
     #[doc(hidden)]
     fn learns(&self) -> Option<bool> {
         None
     }
 
-    /// The plain transition system that it is, if it is one.
+    /// Returns the protocol as a transition system, if it is one.
     #[doc(hidden)]
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
         None
     }
 
-    /// Its liars, if it has any.
+    /// Returns the Byzantine nodes, if there are any.
     #[doc(hidden)]
     fn liars(&self) -> Option<&dyn Liars<Self>> {
         None
     }
 
-    /// What the functions of its scenario say, where the protocol stands for another one. Only the
-    /// engines' own does.
+    /// Returns the scenario's functions if this is the engines' type-erased protocol.
     #[doc(hidden)]
     fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
     }
 }
 
-/// The fields by which logs and tests speak of a state; see [`Protocol::summarize`].
+/// The fields of a state that logs and generated tests refer to; see [`Protocol::summarize`].
 #[derive(Debug, Default)]
 pub struct Summary(pub(crate) serde_json::Map<String, serde_json::Value>);
 
@@ -342,17 +370,17 @@ impl Summary {
     /// Adds a field.
     ///
     /// # Panics
-    /// When the value cannot be written as JSON.
+    /// If `value` cannot be serialized as JSON.
     pub fn field(&mut self, name: &str, value: impl Serialize) {
         let value = serde_json::to_value(value).expect("a value that can be written as JSON");
         self.0.insert(name.to_string(), value);
     }
 }
 
-/// Looks at the terms of a protocol, and may change them; see [`Protocol::terms_in_state`].
+/// A visitor that reads and may shift the terms of a protocol; see [`Protocol::terms_in_state`].
 pub struct Terms<'a>(pub(crate) &'a mut dyn FnMut(TermCounting, u64) -> u64);
 
-/// Whether nodes count on from a term.
+/// Whether nodes may still increment a term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum TermCounting {
     On,
@@ -360,19 +388,19 @@ pub(crate) enum TermCounting {
 }
 
 impl Terms<'_> {
-    /// Shows a term from which nodes count on: `terms.current(&mut state.term)`.
+    /// Visits a term that nodes may increment: `terms.current(&mut state.term)`.
     ///
     /// # Panics
-    /// When a term that is raised outgrows its type.
+    /// If the shifted term does not fit into `T`.
     pub fn current<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, term: &mut T) {
         self.see(TermCounting::On, term);
     }
 
-    /// Shows a term that is only remembered, such as that of an entry in a log: nobody counts on
-    /// from it, so that it does not matter how far it lies behind.
+    /// Visits a term that is only stored, such as that of a log entry. No node increments it, so
+    /// its distance from the current term does not matter.
     ///
     /// # Panics
-    /// When a term that is raised outgrows its type.
+    /// If the shifted term does not fit into `T`.
     pub fn recorded<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, term: &mut T) {
         self.see(TermCounting::NoMore, term);
     }
@@ -389,38 +417,41 @@ impl Debug for Terms<'_> {
     }
 }
 
-/// Something reached a node, and nobody wrote the handler for it.
+/// Panics because a handler that is needed was not implemented.
 fn no_handler<P>(what: &str, handler: &str) -> ! {
     let protocol = std::any::type_name::<P>();
     panic!("{what}, which has no handler: write `{handler}` in `impl Protocol for {protocol}`")
 }
 
-/// A protocol that runs another one, `Q`, inside its own handlers, at the first nodes of its
-/// cluster: [`Outbox::embed`] calls the inner handlers, and `Q`'s invariants and goals are
-/// [`seen_through`](crate::Invariant::seen_through) it.
+/// A protocol that runs another protocol, `Q`, inside its handlers, on the first nodes of its
+/// cluster.
 ///
-/// The inner handlers are run for what reaches the inner protocol and for nothing else, and its
-/// state changes by them alone: then it goes the ways it would go by itself.
+/// [`Outbox::embed`] calls the inner handlers, and
+/// [`Invariant::seen_through`](crate::Invariant::seen_through) reuses the invariants of `Q`.
+///
+/// Call inner handlers only for the inner protocol's own messages, timers and inputs, and change
+/// its state only through them. It then behaves as it would on its own.
+#[doc(alias = "composition")]
 pub trait Embeds<Q: Protocol>: Protocol {
-    /// The inner protocol's configuration.
+    /// Returns the configuration of the inner protocol.
     fn inner(&self) -> &Q;
-    /// An inner message as the outer protocol sends it.
+    /// Wraps an inner message.
     fn message_of(inner: Q::Message) -> Self::Message;
-    /// An inner timer as the outer protocol sets it.
+    /// Wraps an inner timer.
     fn timer_of(inner: Q::Timer) -> Self::Timer;
-    /// The inner state of a node, where it has one: at the first nodes, and nowhere else.
+    /// Returns the inner state of a node. The first nodes must have one, and no others.
     fn state_in(outer: &Self::State) -> Option<&Q::State>;
-    /// The inner timer, if it is one.
+    /// Unwraps an inner timer.
     fn timer_in(outer: &Self::Timer) -> Option<Q::Timer>;
-    /// The inner event, if it is one. [`Outbox::embed`] hands events to the outer handler, and
-    /// monitors of the inner protocol see those that it emits again.
+    /// Unwraps an inner event. [`Outbox::embed`] returns inner events to the outer handler; inner
+    /// monitors see only those that it emits again.
     fn event_in(outer: &Self::Event) -> Option<&Q::Event>;
-    /// The inner input, if it is one.
+    /// Unwraps an inner input.
     fn input_in(outer: &Self::Input) -> Option<&Q::Input> {
         let _ = outer;
         None
     }
-    /// The inner node, where there is one.
+    /// Returns the inner node, if there is one.
     #[doc(hidden)]
     fn node_in(outer: &Node<Self>) -> Option<Shared<Node<Q>>> {
         let state = Self::state_in(&outer.state)?.clone();
@@ -432,8 +463,8 @@ pub trait Embeds<Q: Protocol>: Protocol {
     }
 }
 
-/// A protocol whose configuration, messages, timers and inputs can be saved in a file.
-/// Implemented for every protocol whose parts derive serde's traits.
+/// A protocol whose configuration, messages, timers and inputs can be saved in a counterexample
+/// file. It is implemented automatically if those types have `#[data(Saved)]`, or serde's traits.
 pub trait Saved:
     Protocol<
         Message: Serialize + DeserializeOwned,
@@ -454,13 +485,15 @@ impl<P> Saved for P where
 {
 }
 
-/// The type of what a protocol has none of: no value of it exists.
+/// An empty type, for a protocol that has no messages, timers, inputs or events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Nothing {}
 
-/// What a handler speaks through: it sends, sets timers, tells the outside, asks for choices.
+/// A handler's interface to its environment: it sends messages, sets timers, emits events and makes
+/// choices.
 ///
-/// Nothing takes effect while the handler runs; what it said is carried out when it returns.
+/// Messages, timers and events take effect when the handler returns.
+#[doc(alias("Out", "Context"))]
 #[derive(Debug)]
 pub struct Outbox<P: Protocol> {
     me: NodeId,
@@ -470,19 +503,19 @@ pub struct Outbox<P: Protocol> {
     pub(crate) timers: Vec<(P::Timer, Option<Delay>)>,
     pub(crate) events: Vec<P::Event>,
     pub(crate) marks: Vec<&'static str>,
-    /// Whether the node's last crash left everything it had written: only the process died. Who
-    /// answers choices from a script decides that there.
+    /// Whether the last crash killed only the process, so that unsynced writes survive. Scripted
+    /// choices override this.
     pub(crate) keeps_unsynced: bool,
-    /// Whether nodes remember how long their timers run ([`Delay::ANY`] otherwise).
+    /// Whether nodes record their timer delays. If not, they store [`Delay::ANY`].
     pub(crate) keeps_lengths: bool,
-    /// What its last crash took from its disks.
+    /// The writes that the last crash lost.
     pub(crate) lost: LostWrites,
-    /// The outbox of an inner protocol, kept for its next handler.
+    /// The outbox of an inner protocol, kept for reuse.
     inner: Option<Box<dyn Any + Send + Sync>>,
 }
 
 impl<P: Protocol> Outbox<P> {
-    /// An empty outbox for a cluster of that many nodes. Engines reuse one for all handler calls.
+    /// Creates an empty outbox for a cluster of `nodes`. Engines reuse it for all handler calls.
     pub(crate) fn new(nodes: usize) -> Outbox<P> {
         Outbox {
             me: NodeId(0),
@@ -499,7 +532,7 @@ impl<P: Protocol> Outbox<P> {
         }
     }
 
-    /// Empties it for the next call, at this node.
+    /// Resets the outbox for a handler call at node `me`.
     #[inline]
     pub(crate) fn begin(&mut self, me: NodeId, clock: Option<u64>) {
         self.me = me;
@@ -511,33 +544,36 @@ impl<P: Protocol> Outbox<P> {
         self.lost = LostWrites::default();
     }
 
-    /// The node whose handler this is.
+    /// Returns the id of this node.
     pub fn me(&self) -> NodeId {
         self.me
     }
 
-    /// What this node's clock reads, if it has one, without a note that anybody asked.
+    /// Returns this node's clock, if any, without recording that it was read.
     pub(crate) fn clock(&self) -> Option<u64> {
         self.choices.clock
     }
 
-    /// How many nodes the cluster has.
+    /// Returns the number of nodes in the cluster.
     pub fn cluster(&self) -> usize {
         usize::from(self.nodes)
     }
 
-    /// All nodes of the cluster, this one included, in order.
+    /// Returns all nodes in order, including this one.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<P> {
         (0..self.nodes).map(NodeId)
     }
 
-    /// All nodes but this one, in order.
+    /// Returns all other nodes in order.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + use<P> {
         let me = self.me;
         self.nodes().filter(move |&node| node != me)
     }
 
     /// Sends a message. A node may send to itself.
+    ///
+    /// # Panics
+    /// If `to` is not in the cluster.
     #[inline]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
         assert!(
@@ -556,27 +592,32 @@ impl<P: Protocol> Outbox<P> {
         }
     }
 
-    /// Sets a timer, or sets it anew: `out.set_timer(Timer::Election, 150.ms()..300.ms())`.
+    /// Sets or resets a timer: `out.set_timer(Timer::Election, 150.ms()..300.ms())`.
+    ///
+    /// Simulation picks a random delay from the range. Exploration ignores the delay and lets the
+    /// timer fire at any moment.
     #[inline]
     pub fn set_timer(&mut self, timer: P::Timer, delay: impl Into<Delay>) {
         self.timers.push((timer, Some(delay.into())));
     }
 
-    /// Cancels a timer; one that is not set stays so.
+    /// Cancels a timer. Does nothing if it is not set.
     pub fn cancel_timer(&mut self, timer: P::Timer) {
         self.timers.push((timer, None));
     }
 
-    /// Tells the outside, where monitors and goals listen. Say nothing when nothing changed: every
-    /// needless event costs states.
+    /// Emits an event for monitors and goals. Emit only when something has changed, because
+    /// needless events add states.
     pub fn emit(&mut self, event: P::Event) {
         self.events.push(event);
     }
 
-    /// This node's own clock, in ticks. Safety may rest on it, never on the length of a timer.
+    /// Returns this node's local clock, in ticks. Safety may depend on clocks, but never on timer
+    /// delays.
     ///
     /// # Panics
-    /// When the scenario gives this node no clock: a clock that never moves would hide bugs.
+    /// If the scenario gives this node no [clock](crate::Scenario::clocks()). A clock that never
+    /// advances would hide bugs.
     pub fn now(&mut self) -> u64 {
         self.choices.read_clock = true;
         self.choices.clock.unwrap_or_else(|| {
@@ -584,71 +625,77 @@ impl<P: Protocol> Outbox<P> {
         })
     }
 
-    /// Takes one of `n` alternatives, from 0: the explorer tries all, the simulator draws one.
+    /// Makes a nondeterministic choice in `0..n`. Exploration tries every value; simulation picks
+    /// one at random.
     ///
-    /// In [`Protocol::start`] it gives the system several first worlds. A trace then begins with
-    /// how each node started that had a choice: steps with [`Act::Wiped`](crate::Act::Wiped). A
-    /// search begins with every combination of what the nodes choose there, and so does the search
-    /// for a shorter counterexample: ten alternatives at each of three nodes are a thousand first
-    /// worlds.
+    /// In [`Protocol::start`], this creates several initial states. A trace then begins with an
+    /// [`Act::Wiped`](crate::Act::Wiped) step for each node that made a choice. Exploration and
+    /// shrinking start from every combination: ten alternatives at each of three nodes give a
+    /// thousand initial states.
     ///
     /// # Panics
-    /// When `n` is 0.
+    /// If `n` is 0.
+    #[doc(alias("choose_random", "nondeterminism"))]
     pub fn choose(&mut self, n: u32) -> u32 {
         assert!(n > 0, "{} asked to choose among no alternatives", self.me);
         self.choices.choose(n)
     }
 
-    /// Takes one of `n` alternatives, from 0, of which a search tries the first alone; the
-    /// simulator draws one. It is for what has too many alternatives, such as a random number, or
-    /// too many moments, such as which task runs next.
+    /// Like [`choose`](Outbox::choose), but **exploration tries only 0**. Use it for choices with
+    /// too many alternatives, such as a random number, or too many occurrences, such as which task
+    /// runs next.
     ///
     /// # Panics
-    /// When `n` is 0.
+    /// If `n` is 0.
     pub fn sample(&mut self, n: u32) -> u32 {
         self.choices.sample(n)
     }
 
-    /// For how long the system has run, of which the node knows: its timers ran for so long, say,
-    /// one after another. A simulated run knows the moment, and a trace keeps it. A search tries
-    /// orders and no moments: there it is what was known.
+    /// Returns the time since the system started. `known` is the node's own lower bound, such as
+    /// the sum of its consecutive timer delays.
+    ///
+    /// Simulation returns the virtual time and records it in the trace. Exploration has no time,
+    /// and returns `known`.
     pub fn time(&mut self, known: Span) -> Span {
         self.choices.time(known)
     }
 
-    /// The choices of this handler, for code that cannot borrow the outbox: take them out, and put
-    /// them back before the handler returns.
+    /// Returns this handler's choices, for code that cannot borrow the outbox. Take them out, and
+    /// put them back before the handler returns.
     pub fn choices(&mut self) -> &mut Choices {
         &mut self.choices
     }
 
-    /// Takes one of the values; see [`choose`](Outbox::choose).
+    /// Chooses one of the values; see [`choose`](Outbox::choose).
     ///
     /// # Panics
-    /// When there are none.
+    /// If `among` is empty.
     pub fn pick<T: Clone>(&mut self, among: &[T]) -> T {
         let n = u32::try_from(among.len()).expect("more alternatives than fit in 32 bits");
         among[self.choose(n) as usize].clone()
     }
 
-    /// Writes a record at the end of a disk. It is durable once it is synced.
+    /// Appends a record to `disk`. It is not durable until it is synced.
     pub fn persist<R: Data>(&mut self, disk: &mut Disk<R>, record: R) {
         disk.write(record);
     }
 
-    /// Makes everything written so far durable, before anything that this handler says is heard.
+    /// Makes all records of `disk` durable, before any message or event of this handler takes
+    /// effect.
     pub fn sync<R: Data>(&mut self, disk: &mut Disk<R>) {
         disk.sync_to(disk.len());
     }
 
-    /// Makes the first so many records durable: what was written ([`Disk::len`]) when a sync that
-    /// is done now was begun. A sync that takes its time is a timer.
+    /// Makes the first `records` records durable.
+    ///
+    /// To model a slow sync, note [`Disk::len`] when it starts, set a timer, and call this when the
+    /// timer fires.
     pub fn sync_to<R: Data>(&mut self, disk: &mut Disk<R>, records: usize) {
         disk.sync_to(records);
     }
 
-    /// What a crash left of a disk; for [`Protocol::restart`]. It is a choice like others: none
-    /// where everything was synced.
+    /// Returns what a crash left of a disk; call it in [`Protocol::restart`]. If some records were
+    /// unsynced, this makes a [choice](Outbox::choose).
     pub fn recover<R: Data>(&mut self, crashed: &Disk<R>) -> Disk<R> {
         let ways = crashed.ways();
         let way = match &self.choices.chooser {
@@ -665,20 +712,21 @@ impl<P: Protocol> Outbox<P> {
         disk
     }
 
-    /// Notes that a line ran, for the engines' reports; it changes nothing. Bugs mark the line
-    /// where they part from the correct code, so that "never reached" and "reached, but never
-    /// observed" are told apart.
+    /// Records that a line of code ran, for reports. It has no other effect.
+    ///
+    /// Deliberate bugs mark where they deviate from the correct code, so that a report can
+    /// distinguish "never reached" from "reached, but never observed".
     pub fn mark(&mut self, line: &'static str) {
         self.marks.push(line);
     }
 
-    /// Runs a handler of an inner protocol, as a function, in this handler. The inner cluster is
-    /// the first `nodes` nodes of this one. What the inner handler sends and sets is sent and set
-    /// here, in the outer protocol's words; choices, clock and marks are shared. What it tells is
-    /// returned, in order, for this handler to act on, or to emit again.
+    /// Runs a handler of an [embedded](Embeds) protocol, whose cluster is the first `nodes` nodes.
+    ///
+    /// Its messages and timers are wrapped and added to this outbox. Choices, the clock and marks
+    /// are shared. Its events are returned in order, for this handler to act on or to emit again.
     ///
     /// # Panics
-    /// When this node is not among the first `nodes`.
+    /// If this node is not among the first `nodes`.
     pub fn embed<Q: Protocol, T>(
         &mut self,
         nodes: usize,
@@ -692,8 +740,8 @@ impl<P: Protocol> Outbox<P> {
         (result, events)
     }
 
-    /// As [`embed`](Outbox::embed), with somebody who hears what the inner handler tells, when all
-    /// else that it said stands here.
+    /// Like [`embed`](Outbox::embed), but passes each inner event to `hear`, after the inner
+    /// messages and timers have been added.
     pub(crate) fn embed_telling<Q: Protocol, T>(
         &mut self,
         nodes: usize,
@@ -725,11 +773,11 @@ impl<P: Protocol> Outbox<P> {
     }
 }
 
-/// An inner outbox at work. What the two share goes back to the outer one when the inner handler
-/// ends, be it by a panic.
+/// An inner outbox in use. The shared parts return to the outer one when the inner handler ends,
+/// even if it panics.
 struct InnerOutbox<'a, P: Protocol, Q: Protocol> {
     outer: &'a mut Outbox<P>,
-    /// None once it has left.
+    /// `None` after `leave`.
     inner: Option<Box<Outbox<Q>>>,
 }
 
@@ -750,7 +798,7 @@ impl<'a, P: Protocol, Q: Protocol> InnerOutbox<'a, P, Q> {
         handler(self.inner.as_mut().expect("it has not left"))
     }
 
-    /// The inner outbox, with what it alone has to say.
+    /// Gives back the shared parts, and returns the inner outbox.
     fn leave(mut self) -> Box<Outbox<Q>> {
         let mut inner = self.inner.take().expect("it leaves once");
         exchange(self.outer, &mut inner);
@@ -766,7 +814,7 @@ impl<P: Protocol, Q: Protocol> Drop for InnerOutbox<'_, P, Q> {
     }
 }
 
-/// Exchanges what an outer and an inner outbox share.
+/// Swaps the parts that an outer and an inner outbox share.
 fn exchange<P: Protocol, Q: Protocol>(outer: &mut Outbox<P>, inner: &mut Outbox<Q>) {
     std::mem::swap(&mut outer.choices, &mut inner.choices);
     std::mem::swap(&mut outer.marks, &mut inner.marks);

@@ -10,59 +10,61 @@ use splitbrain_invariants::interrupt;
 use crate::protocol::time::Delay;
 use crate::protocol::{NodeId, Outbox, Protocol};
 
-/// A node as the engines hold it.
+/// A node as invariants and goals see it: its state, timers, clock, and whether it is up.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Node<P: Protocol> {
-    /// What it remembers. While it is down: what it remembered when it crashed.
+    /// The node's state. While it is down, this is the state at the crash.
     pub state: P::State,
-    /// The timers that are set, in order, each with the delay it was set for. Exploration keeps delays only
-    /// where an invariant asks what [settles](crate::Invariant::settles) or
-    /// [recovers](crate::Invariant::recovers), or the scenario [tells
-    /// them](crate::Scenario::tells_lengths_of_timers): any timer may fire at any moment there.
+    /// The pending timers in sorted order, each with its delay.
+    ///
+    /// In exploration any timer may fire at any moment. Delays are recorded there only for
+    /// [`converges`](crate::Invariant::converges), [`recovers`](crate::Invariant::recovers) and
+    /// [`keep_timer_delays`](crate::Scenario::keep_timer_delays).
     pub timers: Vec<(P::Timer, Delay)>,
-    /// Whether it runs.
+    /// Whether the node is running.
     pub up: bool,
-    /// Its own clock in ticks; none where the scenario gives it none. It goes on while it is down.
+    /// The local clock in ticks, if the scenario gives the node one. It keeps running while the
+    /// node is down.
     pub clock: Option<u64>,
 }
 
-/// What can happen to a node.
+/// An event that a node handles.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Occurrence<P: Protocol> {
     /// A message arrives.
     Message {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: P::Message,
     },
-    /// A timer that is set fires.
+    /// A pending timer fires.
     Timeout(P::Timer),
-    /// The outside asks something.
+    /// A client's input arrives.
     Input(P::Input),
-    /// The clock moves on by one tick.
+    /// The clock advances by one tick.
     Tick,
-    /// The node stops: its timers are gone.
+    /// The node crashes, which cancels its timers.
     Crash,
-    /// The node runs again, from what [`Protocol::restart`] keeps of its state.
+    /// The node restarts with the state that [`Protocol::restart`] returns.
     Restart,
-    /// The node runs again with an empty disk, as it first started.
+    /// The node restarts with an empty disk, from [`Protocol::start`].
     Wiped,
 }
 
-/// A handler panicked, or a goal that was shown what it told; its sentence.
+/// The message of a panic in a handler or a goal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Panicked(pub String);
 
 impl Panicked {
     const GOAL: &str = "the goal `";
 
-    /// The panic of a goal that looked at the node, or at what it told.
+    /// Attributes a panic to `goal`.
     pub(crate) fn of_goal(goal: &str, Panicked(sentence): &Panicked) -> Panicked {
         Panicked(format!("{}{goal}` panicked: {sentence}", Panicked::GOAL))
     }
 
-    /// What panicked at that node, and how.
+    /// Returns the reason of the violation, for a panic at `node`.
     pub(crate) fn reason(&self, node: NodeId) -> String {
         let Panicked(sentence) = self;
         match self.is_of_handler() {
@@ -71,14 +73,14 @@ impl Panicked {
         }
     }
 
-    /// Whether it was a handler, and no goal.
+    /// Whether a handler panicked, as opposed to a goal.
     pub(crate) fn is_of_handler(&self) -> bool {
         !self.0.starts_with(Panicked::GOAL)
     }
 }
 
 impl<P: Protocol> Node<P> {
-    /// A node that has just started, as [`begin`](Node::begin), with a panic as an answer.
+    /// Like [`begin`](Node::begin), but returns a panic as an error.
     pub(crate) fn start(
         protocol: &P,
         me: NodeId,
@@ -88,7 +90,7 @@ impl<P: Protocol> Node<P> {
         caught(|| Node::begin(protocol, me, clock, out))
     }
 
-    /// A node that has just started. What it said is in the outbox. Whoever calls this catches panics.
+    /// Starts a node, and leaves its effects in the outbox. The caller catches panics.
     pub(crate) fn begin(
         protocol: &P,
         me: NodeId,
@@ -102,7 +104,7 @@ impl<P: Protocol> Node<P> {
         node
     }
 
-    /// Lets something happen at this node, as [`react`](Node::react), with a panic as an answer.
+    /// Like [`react`](Node::react), but returns a panic as an error.
     pub(crate) fn happen(
         &mut self,
         protocol: &P,
@@ -113,11 +115,11 @@ impl<P: Protocol> Node<P> {
         caught(|| self.react(protocol, me, what, out))
     }
 
-    /// Lets something happen at this node. **Handlers are called in this file and nowhere else.**
+    /// Handles an occurrence. **Handlers are called in this file and nowhere else.**
     ///
-    /// The node's state and timers change; what it sent, told and chose is left in the outbox. The
-    /// caller has made sure that it is possible (an up node for all but `Tick` and the restarts), and
-    /// catches panics: a simulated run once for all its steps.
+    /// Updates the state and timers, and leaves messages, events and choices in the outbox. The
+    /// caller ensures that the occurrence is possible: the node must be up, except for ticks and
+    /// restarts. The caller also catches panics; a simulated run does so once for all its steps.
     #[inline]
     pub(crate) fn react(
         &mut self,
@@ -153,7 +155,7 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// A message arrives, as [`react`](Node::react) has it.
+    /// The case of [`react`](Node::react) for a message.
     #[inline(always)]
     pub(crate) fn receive(
         &mut self,
@@ -167,7 +169,7 @@ impl<P: Protocol> Node<P> {
         });
     }
 
-    /// A timer fires, as [`react`](Node::react) has it.
+    /// The case of [`react`](Node::react) for a timeout.
     #[inline(always)]
     pub(crate) fn wake(&mut self, protocol: &P, me: NodeId, timer: P::Timer, out: &mut Outbox<P>) {
         self.speak(me, out, |node, out| {
@@ -176,7 +178,7 @@ impl<P: Protocol> Node<P> {
         });
     }
 
-    /// Lets something happen that may speak: into an empty outbox, and of the node's timers last.
+    /// Resets the outbox, runs `happens`, and applies its changes to the timers.
     #[inline(always)]
     fn speak(
         &mut self,
@@ -191,12 +193,12 @@ impl<P: Protocol> Node<P> {
         }
     }
 
-    /// Whether it would act on the input: it is up, and its handler says so.
+    /// Whether the node is up and accepts `input`.
     pub(crate) fn accepts(&self, protocol: &P, me: NodeId, input: &P::Input) -> bool {
         self.up && protocol.accepts(me, &self.state, input)
     }
 
-    /// Whether a message can be delivered to it now: it is up, and does not defer it.
+    /// Whether the node is up and does not defer `message`.
     #[inline]
     pub(crate) fn takes(
         &self,
@@ -208,7 +210,7 @@ impl<P: Protocol> Node<P> {
         self.up && !self.defers(protocol, me, from, message)
     }
 
-    /// Whether it defers a message that has arrived.
+    /// Whether the node defers `message`.
     #[inline]
     pub(crate) fn defers(
         &self,
@@ -220,12 +222,12 @@ impl<P: Protocol> Node<P> {
         protocol.defers(me, &self.state, from, message)
     }
 
-    /// Whether that timer is set.
+    /// Returns whether `timer` is pending.
     pub fn has_set(&self, timer: &P::Timer) -> bool {
         self.timers.iter().any(|(set, _)| set == timer)
     }
 
-    /// Carries out what the handler said of its timers, in its order; the list stays sorted.
+    /// Applies the handler's timer changes in order, and keeps the list sorted.
     fn set_timers(&mut self, out: &Outbox<P>) {
         for (timer, delay) in &out.timers {
             let place = self.timers.binary_search_by(|(set, _)| set.cmp(timer));
@@ -240,8 +242,8 @@ impl<P: Protocol> Node<P> {
     }
 }
 
-/// Calls a handler of a protocol that runs inside a handler of another one. The outer node keeps the timers
-/// of both, and is being called by [`Node::react`].
+/// Calls a handler of an inner protocol from an outer handler. The outer node holds the timers of
+/// both, and is inside [`Node::react`].
 pub(crate) fn hand_on<P: Protocol>(
     protocol: &P,
     state: &mut P::State,
@@ -260,24 +262,25 @@ pub(crate) fn hand_on<P: Protocol>(
 }
 
 thread_local! {
-    /// Whether this thread is in code of the system that is checked, whose panic is a finding and not
-    /// noise: a handler, an invariant, a goal.
+    /// Whether this thread is in user code (a handler, an invariant or a goal), where a panic is a
+    /// violation.
     static IN_SYSTEM: Cell<bool> = const { Cell::new(false) };
-    /// Whether its panic is printed all the same: nobody turns it into a finding.
+    /// Whether such a panic is printed anyway, because nothing will report it as a violation.
     static ALOUD: Cell<bool> = const { Cell::new(false) };
-    /// Where the last panic of the system was.
+    /// The location of the last panic in user code.
     static PANICKED_AT: Cell<Option<(String, u32)>> = const { Cell::new(None) };
 }
 
-/// The file and the line of the last panic of a handler on this thread, for a handler that catches it to say so.
+/// Returns the file and line of the last handler panic on this thread, for a handler that catches
+/// and reports it.
 pub fn panicked_at() -> Option<(String, u32)> {
     PANICKED_AT.take()
 }
 
-/// Runs code of the system that is checked. Its panic is not printed, and goes on to whoever catches it.
+/// Runs user code. A panic in it is not printed, and unwinds to the caller.
 #[inline(always)]
 pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
-    // Twice for each message: `LocalKey::replace` is not `#[inline]`, and this is.
+    // This runs twice per message, and `LocalKey::replace` is not `#[inline]`.
     let set = |now| IN_SYSTEM.try_with(|it| it.replace(now)).unwrap_or(false);
     let outer = set(true);
     let result = code();
@@ -285,9 +288,8 @@ pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Does something that calls code of the system, and turns its panic into a sentence. Any other panic
-/// goes on, and so does an interrupt. Every search and replay passes through here, so this is where they
-/// are interrupted.
+/// Runs `calls`, and returns a panic in user code as an error. Other panics and interrupts keep
+/// unwinding. Every search and replay passes through here, so this is where they are interrupted.
 pub(crate) fn caught<T>(calls: impl FnOnce() -> T) -> Result<T, Panicked> {
     interrupt::poll();
     hush();
@@ -295,8 +297,7 @@ pub(crate) fn caught<T>(calls: impl FnOnce() -> T) -> Result<T, Panicked> {
     panic::catch_unwind(AssertUnwindSafe(calls)).map_err(|panic| sentence_of(panic, outer))
 }
 
-/// Does something that calls code of the system, for somebody who wants its panic as it is: printed, with
-/// the place where it happened.
+/// Runs `calls`, and lets a panic in user code print its message and location as usual.
 pub(crate) fn aloud<T>(calls: impl FnOnce() -> T) -> T {
     struct Before([bool; 2]);
     impl Drop for Before {
@@ -310,19 +311,19 @@ pub(crate) fn aloud<T>(calls: impl FnOnce() -> T) -> T {
     calls()
 }
 
-/// Asks an invariant or a goal, with a panic as an answer.
+/// Evaluates an invariant or a goal, and returns a panic as an error.
 pub(crate) fn asked<T>(ask: impl FnOnce() -> T) -> Result<T, Panicked> {
     caught(|| in_system(ask))
 }
 
-/// Panics in the middle of code of the system, for what is no finding but a mistake of whoever wrote
-/// the scenario.
+/// Panics from within user code, for an error in the scenario that must not be reported as a
+/// violation.
 pub(crate) fn mistaken(sentence: &str) -> ! {
     IN_SYSTEM.set(false);
     panic!("{sentence}");
 }
 
-/// Has the panics of the system not printed.
+/// Installs a panic hook that silences panics in user code.
 fn hush() {
     static QUIET: Once = Once::new();
     QUIET.call_once(|| {

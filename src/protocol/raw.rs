@@ -1,4 +1,4 @@
-//! One node without an engine around it: for a unit test of its handlers, and to run it for real.
+//! A node without an engine, for unit tests of handlers and for running on a real network.
 
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::{Node, Occurrence, aloud};
@@ -6,8 +6,8 @@ use crate::protocol::time::Delay;
 use crate::protocol::{Choice, NodeId, Outbox, Protocol};
 use crate::random::{Purpose, stream};
 
-/// One node whose handlers are called by hand. Each call changes its [`state`](RawNode::state) and
-/// returns what else the handler did.
+/// A single node whose handlers you call directly, for unit tests. Each call updates its
+/// [`state`](RawNode::state) and returns the other [`Effects`].
 ///
 /// ```
 /// # use splitbrain::{NodeId, Nothing, Outbox, Protocol};
@@ -41,8 +41,8 @@ use crate::random::{Purpose, stream};
 /// assert!(node.on_message(NodeId(2), Message::RequestVote).sent.is_empty());
 /// ```
 ///
-/// What a handler wrote to a [`Disk`](crate::Disk) is in the state, where the disk is. A handler that
-/// panics does so here, too.
+/// Writes to a [`Disk`](crate::Disk) are part of the state. A panic in a handler propagates to the
+/// caller.
 #[derive(Debug)]
 pub struct RawNode<P: Protocol> {
     pub(crate) protocol: P,
@@ -51,85 +51,85 @@ pub struct RawNode<P: Protocol> {
     out: Outbox<P>,
 }
 
-/// What a handler did, beside changing the state.
+/// The effects of a handler, other than changes to the state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Effects<P: Protocol> {
-    /// The messages it sent, in order, and to whom.
+    /// The messages sent, in order, with their receivers.
     pub sent: Vec<(NodeId, P::Message)>,
-    /// The timers it set, and for how long. If it set and cancelled one, its last word counts.
+    /// The timers set, with their delays. If a timer was both set and cancelled, the last call
+    /// counts.
     pub timers: Vec<(P::Timer, Delay)>,
-    /// The timers it cancelled, whether or not they were set.
+    /// The timers cancelled, whether or not they were pending.
     pub cancelled: Vec<P::Timer>,
-    /// What it told the outside, in order.
+    /// The events emitted, in order.
     pub events: Vec<P::Event>,
-    /// What it asked to [choose](Outbox::choose), and what was taken.
+    /// The [choices](Outbox::choose) made, in order.
     pub choices: Vec<Choice>,
 }
 
 impl<P: Protocol> RawNode<P> {
-    /// Node `me` of a cluster of that many nodes. It has just started, and its clock reads 0.
+    /// Starts node `me` of a cluster of `nodes` nodes. Its clock reads 0.
     ///
     /// # Panics
-    /// When the cluster has no such node, or more than 255 nodes.
+    /// If `me` is not in the cluster, or `nodes` is above 255.
     pub fn new(protocol: P, me: NodeId, nodes: usize) -> RawNode<P> {
         assert!(me.index() < nodes, "{me} is not in a cluster of {nodes}");
         let mut out = Outbox::new(nodes);
-        // What a crash leaves of a disk is everything, unless choices say otherwise.
+        // A crash keeps all writes, unless scripted choices decide differently.
         out.keeps_unsynced = true;
         let node = aloud(|| Node::begin(&protocol, me, Some(0), &mut out));
         RawNode { protocol, me, node, out }
     }
 
-    /// What it remembers.
+    /// Returns the node's state.
     pub fn state(&self) -> &P::State {
         &self.node.state
     }
 
-    /// What it remembers, to be changed: a test may begin wherever it likes.
+    /// Returns the node's state mutably, so that a test can start from any state.
     pub fn state_mut(&mut self) -> &mut P::State {
         &mut self.node.state
     }
 
-    /// Sets what its clock reads from now on ([`Outbox::now`]), in ticks.
+    /// Sets the value that [`Outbox::now`] returns, in ticks.
     pub fn set_clock(&mut self, ticks: u64) {
         self.node.clock = Some(ticks);
     }
 
-    /// Whether the last handler has read the clock.
+    /// Returns whether the last handler read the clock.
     pub fn has_read_clock(&self) -> bool {
         self.out.choices.read_clock
     }
 
-    /// Sets what every call from now on takes where it may [choose](Outbox::choose), in its order, from
-    /// 0. Beyond the end, and unless this is called, that is the first alternative.
+    /// Sets the results of [`Outbox::choose`], in order, for each later handler call. By default,
+    /// and after the end of the list, the result is 0.
     pub fn set_choices(&mut self, taken: &[u32]) {
         self.out.choices.chooser = Chooser::Script(taken.to_vec());
     }
 
-    /// Has choices drawn from now on, the same ones for the same seed.
+    /// Makes later choices random. The same seed gives the same choices.
     pub fn draw_choices(&mut self, seed: u64) {
         self.out.choices.chooser = Chooser::Draw(Box::new(stream(seed, 0, Purpose::Choices)));
     }
 
-    /// Whether it would act on the input ([`Protocol::accepts`]). The engines offer no other.
+    /// Calls [`Protocol::accepts`]. The engines send only accepted inputs.
     pub fn accepts(&self, input: &P::Input) -> bool {
         self.node.accepts(&self.protocol, self.me, input)
     }
 
-    /// Whether it would leave the message waiting ([`Protocol::defers`]). The engines deliver no such
-    /// message.
+    /// Calls [`Protocol::defers`]. The engines do not deliver deferred messages.
     pub fn defers(&self, from: NodeId, message: &P::Message) -> bool {
         !self.node.takes(&self.protocol, self.me, from, message)
     }
 
-    /// Calls [`Protocol::start`]: the node starts with nothing, as [`new`](RawNode::new) had it do.
+    /// Calls [`Protocol::start`], which resets the node to an initial state.
     pub fn start(&mut self) -> Effects<P> {
         self.react(Occurrence::Crash);
         self.react(Occurrence::Wiped)
     }
 
-    /// Calls [`Protocol::restart`]: the node crashes, and starts with what it keeps of its state. Of its
-    /// disks that is everything written, synced or not, unless [choices](RawNode::set_choices) were set.
+    /// Crashes the node and calls [`Protocol::restart`]. Its disks keep even unsynced records,
+    /// unless [`set_choices`](RawNode::set_choices) selects another outcome.
     pub fn restart(&mut self) -> Effects<P> {
         self.react(Occurrence::Crash);
         self.react(Occurrence::Restart)
@@ -178,7 +178,7 @@ mod tests {
     use crate::protocol::disk::Disk;
     use crate::protocol::time::Units;
 
-    /// It writes down what it is asked to, and does one of each other thing.
+    /// Writes its inputs to disk, and uses each other feature of the outbox once.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     struct Clerk;
 

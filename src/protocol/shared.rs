@@ -1,4 +1,4 @@
-//! A value that worlds share, or that one run has to itself.
+//! A value that is either shared between global states or owned by one run.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -7,11 +7,11 @@ use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// A value behind a pointer, compared, ordered and hashed by what it is.
+/// A smart pointer that is compared, ordered and hashed by its value.
 ///
-/// Where worlds are kept by the million, those next to each other share what is the same in both. A
-/// simulated run has one world and changes it at every step; asking each time whether somebody shares
-/// a node costs as much as all else that an idle protocol's step takes, so there it is held alone.
+/// Exploration keeps millions of global states, which share their unchanged nodes. A simulated run
+/// has one state and changes it at every step. There, checking a reference count would double the
+/// cost of a cheap step, so the value is owned instead.
 #[derive(Clone)]
 pub struct Shared<T>(Holding<T>);
 
@@ -22,7 +22,7 @@ enum Holding<T> {
 }
 
 impl<T> Shared<T> {
-    /// A value that may be shared: a copy is a pointer.
+    /// Creates a shared value. Cloning it copies only the pointer.
     pub fn new(value: T) -> Shared<T> {
         Shared(Holding::Together(Arc::new(value)))
     }
@@ -35,7 +35,7 @@ impl<T> From<Arc<T>> for Shared<T> {
 }
 
 impl<T: Clone> Shared<T> {
-    /// The same value held alone: it is changed in place, and a copy of it is a copy.
+    /// Converts to an owned value, which is changed in place and cloned deeply.
     pub(crate) fn alone(self) -> Shared<T> {
         match self.0 {
             Holding::Together(value) => {
@@ -45,7 +45,7 @@ impl<T: Clone> Shared<T> {
         }
     }
 
-    /// The value, to be changed; one that others share is copied before.
+    /// Returns the value mutably, after cloning it if it is shared.
     #[inline]
     pub(crate) fn make_mut(&mut self) -> &mut T {
         match &mut self.0 {

@@ -1,4 +1,4 @@
-//! The alphabet of everything that can happen: steps, and traces of them.
+//! Steps: the transitions that all engines and traces share.
 
 use std::fmt;
 
@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::node::Occurrence;
 use crate::protocol::{ClientId, NodeId, Protocol};
 
-/// Something that happens at one node. A step names its content, not a position, so that a trace
-/// survives edits to it.
+/// One transition of the system, at one node. A step identifies a message by its content and not by
+/// a position, so a trace stays meaningful when other steps are removed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(
     bound(
@@ -20,16 +20,16 @@ use crate::protocol::{ClientId, NodeId, Protocol};
     deny_unknown_fields
 )]
 pub struct Step<P: Protocol> {
-    /// Where it happens.
+    /// The node at which the step happens.
     pub node: NodeId,
     /// What happens.
     pub act: Act<P>,
-    /// The alternatives its handler took, in the order it asked.
+    /// The results of the handler's [choices](crate::Outbox::choose), in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<u32>,
 }
 
-/// What a step does.
+/// The action of a [`Step`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(
     bound(
@@ -41,56 +41,56 @@ pub struct Step<P: Protocol> {
     deny_unknown_fields
 )]
 pub enum Act<P: Protocol> {
-    /// A message on its way to the node arrives.
+    /// A message in flight is delivered to the node.
     Deliver {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: P::Message,
     },
-    /// A message on its way to the node is lost.
+    /// A message in flight to the node is lost.
     Drop {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: P::Message,
     },
-    /// A message on its way to the node is doubled.
+    /// A message in flight to the node is duplicated.
     Duplicate {
-        /// Who sent it.
+        /// The sender.
         from: NodeId,
-        /// What it says.
+        /// The message.
         message: P::Message,
     },
-    /// A timer that is set fires.
+    /// A pending timer fires.
     Timeout(P::Timer),
-    /// A client asks something of the node.
+    /// A client sends an input to the node.
     Input {
-        /// Who asks.
+        /// The client.
         client: ClientId,
-        /// What is asked.
+        /// The input.
         input: P::Input,
     },
-    /// The node's clock moves on by one tick.
+    /// The node's clock advances by one tick.
     Tick,
-    /// The node stops. What it sent stays on its way; its timers are gone.
+    /// The node crashes. Its timers are cancelled, and the messages that it sent stay in flight.
     Crash,
-    /// The node runs again, with what the protocol keeps over a crash.
+    /// The node restarts with its durable state.
     Restart,
-    /// The node runs again with an empty disk. At the head of a trace: so it started, where it had a
-    /// choice.
+    /// The node restarts with an empty disk. At the start of a trace, this records the choices that
+    /// the node made in [`Protocol::start`].
     Wiped,
 }
 
 impl<P: Protocol> Step<P> {
-    /// The step in which that happens at that node, its handler choosing nothing.
+    /// Creates a step without choices.
     pub fn new(node: NodeId, act: Act<P>) -> Step<P> {
         Step { node, act, choices: Vec::new() }
     }
 }
 
 impl<P: Protocol> Act<P> {
-    /// What it is to the node; nothing where only its mail changes.
+    /// Returns what the node handles, or `None` if only the messages in flight change.
     pub(crate) fn occurrence(&self) -> Option<Occurrence<P>> {
         Some(match self.clone() {
             Act::Drop { .. } | Act::Duplicate { .. } => return None,
@@ -104,7 +104,7 @@ impl<P: Protocol> Act<P> {
         })
     }
 
-    /// The same act with what it carries converted.
+    /// Converts the message, timer or input.
     pub(crate) fn map<Q: Protocol>(
         &self,
         message: impl Fn(&P::Message) -> Q::Message,
@@ -138,7 +138,7 @@ impl<P: Protocol> Act<P> {
     }
 }
 
-/// `n1: deliver RequestVote { term: 2 } from n0`.
+/// Formats as `n1: deliver RequestVote { term: 2 } from n0`.
 impl<P: Protocol> fmt::Display for Step<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.node, self.act)?;

@@ -1,14 +1,15 @@
-//! Spans of virtual time, and the delays timers are set for.
+//! Durations of virtual time, and timer delays.
 //!
-//! Exploration ignores them (a set timer may fire at any moment); the simulator draws a moment from
-//! them. They stay in the node, so that whoever holds a node also knows how long its timers run.
+//! Exploration ignores delays: a pending timer may fire at any moment. Simulation samples from
+//! them. They are stored in the node, so that code which has a node can also schedule its timers.
 
 use std::fmt;
 use std::ops::{Add, Div, Mul, Range};
 
 use serde::{Deserialize, Serialize};
 
-/// A span of virtual time, in whole microseconds.
+/// A duration of virtual time, in whole microseconds. [`Units`] lets you write `150.ms()`.
+#[doc(alias = "Duration")]
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -16,25 +17,25 @@ use serde::{Deserialize, Serialize};
 pub struct Span(u64);
 
 impl Span {
-    /// No time at all.
+    /// The zero duration.
     pub const ZERO: Span = Span(0);
 
-    /// A span of that many microseconds.
+    /// Creates a span from microseconds.
     pub const fn micros(micros: u64) -> Span {
         Span(micros)
     }
 
-    /// A span of that many milliseconds.
+    /// Creates a span from milliseconds.
     pub const fn millis(millis: u64) -> Span {
         Span(millis * 1_000)
     }
 
-    /// A span of that many seconds.
+    /// Creates a span from seconds.
     pub const fn seconds(seconds: u64) -> Span {
         Span(seconds * 1_000_000)
     }
 
-    /// How many whole microseconds it lasts.
+    /// Returns the span in microseconds.
     pub const fn as_micros(self) -> u64 {
         self.0
     }
@@ -61,7 +62,7 @@ impl Mul<u64> for Span {
     }
 }
 
-/// In the unit that suits it, losing nothing: `2s`, `1.5s`, `150ms`, `7us`.
+/// Formats exactly, in the largest suitable unit: `2s`, `1.5s`, `150ms`, `7us`.
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (unit, digits, name) = match self.0 {
@@ -78,13 +79,13 @@ impl fmt::Display for Span {
     }
 }
 
-/// Spans written as numbers with their unit: `150.ms()`, `2.s()`.
+/// Creates a [`Span`] from an integer: `150.ms()`, `2.s()`.
 pub trait Units {
-    /// That many microseconds.
+    /// Returns `self` microseconds.
     fn us(self) -> Span;
-    /// That many milliseconds.
+    /// Returns `self` milliseconds.
     fn ms(self) -> Span;
-    /// That many seconds.
+    /// Returns `self` seconds.
     fn s(self) -> Span;
 }
 
@@ -100,17 +101,18 @@ impl Units for u64 {
     }
 }
 
-/// How long a timer runs: some span from `least` up to `most`, drawn evenly by the simulator.
+/// The delay of a timer: a range from which simulation samples uniformly. It converts from a
+/// [`Span`] or a range of spans.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Delay {
-    /// The shortest it may run.
+    /// The minimum delay.
     pub least: Span,
-    /// The longest it may run; at least `least`.
+    /// The maximum delay; at least `least`.
     pub most: Span,
 }
 
 impl Delay {
-    /// Of any length: what states of a search say where none of its invariants asks how long timers run.
+    /// Any delay. Exploration stores this unless a check needs the real delays.
     pub const ANY: Delay = Delay { least: Span::ZERO, most: Span::micros(u64::MAX) };
 }
 

@@ -1,7 +1,7 @@
-//! What a scenario allows, and how much of it is spent.
+//! Fault and timer budgets, and how much of them a path has used.
 //!
-//! What is *possible* is the world's business; the ledger says what is *affordable*. Replay asks
-//! only for the first, bounded exploration for both.
+//! The global state determines which steps are *possible*, and the budget which are *allowed*.
+//! Replay requires only the first; exploration requires both.
 
 use std::fmt;
 
@@ -11,35 +11,38 @@ use crate::protocol::step::{Act, Step};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 
-/// How many of each fault may happen: `Faults { crashes: 1, restarts: 1, ..Faults::NONE }`;
-/// [`Faults::ANY`] for any number.
+/// The fault budget of exploration: the maximum number of each fault on one path, across the
+/// cluster.
+///
+/// Write `Faults { crashes: 1, restarts: 1, ..Faults::NONE }`. Use [`Faults::ANY`] for no limit.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
 #[serde(default, deny_unknown_fields)]
 pub struct Faults {
-    /// Nodes that stop.
+    /// The number of crashes.
     pub crashes: u16,
-    /// Nodes that run again with what survives a crash.
+    /// The number of restarts with the node's durable state.
     pub restarts: u16,
-    /// Nodes that run again with an empty disk.
+    /// The number of restarts with an empty disk.
     pub wipes: u16,
-    /// Messages that are lost.
+    /// The number of lost messages.
+    #[doc(alias = "lossy_network")]
     pub drops: u16,
-    /// Messages that arrive once more.
+    /// The number of duplicated messages.
     pub duplicates: u16,
 }
 
 impl Faults {
-    /// No fault at all.
+    /// No faults.
     pub const NONE: Faults = Faults { crashes: 0, restarts: 0, wipes: 0, drops: 0, duplicates: 0 };
 
-    /// Any number of that fault. It is not counted, so that worlds which differ only in how many
-    /// have happened are one state.
+    /// No limit. Such faults are not counted, so states that differ only in their number are
+    /// merged.
     pub const ANY: u16 = u16::MAX;
 }
 
-/// `1 crash, any number of drops`, or `no faults`.
+/// Formats as `1 crash, any number of drops`, or `no faults`.
 impl fmt::Display for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kinds = [
@@ -62,19 +65,19 @@ impl fmt::Display for Faults {
     }
 }
 
-/// How often a timer may fire.
+/// How often a group of timers may fire in exploration; see [`Scenario::timer`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Firing {
     /// Any number of times.
     Any,
-    /// That many times, over the whole cluster.
+    /// At most this many times, across the cluster.
     Times(u16),
-    /// In turns: the first firing at the first of these nodes, and so on; none beyond the last.
+    /// Once for each entry, at that node and in this order.
     Turns(Vec<NodeId>),
 }
 
-/// `at most 2 times`, `in turns at n0, n1`.
+/// Formats as `at most 2 times` or `in turns at n0, n1`.
 impl fmt::Display for Firing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -89,53 +92,54 @@ impl fmt::Display for Firing {
     }
 }
 
-/// How much of each budget is spent. Part of the explored state.
+/// How much of each budget has been used. This is part of the explored state.
+#[doc(alias = "budget")]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Ledger {
-    /// The faults that happened.
+    /// The number of faults so far.
     pub faults: Faults,
-    /// How many inputs of each lane were given.
+    /// The number of inputs that each client has sent.
     pub lanes: Vec<u16>,
-    /// How often the timers of each rule fired.
+    /// The number of timeouts under each timer rule.
     pub timers: Vec<u16>,
 }
 
-/// A bound that cut something off: a step was possible and not affordable.
+/// A bound that kept exploration from taking a possible step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Bound {
-    /// The timers of the scenario's rule with this index fire no more, or not here.
+    /// The timer rule with this index.
     Timer(usize),
-    /// No more crashes.
+    /// The budget of crashes.
     Crashes,
-    /// No more restarts.
+    /// The budget of restarts.
     Restarts,
-    /// No more wiped disks.
+    /// The budget of wiped disks.
     Wipes,
-    /// No more lost messages.
+    /// The budget of lost messages.
     Drops,
-    /// No more doubled messages.
+    /// The budget of duplicated messages.
     Duplicates,
-    /// A clock reached its limit.
+    /// The last tick of the clocks.
     Clocks,
-    /// Worlds past the scenario's boundary are checked, but not followed.
+    /// The state constraint.
     Boundary,
-    /// Worlds at the greatest depth are not followed.
+    /// The maximum depth.
     Depth,
 }
 
-/// How a step is charged.
+/// How a step counts against the budgets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Charge {
-    /// Not at all: no ledger changes, and no bound forbids it.
+    /// It uses no budget, so no bound forbids it.
     Nothing,
-    /// It is counted, up to a number: it does not matter in which order such steps come.
+    /// It counts towards a limit. The order of such steps does not matter.
     Counted,
-    /// What may come next depends on what came before.
+    /// The order matters: earlier steps determine which may come next.
     InTurn,
 }
 
 impl Ledger {
-    /// Nothing spent yet.
+    /// Returns the initial value, with no budget used.
     pub(crate) fn open<P: Protocol>(scenario: &Scenario<P>) -> Ledger {
         Ledger {
             faults: Faults::NONE,
@@ -144,7 +148,7 @@ impl Ledger {
         }
     }
 
-    /// How a step is charged, whatever is spent already.
+    /// Returns how `step` counts, regardless of what has been used.
     pub(crate) fn charge<P: Protocol>(scenario: &Scenario<P>, step: &Step<P>) -> Charge {
         let fault = |most: u16| if most == Faults::ANY { Charge::Nothing } else { Charge::Counted };
         let allowed = &scenario.faults;
@@ -168,10 +172,10 @@ impl Ledger {
         }
     }
 
-    /// The ledger after the step, none if it stays as it is; or the first bound that forbids it.
+    /// Returns the usage after `step` (`None` if unchanged), or the first bound that forbids it.
     ///
-    /// An input that is not the next of its lane is never enabled in exploration, so it needs no
-    /// bound; here it counts as the lane's.
+    /// Exploration enables only the next input of each client, so inputs need no bound. Any input
+    /// counts as that next one.
     pub(crate) fn after<P: Protocol>(
         &self,
         scenario: &Scenario<P>,
@@ -202,7 +206,7 @@ impl Ledger {
             Act::Wiped => spend(&mut spent.wipes, allowed.wipes, Bound::Wipes)?,
             Act::Input { client, .. } => {
                 if let Some(given) = ledger.lanes.get_mut(usize::from(client.0)) {
-                    // A long run may ask more than any lane holds.
+                    // A long run may send more inputs than any script has.
                     *given = given.saturating_add(1);
                 }
             }

@@ -4,9 +4,11 @@ use crate::protocol::Protocol;
 use crate::protocol::mail::Links;
 use crate::scenario::Scenario;
 
-/// What is assumed after faults stop; see [`Invariant::recovers`](crate::Invariant::recovers).
+/// The fairness assumptions and limits that apply after faults stop; see
+/// [`Invariant::recovers`](crate::Invariant::recovers).
 ///
-/// `Calm { overtaken: 5, ..Calm::default() }`
+/// Start from the default: `Calm { overtaken: 5, ..Calm::default() }`.
+#[doc(alias("fairness", "GST"))]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Calm {
     /// A timer that stays set fires before more than this many timeouts of other timers have overtaken
@@ -25,7 +27,7 @@ impl Calm {
 }
 
 impl Default for Calm {
-    /// Overtaken by 3, and followed for 30 timeouts.
+    /// Returns `Calm { overtaken: 3, timeouts: 30 }`.
     fn default() -> Calm {
         Calm { overtaken: 3, timeouts: 30 }
     }

@@ -1,4 +1,4 @@
-//! A document of which every node has a copy, as a protocol: for crates of replicated data types.
+//! A ready-made protocol and scenario for testing CRDT libraries.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -12,14 +12,14 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::rules::To;
 
-/// A copy of a document that users edit, and that hears of the edits of other copies: a text, a replicated
-/// data type. [`documents`] checks it.
+/// One replica of a shared document, such as a text or another CRDT. It applies local edits and
+/// receives those of other replicas. Check it with [`documents`].
 ///
 /// ```
 /// use splitbrain::NodeId;
 /// use splitbrain::foreign::{Document, documents};
 ///
-/// /// The letters that somebody has typed, in the order in which they came.
+/// The characters typed so far, in order of arrival.
 /// struct Typed(String);
 ///
 /// impl Document for Typed {
@@ -46,32 +46,35 @@ use crate::scenario::rules::To;
 /// assert_eq!(found.assert_violates("strong-convergence").steps.len(), 4);
 /// ```
 pub trait Document: Sized + Send + 'static {
-    /// What a user does to it.
+    /// A local edit.
     type Edit: Data;
-    /// What the other copies are told of an edit.
+    /// The update that an edit sends to the other replicas.
     type Change: Clone + Debug + Send + Sync + 'static;
-    /// What a reader sees.
+    /// The value that a reader sees.
     type View: Data;
 
-    /// The copy of that node, before the first edit.
+    /// Creates the initial replica of node `me`.
     fn open(me: NodeId) -> Self;
-    /// A user edits this copy. Returns what the others are to be told, if anything.
+    /// Applies a local edit. Returns the update to broadcast, if any.
     fn edit(&mut self, edit: &Self::Edit) -> Option<Self::Change>;
-    /// This copy is told of an edit of another one.
+    /// Applies an update from another replica.
     fn receive(&mut self, change: &Self::Change);
-    /// What a reader sees now.
+    /// Returns the current value.
     fn view(&self) -> Self::View;
 }
 
-/// The protocol of copies of a [`Document`]: each tells all others of its edits.
+/// The protocol in which each replica of a [`Document`] broadcasts its edits.
 pub type Documents<D> = PhantomData<fn() -> D>;
 
-/// Copies of a document, one for each list of edits: so a user of the first copy makes the first of them,
-/// in that order. Copies that have heard of the same edits must show the same. (Shapiro and others,
-/// *Conflict-free Replicated Data Types*, 2011, call that strong convergence.)
+/// Creates a scenario with one replica for each list of edits, which a client applies there in
+/// order.
 ///
-/// Messages come in any order. Where the document counts on more, say so: `.links(Links::Fifo)`. Where it
-/// claims to stand copies of a message, let there be some: `.faults(Faults { duplicates: 1, ..Faults::NONE })`.
+/// It checks strong convergence: replicas that have received the same edits have the same view
+/// (Shapiro et al., *Conflict-free Replicated Data Types*, 2011).
+///
+/// Messages arrive in any order. If the document needs ordered delivery, add `.links(Links::Fifo)`.
+/// If it should tolerate duplicates, add `.faults(Faults { duplicates: 1, ..Faults::NONE })`.
+#[doc(alias = "CRDT")]
 pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Documents<D>> {
     let mut scenario = Scenario::new(name, PhantomData, edits.len())
         .invariant(Invariant::nodes(
@@ -96,7 +99,7 @@ pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Docu
             let heard = &nodes[0].state.view().heard;
             !heard.is_empty() && nodes.iter().all(|node| node.state.view().heard == *heard)
         }));
-    // A document keeps all its edits, and endless ones would make runs slow.
+    // A document keeps all its edits, so repeating them would make runs slow.
     scenario.storm = scenario.storm.repeats(false);
     for (node, edits) in scenario.node_ids().zip(edits) {
         scenario = scenario.client(edits.iter().map(|edit| (To::Node(node), edit.clone())));
@@ -104,38 +107,38 @@ pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Docu
     scenario
 }
 
-/// An edit, as the other copies are told of it.
+/// The message that announces an edit.
 #[derive(Clone, Debug)]
 pub struct Edited<E, C> {
-    /// Whose user made it, and as which of that node's edits.
+    /// The node that made the edit, and its sequence number there.
     pub by: (NodeId, u32),
-    /// What the user did.
+    /// The edit.
     pub edit: E,
-    /// What the document says of it.
+    /// The update that the document produced for it.
     pub change: C,
 }
 
 type SentChanges<D> = Keyed<Edited<<D as Document>::Edit, <D as Document>::Change>>;
 
-/// What happens to a copy.
+/// An event at a replica.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Happens<E, S> {
-    /// Its user edits it.
+    /// A local edit.
     Edit(E),
-    /// It is told of an edit.
+    /// An edit arrives from another replica.
     Receive(S),
 }
 
-/// What is to be seen of a copy.
+/// The observable state of a replica.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Seen<V> {
-    /// What a reader sees.
+    /// The value that a reader sees.
     pub view: V,
-    /// The edits that it has heard of, its own among them.
+    /// The edits that it has applied, including its own.
     pub heard: BTreeSet<(NodeId, u32)>,
 }
 
-/// A copy, and what it has heard of.
+/// A replica and the edits that it has applied.
 pub struct Copied<D> {
     me: NodeId,
     document: D,

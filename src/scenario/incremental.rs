@@ -1,4 +1,4 @@
-//! Quicker ways to see that an invariant still holds, and what a run notes for them.
+//! Incremental checks of invariants, which speed up simulation.
 
 use std::fmt::{self, Debug};
 use std::sync::Arc;
@@ -8,27 +8,28 @@ use crate::protocol::{Embeds, NodeId, Protocol};
 use crate::scenario::invariant::{Invariant, Scope, nodes_in};
 
 impl<P: Protocol> Invariant<P> {
-    /// Gives an invariant of nodes a quicker way to see that it holds: whether it is sure to, if it
-    /// held before that one node changed. Where the answer is no, the invariant itself is asked. For
-    /// an invariant of pairs of nodes, that is to look at the pairs with that node alone.
+    /// Adds an incremental check. Given that the invariant held before one node changed, `still`
+    /// returns `true` if it certainly still holds. On `false`, the full check runs.
     ///
-    /// Now and then a yes is held to the whole check.
+    /// For an invariant on pairs of nodes, `still` needs to check only the pairs with the changed
+    /// node. A `true` is occasionally verified with the full check.
     ///
     /// # Panics
-    /// In a run whose check finds that a yes was wrong. When it is no invariant of nodes ([`Invariant::node`], [`Invariant::nodes`]).
+    /// If the invariant was not created with [`Invariant::node`] or [`Invariant::nodes`]. A run
+    /// panics if it finds that a `true` was wrong.
+    #[doc(alias = "incremental")]
     pub fn still(self, still: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
         self.quicker(Begins::new(still))
     }
 
-    /// The same with notes of one's own, for a node whose state is large and changes little: what
-    /// was looked at before need not be looked at again. A run begins without any, and hands them in
-    /// each time.
+    /// Like [`still`](Invariant::still), with a cache of type `N`. This helps when a state is large
+    /// and changes little. Each run starts with `N::default()`.
     ///
-    /// They are no part of what is explored and must decide nothing: they say what was found right,
-    /// and not what happened. Not every step need be shown to them.
+    /// The cache is not part of the explored state and must not affect the result. Record in it
+    /// what has been verified, not what has happened: `still` is not called for every step.
     ///
     /// # Panics
-    /// When it is no invariant of nodes ([`Invariant::node`], [`Invariant::nodes`]).
+    /// If the invariant was not created with [`Invariant::node`] or [`Invariant::nodes`].
     pub fn still_noting<N: Default + Send + 'static>(
         self,
         still: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
@@ -44,9 +45,9 @@ impl<P: Protocol> Invariant<P> {
     }
 }
 
-/// A quicker way, with what one run noted of the nodes so far.
+/// An incremental check, with the cache of one run.
 pub(crate) trait Quicker<P: Protocol>: Send {
-    /// Whether the invariant is sure to hold, after that node changed.
+    /// Whether the invariant certainly holds after the node `changed` has changed.
     fn holds(&mut self, protocol: &P, nodes: &Nodes<P>, changed: NodeId) -> bool;
 }
 
@@ -56,16 +57,16 @@ impl<P: Protocol, F: FnMut(&P, &Nodes<P>, NodeId) -> bool + Send> Quicker<P> for
     }
 }
 
-/// Begins a quicker way for each run, with nothing noted.
+/// Creates an incremental check with an empty cache for each run.
 pub(crate) struct Begins<P: Protocol>(Arc<dyn Fn() -> Box<dyn Quicker<P>> + Send + Sync>);
 
 impl<P: Protocol> Begins<P> {
-    /// One that notes nothing.
+    /// Wraps a check that has no cache.
     pub(crate) fn new(still: fn(&P, &Nodes<P>, NodeId) -> bool) -> Begins<P> {
         Begins(Arc::new(move || Box::new(still)))
     }
 
-    /// One that begins without notes.
+    /// Wraps a check whose cache starts as `N::default()`.
     pub(crate) fn noting<N: Default + Send + 'static>(
         still: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
     ) -> Begins<P> {
@@ -88,7 +89,7 @@ impl<P: Protocol> Begins<P> {
         }))
     }
 
-    /// The way of one run.
+    /// Returns the check for a new run.
     pub(crate) fn begin(&self) -> Box<dyn Quicker<P>> {
         (self.0)()
     }

@@ -1,4 +1,4 @@
-//! What must hold and what must be reachable: invariants by scope, goals, and what monitors see.
+//! Invariants, goals, and the observations that monitors receive.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -17,13 +17,13 @@ use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
 use crate::scenario::calm::{Calm, RecoveryRules};
 use crate::scenario::incremental::Begins;
 
-/// The name under which a handler's panic is reported, beside the scenario's own invariants.
+/// The name of the built-in invariant that no handler panics.
 pub const NO_PANIC: &str = "no-panic";
 
-/// The name under which a handler that is not a pure function is reported.
+/// The name of the built-in invariant that handlers are pure functions.
 pub const DETERMINISTIC: &str = "deterministic";
 
-/// An invariant that does not hold, and why.
+/// A violated invariant and the reason.
 #[derive(
     Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
 )]
@@ -34,62 +34,77 @@ pub struct Violation {
     pub reason: String,
 }
 
-/// Something that was seen at a node. Monitors see these, in the order they happened.
+/// An externally visible occurrence at a node. [History invariants](Invariant::history) and
+/// [goals](Goal::seen) receive these in order.
 #[derive(Debug)]
 pub enum Observed<'a, P: Protocol> {
-    /// A client asked something of the node.
+    /// The node received an input from a client.
     Input {
-        /// Where.
+        /// The node.
         node: NodeId,
-        /// Who asked.
+        /// The client.
         client: ClientId,
-        /// What was asked.
+        /// The input.
         input: &'a P::Input,
-        /// The node's state after it took the input.
+        /// The node's state after it handled the input.
         state: &'a P::State,
     },
-    /// The node told the outside something.
+    /// The node [emitted](crate::Outbox::emit) an event.
     Event {
-        /// Where.
+        /// The node.
         node: NodeId,
-        /// What it told.
+        /// The event.
         event: &'a P::Event,
-        /// The node's state after the step that told it.
+        /// The node's state after the step that emitted the event.
         state: &'a P::State,
     },
-    /// The node stopped.
+    /// The node crashed.
     Crash {
-        /// Where.
+        /// The node.
         node: NodeId,
-        /// The node's state when it stopped.
+        /// The node's state when it crashed.
         state: &'a P::State,
     },
-    /// The node runs again.
+    /// The node restarted.
     Restart {
-        /// Where.
+        /// The node.
         node: NodeId,
         /// Whether its disk was wiped.
         wiped: bool,
-        /// The state it begins with.
+        /// The node's state after the restart.
         state: &'a P::State,
     },
 }
 
-/// What must hold: a short name, a sentence a student understands, and how it is checked.
+/// A property that must hold; see [`Scenario::invariant`](crate::Scenario::invariant).
+///
+/// Every constructor takes a short name, a one-sentence description for reports, and a function
+/// that returns [`Held`]: `Ok(())`, or [`broken`] with the reason. Use the first constructor in
+/// this list that can express the property:
+///
+/// - [`node`](Invariant::node): safety of each node on its own.
+/// - [`nodes`](Invariant::nodes): safety of all nodes together.
+/// - [`history`](Invariant::history): safety of the sequence of inputs and events, such as
+///   linearizability.
+/// - [`world`](Invariant::world): safety of the nodes and the messages in flight.
+/// - [`quiescent`](Invariant::quiescent): holds whenever no message can be delivered.
+/// - [`recovers`](Invariant::recovers): liveness, on every schedule after faults stop.
+/// - [`converges`](Invariant::converges): liveness, on one schedule after faults stop.
+#[doc(alias("Property", "safety"))]
 #[derive(Clone, Debug)]
 pub struct Invariant<P: Protocol> {
-    /// Its name, as in files and on the command line: `election-safety`.
+    /// The name used in files and on the command line, such as `election-safety`.
     pub name: &'static str,
-    /// What it says: "At most one leader is elected in a term."
+    /// The description, such as "At most one leader is elected in a term."
     pub sentence: &'static str,
-    /// What it looks at, which decides what it costs.
+    /// The check and what it reads, which determines its cost.
     pub(crate) scope: Scope<P>,
-    /// A quicker way to see that it still holds, once one node has changed.
+    /// An incremental check for when a single node has changed.
     pub(crate) still: Option<Begins<P>>,
 }
 
-/// What an invariant looks at. Its functions are named ones, or named ones seen through a protocol
-/// that embeds theirs.
+/// The check of an invariant. Each function is the user's, or a wrapper that applies it to an
+/// embedded protocol.
 pub(crate) enum Scope<P: Protocol> {
     Node(Arc<OfNode<P, Held>>),
     Nodes(Arc<OfNodes<P, Held>>),
@@ -100,7 +115,7 @@ pub(crate) enum Scope<P: Protocol> {
     History(Box<dyn Monitor<P>>),
 }
 
-/// What can be said of a node, of the nodes together, and of something seen.
+/// Functions of one node, of all nodes, of the global state, and of an observation.
 pub(crate) type OfNode<P, T> = dyn Fn(&P, NodeId, &Node<P>) -> T + Send + Sync;
 pub(crate) type OfNodes<P, T> = dyn Fn(&P, &Nodes<P>) -> T + Send + Sync;
 pub(crate) type OfWorld<P, T> = dyn Fn(&P, &World<P>) -> T + Send + Sync;
@@ -111,7 +126,7 @@ impl<P: Protocol> Invariant<P> {
         Invariant { name, sentence, scope, still: None }
     }
 
-    /// An invariant of each node by itself, checked where the node changed.
+    /// Creates an invariant of each node on its own. It is checked whenever a node changes.
     pub fn node(
         name: &'static str,
         sentence: &'static str,
@@ -120,7 +135,9 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Node(Arc::new(check)))
     }
 
-    /// An invariant of the nodes together, without their mail.
+    /// Creates an invariant of all nodes together, including those that are down. It does not see
+    /// messages.
+    #[doc(alias = "always")]
     pub fn nodes(
         name: &'static str,
         sentence: &'static str,
@@ -129,7 +146,9 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Nodes(Arc::new(check)))
     }
 
-    /// An invariant of whole worlds, mail included: the most costly scope.
+    /// Creates an invariant of the global state: the nodes and the messages in flight. This is the
+    /// most expensive kind of state invariant.
+    #[doc(alias = "global")]
     pub fn world(
         name: &'static str,
         sentence: &'static str,
@@ -138,13 +157,13 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::World(Arc::new(check)))
     }
 
-    /// An invariant of the nodes, checked only where no live node has mail waiting, but for what it
-    /// [defers](Protocol::defers): it catches stalls that safety never sees. Worlds seen quiet are
-    /// counted; none is vacuous.
+    /// Creates an invariant that is checked only in quiescent states: those in which no running
+    /// node has a message waiting, except for messages that it [defers](Protocol::defers). It finds
+    /// stalls that safety invariants miss. A check that reaches no quiescent state is vacuous.
     ///
-    /// It looks at mail, and not at timers: who waits for an answer that was lost may have set one to ask
-    /// again. Let such a node pass ([`Node::has_set`]), or ask what becomes of it
-    /// ([`recovers`](Invariant::recovers)).
+    /// Pending timeouts do not prevent quiescence, so a node may still be about to retry a lost
+    /// request. Accept such a node ([`Node::has_set`]), or use [`recovers`](Invariant::recovers).
+    #[doc(alias = "deadlock")]
     pub fn quiet(
         name: &'static str,
         sentence: &'static str,
@@ -160,16 +179,23 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Quiet(Arc::new(unless_working)))
     }
 
-    /// Half-liveness: from every reached tuple of nodes, one continuation without further faults,
-    /// timed and fair, must come to a moment within that virtual time at which all is well. It says
-    /// "from every reached world this run converges", and never "eventually".
+    /// Creates a limited liveness property: from every reachable combination of node states, *one*
+    /// fair, timed run without further faults must reach a state in which `well` holds, within
+    /// `within` of virtual time.
     ///
-    /// What is on its way is lost first, where losing is free; on first-in, first-out links and
-    /// under assumptions of patience, or that up nodes lose nothing, only worlds are looked at in which
-    /// no live node has mail, deferred or not. Nodes that are down run again if the scenario has
-    /// restarts, and stay down if it has none; clients are silent; a perfect detector reports. The
-    /// simulator asks it once a run, when the storm ends, or else where a world is at rest first after
-    /// that.
+    /// This is weaker than "eventually", because other schedules are not tried;
+    /// [`recovers`](Invariant::recovers) tries them all.
+    ///
+    /// The run starts by **dropping all messages in flight**, even if the fault budget has no
+    /// drops. That does not apply on FIFO links, with
+    /// [`timers_wait_for`](crate::Scenario::timers_wait_for), or with
+    /// [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In those cases it starts only
+    /// from states in which no running node has a message waiting, deferred or not.
+    ///
+    /// Nodes that are down restart if the scenario allows restarts. Clients send nothing, but a
+    /// perfect failure detector reports. Simulation checks this once per run: when faults stop, or
+    /// else in the first quiescent state after that.
+    #[doc(alias = "convergence")]
     pub fn settles(
         name: &'static str,
         sentence: &'static str,
@@ -179,20 +205,22 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Settles(within, Arc::new(well)))
     }
 
-    /// Liveness: faults may stop at any moment, and from then on *every* schedule must reach a state in
-    /// which `well` holds. It need not hold afterwards.
+    /// Creates a liveness property: faults may stop at any moment, and from then on *every*
+    /// schedule must reach a state in which `well` holds. It need not hold afterwards.
     ///
-    /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a timer
-    /// fires only when no message can be delivered; see [`Calm`] and `docs/liveness.md`. Clients are silent,
-    /// nodes that are down restart if the scenario has restarts, and a perfect detector reports.
+    /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
+    /// timer fires only when no message can be delivered; [`Calm`] sets the fairness among timers.
+    /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
+    /// perfect failure detector reports.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
     /// [set links](crate::Links::Set), or with [`recovers_despite_loss`](Invariant::recovers_despite_loss).
     /// Each loss is a step of the counterexample.
     ///
-    /// Exploration checks this from every state that it reached. It reports the most timeouts that recovery
-    /// takes, or a run that ends or loops without recovering. A simulated run samples a few schedules when
-    /// its faults stop.
+    /// Exploration checks this from every state that it reached. It reports the most timeouts that
+    /// recovery takes, or a run that ends or loops without recovering. A simulated run samples a
+    /// few schedules when its faults stop.
+    #[doc(alias("eventually", "liveness", "leads to"))]
     pub fn recovers(
         name: &'static str,
         sentence: &'static str,
@@ -219,9 +247,12 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
     }
 
-    /// An invariant of the history: a monitor from [`invariants`](crate::invariants), or any value
-    /// of one's own, and the projection of what is seen onto it. The monitor's value is part of
-    /// the explored state, so it must be small and forget what no longer matters.
+    /// Creates an invariant of the history. `project` receives each [`Observed`] in order, updates
+    /// `monitor`, and reports a violation.
+    ///
+    /// The monitor can be one from [`invariants`](crate::invariants), or any value of your own. It
+    /// is part of the explored state, so keep it small and discard what no longer matters.
+    #[doc(alias("monitor", "history variable", "linearizability"))]
     pub fn history<M: Data>(
         name: &'static str,
         sentence: &'static str,
@@ -233,13 +264,14 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::History(Box::new(monitor)))
     }
 
-    /// The same invariant of a protocol that embeds this one: it looks at the inner states, events
-    /// and inputs alone. With an event it sees the inner state as it is when the *outer* handler has
-    /// ended, which may have run several inner ones. One of quiet worlds is looked at where the outer protocol is quiet,
-    /// and one that settles, where the outer one is left to itself.
+    /// Lifts the invariant to a protocol that [embeds](Embeds) this one. It sees only the inner
+    /// states, events and inputs.
+    ///
+    /// With an event it sees the inner state at the end of the *outer* handler, which may have run
+    /// several inner ones. Quiescence and convergence are those of the outer protocol.
     ///
     /// # Panics
-    /// When it looks at whole worlds: mail is not seen through.
+    /// If this is a [`world`](Invariant::world) invariant: messages cannot be mapped back.
     pub fn seen_through<O: Embeds<P>>(self) -> Invariant<O> {
         let scope = match self.scope {
             Scope::Node(check) => Scope::Node(Arc::new(move |outer: &O, me, node: &Node<O>| {
@@ -255,8 +287,7 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(self.name, self.sentence, scope)
     }
 
-    /// What it looks at, in a word: `node`, `nodes`, `world`, `quiet`, `settles`, `recovers` or
-    /// `history`.
+    /// Returns the kind of the invariant.
     pub fn looks_at(&self) -> &'static str {
         match self.scope {
             Scope::Node(_) => "node",
@@ -305,17 +336,21 @@ impl<P: Protocol> Debug for Scope<P> {
     }
 }
 
-/// What must be *reachable*: a check that reaches no goal has proved nothing.
+/// A condition that must be *reachable*; see [`Scenario::goal`](crate::Scenario::goal).
+///
+/// Goals guard against vacuous passes: a protocol that does nothing violates no safety invariant.
+/// If a goal is never reached, the verdict is [vacuous](crate::Verdict::Vacuous).
+#[doc(alias("sometimes", "reachability", "witness"))]
 #[derive(Clone, Debug)]
 pub struct Goal<P: Protocol> {
-    /// Its name: `leader-elected`.
+    /// The name, such as `leader-elected`.
     pub name: &'static str,
-    /// What it says: "A leader is elected."
+    /// The description, such as "A leader is elected."
     pub sentence: &'static str,
     pub(crate) sign: Sign<P>,
 }
 
-/// How a goal shows.
+/// The predicate of a goal.
 pub(crate) enum Sign<P: Protocol> {
     Nodes(Arc<OfNodes<P, bool>>),
     Seen(Arc<OfObserved<P, bool>>),
@@ -340,7 +375,7 @@ impl<P: Protocol> Debug for Sign<P> {
 }
 
 impl<P: Protocol> Goal<P> {
-    /// A goal that shows in the nodes.
+    /// Creates a goal that is reached when `reached` holds for the nodes together.
     pub fn nodes(
         name: &'static str,
         sentence: &'static str,
@@ -349,7 +384,7 @@ impl<P: Protocol> Goal<P> {
         Goal { name, sentence, sign: Sign::Nodes(Arc::new(reached)) }
     }
 
-    /// A goal that shows in something seen.
+    /// Creates a goal that is reached when `reached` holds for an input, event, crash or restart.
     pub fn seen(
         name: &'static str,
         sentence: &'static str,
@@ -358,7 +393,8 @@ impl<P: Protocol> Goal<P> {
         Goal { name, sentence, sign: Sign::Seen(Arc::new(reached)) }
     }
 
-    /// A goal that some node tells: `|event| matches!(event, Event::Elected { .. })`.
+    /// Creates a goal that is reached when some node emits a matching event: `|event|
+    /// matches!(event, Event::Elected { .. })`.
     pub fn event(
         name: &'static str,
         sentence: &'static str,
@@ -371,7 +407,8 @@ impl<P: Protocol> Goal<P> {
         Goal { name, sentence, sign: Sign::Seen(Arc::new(seen)) }
     }
 
-    /// A goal that some node shows by itself, be it up or down: `|node| node.state.leads()`.
+    /// Creates a goal that is reached when some node matches, whether it is up or down: `|node|
+    /// node.state.leads()`.
     pub fn node(
         name: &'static str,
         sentence: &'static str,
@@ -381,7 +418,7 @@ impl<P: Protocol> Goal<P> {
         Goal { name, sentence, sign: Sign::Nodes(Arc::new(shows)) }
     }
 
-    /// The same goal of a protocol that embeds this one.
+    /// Lifts the goal to a protocol that [embeds](Embeds) this one.
     pub fn seen_through<O: Embeds<P>>(self) -> Goal<O> {
         let sign = match self.sign {
             Sign::Nodes(reached) => Sign::Nodes(Arc::new(move |outer: &O, nodes: &Nodes<O>| {
@@ -397,14 +434,14 @@ impl<P: Protocol> Goal<P> {
     }
 }
 
-/// A look at the nodes of an inner protocol, through the outer one.
+/// Lifts a check on the nodes of an inner protocol to the outer one.
 pub(crate) fn look_through<O: Embeds<P>, P: Protocol>(
     check: Arc<OfNodes<P, Held>>,
 ) -> Arc<OfNodes<O, Held>> {
     Arc::new(move |outer: &O, nodes: &Nodes<O>| check(outer.inner(), &nodes_in(nodes)))
 }
 
-/// The inner cluster: the first nodes.
+/// Returns the inner cluster, which is a prefix of the outer one.
 pub(super) fn nodes_in<O: Embeds<P>, P: Protocol>(outer: &Nodes<O>) -> Vec<Shared<Node<P>>> {
     // A loop, for the reason that `lists::each` gives.
     let mut inner = Vec::with_capacity(outer.len());
@@ -415,7 +452,7 @@ pub(super) fn nodes_in<O: Embeds<P>, P: Protocol>(outer: &Nodes<O>) -> Vec<Share
     inner
 }
 
-/// What the inner protocol's monitors see, if they see anything.
+/// Maps an observation to the inner protocol, if it concerns that protocol.
 fn observed_in<'a, O: Embeds<P>, P: Protocol>(outer: &Observed<'a, O>) -> Option<Observed<'a, P>> {
     Some(match *outer {
         Observed::Input { node, client, input, state } => {
@@ -431,26 +468,26 @@ fn observed_in<'a, O: Embeds<P>, P: Protocol>(outer: &Observed<'a, O>) -> Option
     })
 }
 
-/// A condition on the history as the engines hold it: some monitor behind its projection.
+/// A type-erased history invariant: a monitor and its projection.
 pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     fn see(&mut self, observed: &Observed<'_, P>) -> Held;
     fn copied(&self) -> Box<dyn Monitor<P>>;
     fn compare(&self, other: &dyn Monitor<P>) -> Ordering;
     fn same(&self, other: &dyn Monitor<P>) -> bool;
     fn digest(&self, hasher: &mut dyn Hasher);
-    /// Whether its value can be another one than at first.
+    /// Whether the monitor has state that can change.
     fn remembers(&self) -> bool;
     fn as_any(&self) -> &dyn Any;
 }
 
-/// A monitor and the function that projects what is seen onto it.
+/// A monitor and the function that feeds observations to it.
 struct Projection<P: Protocol, M> {
     monitor: M,
     project: fn(&mut M, &Observed<'_, P>) -> Held,
 }
 
 impl<P: Protocol, M: Data> Projection<P, M> {
-    /// The same invariant's monitor in another state.
+    /// Downcasts another state of the same monitor.
     fn kin(other: &dyn Monitor<P>) -> &M {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
         &other.monitor
@@ -487,7 +524,7 @@ impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
     }
 }
 
-/// A monitor of an inner protocol, seen through the outer one.
+/// A monitor of an inner protocol, lifted to the outer one.
 struct Through<O, P: Protocol> {
     monitor: Box<dyn Monitor<P>>,
     outer: PhantomData<fn(&O)>,
@@ -498,7 +535,7 @@ impl<O: Embeds<P>, P: Protocol> Through<O, P> {
         Through { monitor, outer: PhantomData }
     }
 
-    /// The same invariant's inner monitor in another state.
+    /// Downcasts another state of the same monitor.
     fn kin(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
         &*other.monitor
@@ -535,12 +572,12 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
     }
 }
 
-/// What an invariant says that may have panicked: then it does not hold.
+/// Treats a panic in an invariant as a violation.
 pub(crate) fn held(said: Result<Held, Panicked>) -> Held {
     said.unwrap_or_else(|Panicked(sentence)| broken(format!("its check panicked: {sentence}")))
 }
 
-/// A monitor on watch: its state, and why its invariant is broken once it is.
+/// A running monitor, and its violation once there is one.
 #[derive(Debug)]
 pub struct Watch<P: Protocol> {
     pub(crate) monitor: Box<dyn Monitor<P>>,
@@ -548,7 +585,8 @@ pub struct Watch<P: Protocol> {
 }
 
 impl<P: Protocol> Watch<P> {
-    /// Sees one thing. A broken watch sees no more. Whoever calls this catches panics.
+    /// Feeds one observation to the monitor, unless it has already failed. The caller catches
+    /// panics.
     #[inline]
     pub(crate) fn see(&mut self, observed: &Observed<'_, P>) {
         if self.broken.is_none() {
@@ -557,7 +595,7 @@ impl<P: Protocol> Watch<P> {
     }
 }
 
-// A boxed monitor has no derivable traits; these four compare and hash its value, nothing else.
+// These traits cannot be derived for a boxed monitor. They use only its value.
 
 impl<P: Protocol> Clone for Watch<P> {
     fn clone(&self) -> Self {

@@ -1,4 +1,4 @@
-//! Nodes that lie: how a scenario names them, and what the engines ask about them.
+//! Byzantine nodes in a scenario.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,18 +16,20 @@ use crate::scenario::{Lane, Scenario, TimerRule, Timers, To};
 use crate::shape::clear;
 
 impl<P: Protocol> Scenario<P> {
-    /// Lets these nodes lie, each with the messages that it may say: to any node, at any time, any number
-    /// of times, different things to different nodes, or nothing. A liar speaks in its own name only. It
-    /// runs no handler, takes no input and does not crash. Once the faults are over it is silent.
-    /// `docs/liars.md` has an example.
+    /// Makes these nodes Byzantine ("liars"), each with the list of messages that it may send.
     ///
-    /// To the invariants and goals that the scenario has so far, a liar is a node that has been down from
-    /// the start. Those that are added later can tell it from the [`honest`](crate::liars::honest) nodes.
+    /// A Byzantine node may send any of its messages to any node, at any time and any number of
+    /// times, or stay silent. It cannot forge the sender. It runs no handlers, takes no inputs and
+    /// does not crash. After faults stop, it is silent.
+    ///
+    /// Invariants and goals added before this call see it as a node that has always been down.
+    /// Those added later can distinguish it from the [`honest`](crate::liars::honest) nodes.
     ///
     /// # Panics
-    /// When a liar is not in the cluster, is named twice, or there are liars already. When the scenario has
-    /// something that looks at the protocol or its nodes, other than an invariant or a goal: a boundary, a
-    /// waypoint, a condition on inputs or timers, or a storm's requests. Say those behind this call.
+    /// If a node is outside the cluster or listed twice, or if this method was already called. Also
+    /// if the scenario already has a state constraint, a waypoint, an input guard, a timing
+    /// assumption or generated requests: add those after this call.
+    #[doc(alias("byzantine", "equivocation"))]
     #[track_caller]
     pub fn with_liars(
         self,
@@ -76,8 +78,8 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// The call that gave it a function of `P` which a scenario holds as a plain pointer: no closure can
-    /// stand in its place.
+    /// Returns the name of a builder method that stored a function pointer over `P`. Such a pointer
+    /// cannot be wrapped in a closure, so it cannot be converted.
     fn said_too_early(&self) -> Option<&'static str> {
         let calls = [
             (!self.patience.is_empty(), "timers_wait_for"),
@@ -89,23 +91,23 @@ impl<P: Protocol> Scenario<P> {
         calls.into_iter().find_map(|(is_said, call)| is_said.then_some(call))
     }
 
-    /// Whether that node lies.
+    /// Whether `node` is Byzantine.
     pub(crate) fn is_liar(&self, node: NodeId) -> bool {
         self.protocol.liars().is_some_and(|liars| liars.include(node))
     }
 
-    /// Who says what, if that timer is a lie.
+    /// Returns the sender and the message if `timer` stands for a Byzantine message.
     pub(crate) fn lie_in(&self, timer: &P::Timer) -> Option<(NodeId, P::Message)> {
         self.protocol.liars()?.lie_in(timer)
     }
 
-    /// The timers that a node has set itself: lies are none of them.
+    /// Returns the timers that `node` set itself, without those for Byzantine messages.
     pub(crate) fn own_timers<'n>(&self, node: &'n Node<P>) -> impl Iterator<Item = &'n P::Timer> {
         node.timers.iter().map(|(timer, _)| timer).filter(|timer| self.lie_in(timer).is_none())
     }
 
-    /// The timers of which the function is true, as a rule counts them. One for all timers must not
-    /// silence the liars.
+    /// Returns the timers that a rule with the predicate `of` counts. A rule that matches every
+    /// timer must not silence Byzantine nodes or stop work in progress.
     pub(super) fn but_no_lies(&self, of: fn(&P::Timer) -> bool) -> Timers<P> {
         let protocol = self.protocol.clone();
         Timers::Seen(Arc::new(move |timer| {
@@ -114,7 +116,7 @@ impl<P: Protocol> Scenario<P> {
         }))
     }
 
-    /// Refuses an input for a liar: its client would never come to the next one.
+    /// Rejects an input for a Byzantine node, which would block its client forever.
     pub(super) fn asks_no_liar(&self) -> Result<(), String> {
         for (to, _) in self.lanes.iter().flat_map(|lane| &lane.inputs) {
             if let To::Node(node) = *to
@@ -128,7 +130,7 @@ impl<P: Protocol> Scenario<P> {
         Ok(())
     }
 
-    /// Each liar with what it may say, a line each.
+    /// Describes each Byzantine node and its messages, one per line.
     pub(super) fn liars_in_words(&self) -> Vec<String> {
         let Some(liars) = self.protocol.liars() else { return Vec::new() };
         let in_words = |liar: NodeId| match &each(&liars.messages_of(liar), clear)[..] {
@@ -144,8 +146,10 @@ impl<P: Protocol> Scenario<P> {
 }
 
 impl<P: Protocol> Scenario<WithLiars<P>> {
-    /// Bounds how many lies are heard in exploration, of all liars together. A protocol needs it whose
-    /// nodes answer or count the same message again and again: its search would not end otherwise.
+    /// Limits the total number of Byzantine messages that are delivered in exploration.
+    ///
+    /// Without a limit, exploration does not terminate if nodes answer or count every copy of a
+    /// message.
     pub fn lies_at_most(mut self, lies: u16) -> Self {
         let of = Timers::<WithLiars<P>>::Like(|timer| matches!(timer, TimerOrLie::Lie { .. }));
         self.timers.push(TimerRule { name: "lies".to_string(), of, firing: Firing::Times(lies) });

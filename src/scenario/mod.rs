@@ -1,14 +1,13 @@
-//! A scenario: a system to check, as data and named functions.
+//! Scenarios: the description of a system to check.
 //!
-//! - `rules` are what it says of timers, inputs, clocks and bounds, and `budget` what may happen how
-//!   often;
-//! - `invariant` is what must hold and what must be reachable, and `incremental` quicker ways to see
-//!   that it still does;
-//! - `calm` is what is assumed once the faults are over;
-//! - `liars` are nodes that say what they like;
-//! - `replica` is what must hold of a replicated log, whoever wrote the protocol;
-//! - `storm` is how the simulator runs it;
-//! - `states` says the same of transition systems, which have states and no nodes.
+//! - `rules`: timer bounds, input guards, clocks and state constraints.
+//! - `budget`: how many faults and timeouts exploration allows.
+//! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
+//! - `calm`: the assumptions after faults stop.
+//! - `storm`: the fault and workload settings of a simulation.
+//! - `liars`: Byzantine nodes.
+//! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
+//! - `states`: the builder methods for transition systems.
 
 pub(crate) mod budget;
 pub(crate) mod calm;
@@ -39,76 +38,83 @@ pub use rules::{
     Boundary, Clocks, Lane, Offered, Patience, TimerRule, Timers, To, Waypoint, Within,
 };
 
-/// A system to check: protocol, cluster, workload, faults allowed, invariants, goals, bounds.
+/// A system to check: a protocol, a cluster, a workload, the allowed faults, invariants, goals and
+/// bounds.
 ///
-/// It is data: values and named functions, no captured state, so that it can be printed with every
-/// verdict, rebuilt from a saved counterexample and made smaller by the shrinker.
+/// Create one with [`new`](Scenario::new), or with [`of`](Scenario::of) for a transition system,
+/// and configure it with the builder methods. Then call [`explore`](Scenario::explore) or
+/// [`simulate`](Scenario::simulate). The [crate documentation](crate) has an example.
+///
+/// A scenario holds only values and function pointers, so it can be printed with a verdict, rebuilt
+/// from a saved counterexample, and reduced by the shrinker. Its closures therefore cannot capture
+/// variables. Put parameters into the protocol value, which most of them receive.
+#[doc(alias("CheckerBuilder", "ActorModel"))]
 #[derive(Clone, Debug)]
 pub struct Scenario<P: Protocol> {
-    /// The model it belongs to; for a scenario of one's own, its name.
+    /// The name of the model that the scenario belongs to. Defaults to the scenario's name.
     pub model: String,
-    /// Its name within the model.
+    /// The name of the scenario within its model.
     pub name: String,
-    /// The deliberate mistake its protocol carries, if any.
+    /// The name of the deliberate bug that is enabled in the protocol, if any.
     pub bug: Option<String>,
-    /// The numbers it was built from, as on the command line. Printed with the verdict, saved.
+    /// The parameters that the scenario was built from, named as on the command line. They are
+    /// printed with the verdict and saved in counterexamples.
     pub parameters: BTreeMap<String, u64>,
-    /// The protocol: one configuration for all nodes.
+    /// The protocol. All nodes share this configuration.
     pub protocol: P,
-    /// How many nodes the cluster has.
+    /// The number of nodes.
     pub nodes: usize,
-    /// The fewest nodes that still make sense; the shrinker goes no lower.
+    /// The smallest cluster that the shrinker may try.
     pub least_nodes: usize,
-    /// Names for the nodes in diagrams; `n0`, `n1`, … where there are none.
+    /// The names of the nodes in traces and diagrams. Unnamed nodes are `n0`, `n1`, …
     pub names: Vec<&'static str>,
-    /// What the links promise.
+    /// The delivery guarantees of the network.
     pub links: Links,
-    /// Whether states of a search say how long timers run, though no invariant asks what settles or recovers
-    /// ([`Scenario::tells_lengths_of_timers`]).
+    /// Set by [`Scenario::keep_timer_delays`].
     #[doc(hidden)]
     pub lengths_told: bool,
-    /// How often timers may fire in exploration. A timer without a rule fires any number of times.
+    /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
-    /// Assumptions on timing: timers that never fire while certain messages are on their way.
+    /// Timing assumptions; see [`Scenario::timers_wait_for`].
     pub patience: Vec<Patience<P>>,
-    /// The workload of exploration: each client asks its inputs in order, and all clients at once.
+    /// The client scripts. Each client sends its inputs in order, concurrently with the others.
     pub lanes: Vec<Lane<P>>,
-    /// Whether simulated runs ask it once, where their storm does not say: programs rely on that which
-    /// were written when no run asked more.
+    /// Set by the deprecated `lane`: simulated clients send each input once, unless
+    /// [`Storm::repeats`] is set.
     #[doc(hidden)]
     pub asked_once: bool,
-    /// Whether an input is offered at a node, given all nodes (a perfect detector looks here) or the
-    /// whole world; always if `None`.
+    /// The input guard, if any; see [`Scenario::input_guard`].
     pub offered: Option<Offered<P>>,
-    /// The budget of faults in exploration; which kinds it allows is also what simulated runs draw.
+    /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
     /// The nodes that may crash; all of them if `None`.
     pub may_crash: Option<Vec<NodeId>>,
-    /// Whether messages are lost only at nodes that are down: an assumption on the network.
+    /// Whether the network is assumed to lose only messages to nodes that are down.
     pub lost_only_when_down: bool,
-    /// Which nodes have a clock, and how clocks behave.
+    /// Which nodes have a clock, and how the clocks behave.
     pub clocks: Clocks,
-    /// What must hold.
+    /// The properties that must hold.
     pub invariants: Vec<Invariant<P>>,
-    /// What must be reachable by exploration.
+    /// The conditions that must be reached for a pass to count.
     pub goals: Vec<Goal<P>>,
-    /// How deep exploration goes; to the end if `None`.
+    /// The maximum depth of exploration; unlimited if `None`.
     pub depth: Option<u32>,
-    /// Worlds past it are checked, but not followed or stored.
+    /// The state constraint, if any; see [`Scenario::constraint`].
     pub boundary: Option<Boundary<P>>,
-    /// Steps that happen first, and what they stand for. Exploration starts behind them.
+    /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
-    /// Worlds a deep search goes by, a shortest path to each in turn.
+    /// Intermediate targets of exploration; see [`Scenario::waypoint`].
     pub waypoints: Vec<Waypoint<P>>,
-    /// How the simulator runs it.
+    /// The fault and workload settings of simulation.
     pub storm: Storm<P>,
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// A scenario of that many nodes on unordered links, with no inputs, no faults, no invariants.
+    /// Creates a scenario of `nodes` nodes on unordered links, without inputs, faults or
+    /// invariants.
     ///
     /// # Panics
-    /// When the cluster has no node, or more than 255.
+    /// If `nodes` is 0 or above 255.
     pub fn new(name: &str, protocol: P, nodes: usize) -> Scenario<P> {
         assert!((1..=255).contains(&nodes), "a cluster has 1 to 255 nodes, not {nodes}");
         Scenario {
@@ -141,39 +147,48 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Sets what the links promise.
+    /// Sets the delivery guarantees of the network. The default is [`Links::Unordered`].
     pub fn links(mut self, links: Links) -> Self {
         self.links = links;
         self
     }
 
-    /// Shows invariants, goals and boundaries how long timers run, in exploration, too: [`Node::timers`] says `ANY`
-    /// there otherwise. States that differ in nothing else are then told apart.
+    /// Makes exploration record the delay of each timer, for invariants, goals and constraints that
+    /// read it from [`Node::timers`].
+    ///
+    /// By default exploration stores [`Delay::ANY`](crate::settings::Delay::ANY), so states that
+    /// differ only in their delays are merged.
     pub fn tells_lengths_of_timers(mut self) -> Self {
         self.lengths_told = true;
         self
     }
 
-    /// Names the nodes for diagrams.
+    /// Names the nodes in traces and diagrams.
     pub fn names(mut self, names: &[&'static str]) -> Self {
         self.names = names.to_vec();
         self
     }
 
-    /// Says that the protocol also makes sense with fewer nodes, so that a counterexample may be
-    /// shrunk to as few as `least`.
+    /// Allows the shrinker to reduce the cluster to `least` nodes. By default it keeps all nodes.
     pub fn shrinks_to(mut self, least: usize) -> Self {
         self.least_nodes = least.clamp(1, self.nodes);
         self
     }
 
-    /// Bounds how often certain timers fire in exploration.
+    /// Bounds how often the timers for which `of` returns `true` fire in exploration. Reports call
+    /// the bound `name`.
+    ///
+    /// Without a bound, a timer that starts a new term makes the state space infinite:
+    /// `.timer("elections", |timer| *timer == Timer::Election, Firing::Times(2))`.
     pub fn timer(mut self, name: &'static str, of: fn(&P::Timer) -> bool, firing: Firing) -> Self {
         self.timers.push(TimerRule { name: name.to_string(), of: self.but_no_lies(of), firing });
         self
     }
 
-    /// Assumes that certain timers never fire while certain messages are on their way.
+    /// Adds a timing assumption: the timers for which `of` returns `true` do not fire at a node
+    /// while `awaits` returns `true` for that node and some message in flight.
+    ///
+    /// `sentence` describes the assumption and is printed with every verdict.
     pub fn timers_wait_for(
         mut self,
         sentence: &'static str,
@@ -184,9 +199,10 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Adds a client that asks these inputs in order, each to go to that node or to any. Exploration
-    /// asks them once. Simulated runs begin anew behind the last, unless
-    /// [`Storm::repeats`](crate::simulate::Storm::repeats) says otherwise.
+    /// Adds a client that sends these inputs in order, each to the given node or to any.
+    ///
+    /// In exploration the client sends each input once. In simulation it starts again after the
+    /// last one, unless [`Storm::repeats`] is set to `false`.
     pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
         // A loop, for the reason that `lists::each` gives.
         let mut lane = Lane { inputs: Vec::new() };
@@ -197,15 +213,26 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Clients ask an input only where this function says so; it sees all nodes.
+    /// Lets a client send an input to a node only while `guard` returns `true`. The guard sees all
+    /// nodes, but no messages.
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard. Join the conditions with `&&`.
+    #[doc(alias("enabling condition", "precondition"))]
     pub fn inputs_if(mut self, offered: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
         self.offered = Some(Offered::Nodes(offered));
         self
     }
 
-    /// Clients ask an input only where this function says so of the one node that the input is about,
-    /// such as a detector's report that it is down. Cheaper to search than
-    /// [`inputs_if`](Scenario::inputs_if).
+    /// Like [`input_guard`](Scenario::input_guard), but `guard` sees only the node that the input
+    /// is about, which `whom` returns. This is cheaper to explore.
+    ///
+    /// Use it for a perfect failure detector, whose report on a node is possible only while that
+    /// node is down.
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard.
+    #[doc(alias = "failure detector")]
     pub fn inputs_about_if(
         mut self,
         whom: fn(&P::Input) -> NodeId,
@@ -215,9 +242,13 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Clients ask an input only where this function says so; it sees the whole world, the messages on
-    /// their way included. On [set links](Links::Set) these are all that were ever sent. More costly to
-    /// search than [`inputs_if`](Scenario::inputs_if).
+    /// Like [`input_guard`](Scenario::input_guard), but `guard` sees the global state, including
+    /// the messages in flight. This is more expensive to explore.
+    ///
+    /// On [set links](Links::Set), every message that was ever sent is in flight.
+    ///
+    /// # Panics
+    /// If the scenario already has an input guard.
     pub fn inputs_in_world_if(mut self, offered: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
         self.offered = Some(Offered::World(offered));
         self
@@ -233,7 +264,7 @@ impl<P: Protocol> Scenario<P> {
         self.timers_wait_for(sentence, of, awaits)
     }
 
-    /// As [`client`](Scenario::client), but simulated runs ask its inputs once.
+    /// Like [`client`](Scenario::client), but simulated clients send each input once.
     #[doc(hidden)]
     pub fn lane(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
         self.asked_once = true;
@@ -254,36 +285,40 @@ impl<P: Protocol> Scenario<P> {
         self.inputs_about_if(whom, offered)
     }
 
-    /// Sets the budget of faults in exploration. Simulated runs have the kinds of fault of which it
-    /// allows any, as often as they draw them, unless the storm names kinds itself
-    /// ([`storm_kinds`](Scenario::storm_kinds)).
+    /// Sets the fault budget of exploration. The default is [`Faults::NONE`].
+    ///
+    /// Simulation ignores the numbers. It injects each kind of fault that the budget allows, any
+    /// number of times, unless [`Storm::fault_kinds`] is set; see
+    /// [`storm_kinds`](Scenario::storm_kinds).
     pub fn faults(mut self, faults: Faults) -> Self {
         self.faults = faults;
         self
     }
 
-    /// Lets only these nodes crash.
+    /// Restricts crashes to these nodes.
     pub fn may_crash(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         self.may_crash = Some(nodes.into_iter().collect());
         self
     }
 
-    /// Assumes that messages are lost only at nodes that are down. A network of bounded delay does
-    /// that: with a budget of drops, mail to a node that crashed is out of the way in the end. It is
-    /// part of what is possible, so a storm must leave out loss and partitions
-    /// ([`FaultKinds`](crate::simulate::FaultKinds)).
+    /// Assumes that only messages to nodes that are down can be lost, as in a network with bounded
+    /// delay. With a budget of drops, the messages to a crashed node can then disappear.
+    ///
+    /// The assumption also applies to simulation, so [`Storm::fault_kinds`] must not include loss
+    /// or partitions.
     pub fn lost_only_when_down(mut self) -> Self {
         self.lost_only_when_down = true;
         self
     }
 
-    /// Gives nodes clocks.
+    /// Gives nodes clocks, which they read with [`Outbox::now`].
     pub fn clocks(mut self, clocks: Clocks) -> Self {
         self.clocks = clocks;
         self
     }
 
     /// Adds an invariant.
+    #[doc(alias = "property")]
     pub fn invariant(mut self, invariant: Invariant<P>) -> Self {
         self.invariants.push(invariant);
         self
@@ -295,21 +330,33 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Follows worlds no deeper than that many steps.
+    /// Limits exploration to paths of at most `depth` steps.
+    #[doc(alias = "target_max_depth")]
     pub fn depth(mut self, depth: u32) -> Self {
         self.depth = Some(depth);
         self
     }
 
-    /// Checks worlds past a boundary, and neither counts them nor goes on from there: TLC's constraint.
-    /// A simulated run ends there.
+    /// Sets the state constraint, like TLC's `CONSTRAINT`. `sentence` describes it in reports.
+    ///
+    /// A global state for which `within` returns `false` is checked against the invariants, but is
+    /// neither counted nor expanded. A simulated run ends in such a state.
+    ///
+    /// # Panics
+    /// If the scenario already has a state constraint. Join the conditions with `&&`.
+    #[doc(alias("state constraint", "within_boundary"))]
     pub fn boundary(mut self, sentence: &'static str, within: fn(&P, &World<P>) -> bool) -> Self {
         self.boundary = Some(Boundary { sentence, within: Within::World(within) });
         self
     }
 
-    /// The same for worlds in which some node is past it. Cheaper to search than
-    /// [`boundary`](Scenario::boundary). A transition system is one node: `|_, _, node| node.state < 9`.
+    /// Like [`constraint`](Scenario::constraint), but `within` must hold for each node separately.
+    /// This is cheaper to explore.
+    ///
+    /// A transition system is a single node: `|_, _, node| node.state < 9`.
+    ///
+    /// # Panics
+    /// If the scenario already has a state constraint.
     pub fn node_boundary(
         mut self,
         sentence: &'static str,
@@ -319,52 +366,55 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Starts exploration behind these steps.
+    /// Starts exploration in the state that `steps` lead to. `name` describes them in reports.
     pub fn after(mut self, name: &'static str, steps: Vec<Step<P>>) -> Self {
         self.prefix = Some((name, steps));
         self
     }
 
-    /// Makes exploration go by a waypoint: the shortest path to it, then on from there.
+    /// Adds a waypoint. Exploration takes a shortest path to a state in which `reached` returns
+    /// `true`, and continues from there.
+    ///
+    /// This can find deep bugs. It skips all other paths, so finding none is inconclusive.
     pub fn waypoint(mut self, sentence: &'static str, reached: fn(&P, &Nodes<P>) -> bool) -> Self {
         self.waypoints.push(Waypoint { sentence, reached });
         self
     }
 
-    /// Sets how the simulator runs it.
+    /// Sets the fault and workload settings of simulation.
     pub fn storm(mut self, storm: Storm<P>) -> Self {
         self.storm = storm;
         self
     }
 
-    /// Records a number the scenario was built from.
+    /// Records a parameter that the scenario was built from, for reports and saved files.
     pub fn parameter(mut self, name: &str, value: u64) -> Self {
         self.parameters.insert(name.to_string(), value);
         self
     }
 
-    /// All nodes, in order.
+    /// Returns the ids of all nodes, in order.
     pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<P> {
         (0..self.nodes).map(NodeId::at)
     }
 
-    /// What a node is called in diagrams; `n0 (liar)` if it [lies](Scenario::with_liars).
+    /// Returns the name of `node` in traces. A [Byzantine](Scenario::with_liars) node is marked:
+    /// `n0 (liar)`.
     pub fn node_name(&self, node: NodeId) -> String {
         let name = self.names.get(node.index());
         let name = name.map_or_else(|| node.to_string(), |name| (*name).to_string());
         if self.is_liar(node) { name + " (liar)" } else { name }
     }
 
-    /// A text in which nodes are called as they print themselves, with the names that they have here:
-    /// invariants do not know these.
+    /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn in_names(&self, text: &str) -> String {
         NodeId::renamed(text, &|node| self.node_name(node))
     }
 
-    /// The nodes of these names, which are two or more if any.
+    /// Looks up nodes by name.
     ///
     /// # Errors
-    /// There is no such node, or only one is named.
+    /// If a name is unknown, or if exactly one node is named.
     pub(crate) fn nodes_called(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
         let is_called =
             |node: &NodeId, name: &String| [node.to_string(), self.node_name(*node)].contains(name);
@@ -381,23 +431,24 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// The invariant of that name.
+    /// Returns the invariant called `name`.
     pub fn find_invariant(&self, name: &str) -> Option<&Invariant<P>> {
         self.invariants.iter().find(|invariant| invariant.name == name)
     }
 
-    /// The names of everything that may break in it: its own invariants, the goal of progress of its
-    /// simulated runs, and what holds of every protocol.
+    /// Returns the names of all properties that can be violated: the invariants, the progress goal
+    /// of simulation, [`NO_PANIC`] and [`DETERMINISTIC`].
+    #[doc(alias = "properties")]
     pub fn promises(&self) -> Vec<&'static str> {
         let own = self.invariants.iter().map(|held| held.name);
         let progress = self.storm.progress.iter().map(|goal| goal.name);
         own.chain(progress).chain([NO_PANIC, DETERMINISTIC]).collect()
     }
 
-    /// Makes sure that there is a [promise](Scenario::promises) of that name.
+    /// Checks that the scenario has a [property](Scenario::promises) called `name`.
     ///
     /// # Errors
-    /// A sentence with those there are.
+    /// An error message that lists the known names.
     pub(crate) fn promised(&self, name: &str) -> Result<(), String> {
         let promises = self.promises();
         if promises.contains(&name) {
@@ -410,7 +461,7 @@ impl<P: Protocol> Scenario<P> {
         Err(format!("`{whose}` has no invariant `{name}`; {}", choose_among(&promises, name)))
     }
 
-    /// What the [promise](Scenario::promises) of that name says, if there is one.
+    /// Returns the description of the [property](Scenario::promises) called `name`.
     pub fn sentence_of(&self, name: &str) -> Option<&'static str> {
         match name {
             NO_PANIC => Some("No handler and no goal panics."),
@@ -424,24 +475,24 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// The goal of progress, if that is its name.
+    /// Returns the progress goal if it is called `name`.
     pub(crate) fn progress_named(&self, name: &str) -> Option<&Goal<P>> {
         self.storm.progress.as_ref().filter(|goal| goal.name == name)
     }
 
-    /// Whether an invariant looks at that: `node`, `nodes`, `world`, `quiet`, `settles` or
-    /// `history`.
+    /// Whether the scenario has an invariant of this kind.
     pub(crate) fn has_invariant_on(&self, scope: &str) -> bool {
         self.invariants.iter().any(|held| held.looks_at() == scope)
     }
 
-    /// The names of the invariants of the history, in the order of their monitors.
+    /// Returns the names of the history invariants, in the order of their monitors.
     pub(crate) fn histories(&self) -> impl Iterator<Item = &'static str> {
         self.invariants.iter().filter(|it| it.looks_at() == "history").map(|it| it.name)
     }
 
-    /// Whether something looks at messages on their way: an invariant, a client, a timer that waits for
-    /// them, a boundary, or recovery on set links that may not lose them all.
+    /// Whether anything reads the messages in flight: an invariant, an input guard, a timing
+    /// assumption, the state constraint, or a recovery check on set links that cannot lose them
+    /// all.
     pub(crate) fn looks_at_mail(&self) -> bool {
         self.has_invariant_on("world")
             || self.offers_by_mail()
@@ -450,17 +501,17 @@ impl<P: Protocol> Scenario<P> {
             || self.links == Links::Set && !self.loses_freely() && self.has_invariant_on("recovers")
     }
 
-    /// Whether an invariant that is asked in each state depends on messages on their way.
+    /// Whether an invariant that is checked in each state depends on the messages in flight.
     pub(crate) fn judges_mail(&self) -> bool {
         self.has_invariant_on("world") || self.waits_for_quiet().is_some()
     }
 
-    /// Whether inputs are offered by a look at messages on their way.
+    /// Whether the input guard reads the messages in flight.
     pub(crate) fn offers_by_mail(&self) -> bool {
         matches!(self.offered, Some(Offered::World(_)))
     }
 
-    /// The first invariant that is checked in quiet worlds only.
+    /// Returns the name of the first invariant that is checked only in quiescent states.
     pub(crate) fn waits_for_quiet(&self) -> Option<&'static str> {
         let waits = |held: &&Invariant<P>| match held.looks_at() {
             "quiet" => true,
@@ -470,12 +521,13 @@ impl<P: Protocol> Scenario<P> {
         self.invariants.iter().find(waits).map(|held| held.name)
     }
 
-    /// Whether losing what is on its way is a thing that may happen at no cost.
+    /// Whether the scenario allows a message to stay undelivered forever while others are
+    /// delivered, which is equivalent to losing it.
     pub(crate) fn loses_freely(&self) -> bool {
         self.links != Links::Fifo && self.patience.is_empty() && !self.lost_only_when_down
     }
 
-    /// The same scenario with fewer nodes; what it says of those beyond is left out.
+    /// Returns the scenario reduced to its first `nodes` nodes, without references to the others.
     pub(crate) fn with_nodes(&self, nodes: usize) -> Scenario<P> {
         let mut smaller = self.clone();
         if nodes == self.nodes {
@@ -500,14 +552,14 @@ impl<P: Protocol> Scenario<P> {
         smaller
     }
 
-    /// Whether its boundary looks at whole worlds.
+    /// Whether the state constraint reads the global state.
     pub(crate) fn has_world_boundary(&self) -> bool {
         let boundary = self.boundary.as_ref();
         boundary.is_some_and(|boundary| matches!(boundary.within, Within::World(_)))
     }
 
-    /// An empty outbox for the handlers that a search calls. Two states that differ in nothing but how long
-    /// a timer runs are one, unless an invariant has to know that.
+    /// Returns an empty outbox for exploration. It discards timer delays unless a check needs them,
+    /// so that states which differ only in delays are merged.
     pub(crate) fn outbox(&self) -> Outbox<P> {
         let is_timed = |held: &Invariant<P>| matches!(held.looks_at(), "settles" | "recovers");
         let mut out = Outbox::new(self.nodes);
@@ -515,22 +567,22 @@ impl<P: Protocol> Scenario<P> {
         out
     }
 
-    /// Whether that node may crash. A liar need not: it can fall silent.
+    /// Whether `node` may crash. A Byzantine node need not, because it can stay silent.
     pub(crate) fn can_crash(&self, node: NodeId) -> bool {
         self.may_crash.as_ref().is_none_or(|nodes| nodes.contains(&node)) && !self.is_liar(node)
     }
 
-    /// The first reading of a node's clock, if it has one.
+    /// Returns the initial reading of the clock of `node`, if it has one.
     pub(crate) fn first_clock(&self, node: NodeId) -> Option<u64> {
         self.clocks.of.contains(&node).then_some(0)
     }
 
-    /// The input that a client would ask next, if its lane has more.
+    /// Returns the next input of `client` after it has sent `given` inputs.
     pub(crate) fn next_input(&self, client: ClientId, given: u16) -> Option<&(To, P::Input)> {
         self.lanes.get(usize::from(client.0))?.inputs.get(usize::from(given))
     }
 
-    /// A bound in words.
+    /// Describes `bound` for a report.
     pub fn bound_in_words(&self, bound: Bound) -> String {
         match bound {
             Bound::Timer(rule) => self.timers[rule].in_words(),
@@ -547,9 +599,11 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// What bounds or weakens a verdict on simulated runs, in words: the cluster, its links, its liars, what
-    /// is assumed of timing, and the boundary. Budgets bound exploration only; how often a message arrives
-    /// is among the faults.
+    /// Describes the bounds and assumptions of a simulation, one per line: the cluster, links,
+    /// Byzantine nodes, timing assumptions, state constraint and number of clients.
+    ///
+    /// Budgets are omitted because they apply only to exploration. Duplication is reported with the
+    /// faults.
     pub fn runs_in_words(&self) -> Vec<String> {
         let bounds = self.in_words().into_iter().enumerate();
         let ends = |bound: &String| self.boundary.as_ref().is_some_and(|it| it.sentence == bound);
@@ -560,9 +614,9 @@ impl<P: Protocol> Scenario<P> {
         bind.map(|(_, bound)| bound.replace(", each message at most once", "")).collect()
     }
 
-    /// Everything that bounds or weakens a verdict on this scenario, a line each.
+    /// Describes the bounds and assumptions of an exploration, one per line.
     pub fn in_words(&self) -> Vec<String> {
-        // It has no nodes, and nobody asks it anything.
+        // A transition system has no nodes and no clients.
         let is_system = self.protocol.as_transitions().is_some();
         let mut lines = match is_system {
             true => vec!["a transition system".to_string()],
@@ -616,7 +670,10 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// What makes no sense in this scenario, as a sentence that says what to do.
+    /// Checks that the settings are consistent.
+    ///
+    /// # Errors
+    /// An error message that names the problem and how to fix it.
     pub fn validate(&self) -> Result<(), String> {
         self.asks_no_liar()?;
         let beyond = |node: &NodeId| node.index() >= self.nodes;

@@ -1,5 +1,4 @@
-//! What must hold of a log that leaders replicate, said of any protocol that shows its nodes in one
-//! small view.
+//! Invariants of leader-based replicated logs, for any protocol that exposes a [`Replica`] view.
 
 use splitbrain_invariants::{Agreement, Held, LeaderCompleteness, broken, common_prefix};
 
@@ -7,25 +6,26 @@ use crate::protocol::foreign::{Keyed, Machine, Replayed};
 use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::invariant::{Goal, Invariant, Observed};
 
-/// What is looked at of a node that has a copy of a replicated log.
+/// A node's view of a replicated log.
 ///
-/// A state that [shows](Shows) it, and a handler that [tells](Replica::tell) how it changed, are all
-/// that [`log_invariants`] asks for.
+/// To use [`log_invariants`], implement [`Shows`] for the state, and call [`tell`](Replica::tell)
+/// at the end of each handler.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Replica {
-    /// The term, ballot or view that it is in.
+    /// The current term, ballot or view.
     pub term: u64,
-    /// Whether it leads that term.
+    /// Whether the node is the leader of that term.
     pub leads: bool,
-    /// How many entries of its log it knows to be committed.
+    /// The number of entries that the node knows to be committed.
     pub committed: usize,
-    /// Its log from the first entry on: the term of each, or another number that stands for what it says.
+    /// The log from its first entry: the term of each entry, or another number that identifies its
+    /// content.
     pub log: Vec<u64>,
 }
 
-/// A state that can be seen as a [`Replica`].
+/// A state that can be viewed as a [`Replica`].
 pub trait Shows {
-    /// What is to be seen of it now.
+    /// Returns the current view.
     fn replica(&self) -> Replica;
 }
 
@@ -47,26 +47,27 @@ impl Shows for Replica {
     }
 }
 
-/// What a replica tells the outside.
+/// An event that the log invariants monitor.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ReplicaEvent {
-    /// It leads a term.
+    /// The node became the leader of a term.
     Leads {
         /// The term.
         term: u64,
     },
-    /// It knows an entry to be committed.
+    /// The node learned that an entry is committed.
     Committed {
-        /// The place of the entry in the log, from 1.
+        /// The index of the entry, from 1.
         place: usize,
-        /// What its log says there.
+        /// The value of [`Replica::log`] at that index.
         entry: u64,
     },
 }
 
 impl Replica {
-    /// Tells what has changed since it was as `before`: whom it leads, and what it knows to be
-    /// committed. To be called at the end of each handler.
+    /// Emits an event for each change since `before`: a new leadership, and newly committed
+    /// entries. Call it at the end of each handler.
+    #[doc(alias = "emit_changes")]
     pub fn tell<P: Protocol<Event = ReplicaEvent>>(&self, before: &Replica, out: &mut Outbox<P>) {
         if self.leads && !(before.leads && before.term == self.term) {
             out.emit(ReplicaEvent::Leads { term: self.term });
@@ -76,9 +77,11 @@ impl Replica {
     }
 }
 
-/// What must hold of a log that is replicated by leaders, one for each term: the properties of Figure 3
-/// of *In Search of an Understandable Consensus Algorithm* (Ongaro and Ousterhout, 2014) that show in
-/// [replicas](Replica).
+/// Returns the invariants of a replicated log with one leader per term: election safety, log
+/// matching, leader completeness and state machine safety.
+///
+/// They are from Figure 3 of *In Search of an Understandable Consensus Algorithm* (Ongaro and
+/// Ousterhout, 2014).
 pub fn log_invariants<P: Protocol<State: Shows, Event = ReplicaEvent>>() -> [Invariant<P>; 4] {
     [election_safety(), log_matching(), leader_completeness(), state_machine_safety()]
 }
@@ -98,7 +101,7 @@ fn election_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P> {
     )
 }
 
-/// Two logs with an entry of the same place and term are equal up to there.
+/// Two logs that have the same term at an index are equal up to that index.
 fn log_matching<P: Protocol<State: Shows>>() -> Invariant<P> {
     Invariant::nodes(
         "log-matching",
@@ -149,7 +152,7 @@ fn leader_completeness<P: Protocol<State: Shows, Event = ReplicaEvent>>() -> Inv
     )
 }
 
-/// No two nodes ever know different entries to be committed at the same place of the log.
+/// Returns the invariant that no two nodes commit different entries at the same index.
 pub fn state_machine_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P> {
     Invariant::history(
         "state-machine-safety",
@@ -164,7 +167,7 @@ pub fn state_machine_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P>
     )
 }
 
-/// An entry is known to be committed: what every check of a replicated log should come to.
+/// Returns the goal that some entry is committed. Every check of a replicated log should have it.
 pub fn something_committed<P: Protocol<Event = ReplicaEvent>>() -> Goal<P> {
     Goal::event("something-committed", "An entry is known to be committed.", |event| {
         matches!(event, ReplicaEvent::Committed { .. })

@@ -1,4 +1,4 @@
-//! What a scenario says of timers, inputs, clocks and bounds: its rules, as data.
+//! The rules of a scenario: timer bounds, input guards, clocks, constraints and waypoints.
 
 use std::fmt::{self, Debug};
 use std::sync::Arc;
@@ -10,14 +10,15 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::budget::Firing;
 
-/// When inputs are offered.
+/// An input guard: the condition under which a client may send an input.
+#[doc(alias = "InputGuard")]
 #[derive(Clone)]
 pub enum Offered<P: Protocol> {
-    /// At a node, given all nodes.
+    /// Reads all nodes; see [`Scenario::input_guard`].
     Nodes(fn(&Nodes<P>, NodeId, &P::Input) -> bool),
-    /// Given the one node that the input is about: a perfect detector's report of its crash.
+    /// Reads the node that the input is about; see [`Scenario::input_guard_about`].
     About(fn(&P::Input) -> NodeId, fn(&P::Input, &Node<P>) -> bool),
-    /// At a node, given the whole world, messages on their way included.
+    /// Reads the global state; see [`Scenario::global_input_guard`].
     World(fn(&World<P>, NodeId, &P::Input) -> bool),
 }
 
@@ -31,19 +32,19 @@ impl<P: Protocol> Debug for Offered<P> {
     }
 }
 
-/// How often certain timers may fire in exploration.
+/// A bound on timeouts in exploration; see [`Scenario::timer`].
 #[derive(Clone)]
 pub struct TimerRule<P: Protocol> {
-    /// What the bound is called: `elections`.
+    /// The name of the bound in reports, such as `elections`.
     pub name: String,
-    /// The timers it counts.
+    /// The timers that it counts.
     pub of: Timers<P>,
-    /// How often they fire.
+    /// How often they may fire.
     pub firing: Firing,
 }
 
 impl<P: Protocol> TimerRule<P> {
-    /// The rule in words: `elections fire at most 2 times`.
+    /// Describes the rule: `elections fire at most 2 times`.
     pub fn in_words(&self) -> String {
         match self.firing {
             Firing::Times(0) => format!("{} never fire", self.name),
@@ -54,23 +55,23 @@ impl<P: Protocol> TimerRule<P> {
     }
 }
 
-/// Whether a timer is one of them, where a function of another protocol knows it.
+/// A predicate on timers that wraps one of another protocol.
 type OfTimer<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
 
 /// Which timers a rule counts.
 #[derive(Clone)]
 pub enum Timers<P: Protocol> {
-    /// Those of which the function is true.
+    /// The timers for which the function returns `true`.
     Like(fn(&P::Timer) -> bool),
-    /// Those of exactly this name.
+    /// Exactly this timer.
     Exactly(P::Timer),
-    /// Those of which a function of another protocol is true.
+    /// The timers for which a wrapped predicate returns `true`.
     #[doc(hidden)]
     Seen(OfTimer<P>),
 }
 
 impl<P: Protocol> Timers<P> {
-    /// Whether that timer is one of them.
+    /// Returns whether the rule counts `timer`.
     pub fn include(&self, timer: &P::Timer) -> bool {
         match self {
             Timers::Like(is_one) => is_one(timer),
@@ -80,35 +81,37 @@ impl<P: Protocol> Timers<P> {
     }
 }
 
-/// An assumption on timing: a timer that never fires while certain messages are on their way.
+/// A timing assumption; see [`Scenario::timers_wait_for`].
+#[doc(alias = "TimingAssumption")]
 #[derive(Clone)]
 pub struct Patience<P: Protocol> {
-    /// The assumption in words, printed with every verdict.
+    /// The description, which is printed with every verdict.
     pub sentence: &'static str,
-    /// The timers it holds back.
+    /// Selects the timers that have to wait.
     pub of: fn(&P::Timer) -> bool,
-    /// Whether this message on its way holds back the timer at that node.
+    /// Returns whether the timers of a node wait for this message in flight.
     pub awaits: fn(NodeId, &Flight<'_, P>) -> bool,
 }
 
-/// What one client asks, in order.
+/// The script of one client; see [`Scenario::client`].
+#[doc(alias = "ClientScript")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lane<P: Protocol> {
-    /// Its inputs, each with where it may go.
+    /// The inputs in order, each with its target.
     pub inputs: Vec<(To, P::Input)>,
 }
 
-/// Where an input may go.
+/// The target of a client's input.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum To {
-    /// To that node.
+    /// This node.
     Node(NodeId),
-    /// To any node that accepts it.
+    /// Any node that [accepts](Protocol::accepts) the input.
     Any,
 }
 
 impl To {
-    /// Whether it may go there.
+    /// Returns whether the input may be sent to `node`.
     pub fn admits(self, node: NodeId) -> bool {
         match self {
             To::Node(bound) => bound == node,
@@ -117,46 +120,47 @@ impl To {
     }
 }
 
-/// Which nodes have a clock, and how clocks behave.
+/// Which nodes have a clock, and how the clocks behave; see [`Scenario::clocks()`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Clocks {
-    /// The nodes that have one.
+    /// The nodes that have a clock.
     pub of: Vec<NodeId>,
-    /// The last tick of exploration: clocks go from 0 to here.
+    /// The last tick in exploration. Clocks start at 0.
     pub until: u64,
-    /// How many ticks two clocks may be apart, ever: an assumption on the system.
+    /// The maximum skew between two clocks, in ticks. This is an assumption about the system.
     pub apart: u64,
-    /// What a tick is in the simulator.
+    /// The length of a tick in simulation.
     pub tick: Span,
 }
 
 impl Clocks {
-    /// No node has a clock.
+    /// Returns the default, in which no node has a clock.
     pub fn none() -> Clocks {
         Clocks { of: Vec::new(), until: 0, apart: 0, tick: 1.s() }
     }
 }
 
-/// A bound on worlds: those past it are checked, but not followed or stored.
+/// A state constraint; see [`Scenario::constraint`].
+#[doc(alias = "StateConstraint")]
 #[derive(Clone)]
 pub struct Boundary<P: Protocol> {
-    /// The bound in words.
+    /// The description, which is printed with every verdict.
     pub sentence: &'static str,
-    /// What lies within it.
+    /// The predicate.
     pub within: Within<P>,
 }
 
-/// What lies within a boundary.
+/// The predicate of a state constraint.
 #[derive(Clone)]
 pub enum Within<P: Protocol> {
-    /// Worlds of which the function is true.
+    /// A predicate on the global state.
     World(fn(&P, &World<P>) -> bool),
-    /// Worlds in which it is true of every node. Cheaper to search.
+    /// A predicate that must hold for every node. This is cheaper to explore.
     Nodes(fn(&P, NodeId, &Node<P>) -> bool),
 }
 
 impl<P: Protocol> Boundary<P> {
-    /// Whether a world lies within it.
+    /// Returns whether `world` satisfies the constraint.
     pub fn includes(&self, protocol: &P, world: &World<P>) -> bool {
         match self.within {
             Within::World(within) => within(protocol, world),
@@ -168,18 +172,18 @@ impl<P: Protocol> Boundary<P> {
     }
 }
 
-/// A world that a deep search goes by.
+/// An intermediate target of exploration; see [`Scenario::waypoint`].
 #[derive(Clone)]
 pub struct Waypoint<P: Protocol> {
-    /// The waypoint in words.
+    /// The description in reports.
     pub sentence: &'static str,
-    /// Whether these nodes are there.
+    /// Returns whether the nodes have reached the waypoint.
     pub reached: fn(&P, &Nodes<P>) -> bool,
 }
 
-/// What its functions say, asked in one place: they are its own, or stand behind `Rules`.
+/// Evaluates the scenario's functions, directly or, in a type-erased scenario, through `Rules`.
 impl<P: Protocol> Scenario<P> {
-    /// The same scenario of a protocol that is configured as that one is.
+    /// Returns the scenario with the protocol configuration of `like`.
     pub(crate) fn configured(mut self, like: &P) -> Self {
         self.protocol = match self.protocol.rules() {
             Some(rules) => rules.configured(like),
@@ -188,7 +192,7 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Whether an assumption on timing is about that timer.
+    /// Whether a timing assumption applies to `timer`.
     pub(crate) fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
         match self.protocol.rules() {
             Some(rules) => rules.is_held_back(assumption, timer),
@@ -199,7 +203,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether a message on its way makes an assumption hold its timers back at a node.
+    /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
     pub(crate) fn awaits(&self, assumption: usize, me: NodeId, flight: &Flight<'_, P>) -> bool {
         match self.protocol.rules() {
             Some(rules) => rules.awaits(assumption, me, flight),
@@ -207,7 +211,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// The node that an input is about, where inputs are offered by a look at it.
+    /// Returns the node that `input` is about, if the input guard reads a single node.
     pub(crate) fn about(&self, input: &P::Input) -> Option<NodeId> {
         match (&self.offered, self.protocol.rules()) {
             (Some(Offered::About(..)), Some(rules)) => rules.about(input),
@@ -216,7 +220,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether an input is offered, the node that it is about being as it is.
+    /// Whether the guard allows `input`, given the node that it is about.
     pub(crate) fn offers_about(&self, input: &P::Input, node: &Node<P>) -> bool {
         match (self.protocol.rules(), &self.offered) {
             (Some(rules), _) => rules.offers_about(input, node),
@@ -227,7 +231,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether an input is offered at a node now.
+    /// Whether the guard allows sending `input` to node `me`.
     pub(crate) fn offers(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
         match (&self.offered, self.protocol.rules()) {
             (None, _) => true,
@@ -241,7 +245,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether a node lies within the boundary, where that looks at nodes.
+    /// Whether `node` satisfies the per-node constraint, if there is one.
     pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
         match (self.boundary.as_ref().map(|boundary| &boundary.within), self.protocol.rules()) {
             (Some(Within::Nodes(_)), Some(rules)) => rules.includes_node(me, node),
@@ -250,7 +254,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether a world lies within the boundary.
+    /// Whether `world` satisfies the state constraint.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
         match (self.boundary.as_ref().map(|boundary| &boundary.within), self.protocol.rules()) {
             (Some(Within::World(_)), Some(rules)) => rules.includes(world),
@@ -262,7 +266,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether the nodes are at the waypoint with that number.
+    /// Whether `nodes` have reached the waypoint with this index.
     pub(crate) fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool {
         match self.protocol.rules() {
             Some(rules) => rules.is_at(waypoint, nodes),

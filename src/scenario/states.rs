@@ -1,4 +1,4 @@
-//! What a scenario of a transition system says: all of it is said of states, and nothing of nodes.
+//! Builder methods for scenarios of transition systems, which have states but no nodes.
 
 use std::sync::Arc;
 
@@ -11,15 +11,15 @@ use crate::scenario::invariant::{Goal, Invariant, Scope, Sign};
 use crate::scenario::storm::FaultKinds;
 
 impl<T: Transitions> Scenario<T> {
-    /// A scenario of a transition system. Nothing befalls it in simulated runs: each step is an action
-    /// that is drawn.
+    /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
+    /// random enabled action.
     pub fn of(name: &str, system: T) -> Scenario<T> {
         let mut scenario = Scenario::new(name, system, 1).names(&[""]);
         scenario.storm.kinds = FaultKinds::NONE;
         scenario
     }
 
-    /// Adds an invariant: what is true of every state.
+    /// Adds an invariant: `holds` must return `true` in every reachable state.
     pub fn always(
         self,
         name: &'static str,
@@ -32,7 +32,8 @@ impl<T: Transitions> Scenario<T> {
         })
     }
 
-    /// Adds an invariant that says why it does not hold: `broken("the jugs hold 4 gallons")`.
+    /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `broken("the
+    /// jugs hold 4 gallons")`.
     pub fn always_held(
         self,
         name: &'static str,
@@ -52,7 +53,7 @@ impl<T: Transitions> Scenario<T> {
         self.invariant(Invariant::of(name, sentence, scope))
     }
 
-    /// Adds a goal: what must be true of some state.
+    /// Adds a goal: `reached` must return `true` in some reachable state.
     pub fn sometimes(
         self,
         name: &'static str,
@@ -63,8 +64,11 @@ impl<T: Transitions> Scenario<T> {
         self.goal(Goal { name, sentence, sign: Sign::Nodes(Arc::new(reached)) })
     }
 
-    /// Adds the invariant `no-deadlock`: some action is enabled in every state. Where it may end, ask with
-    /// [`always`](Scenario::always) and [`Transitions::enabled`].
+    /// Adds the invariant `no-deadlock`: some action is enabled in every state.
+    ///
+    /// If the system may terminate, use [`always`](Scenario::always) with [`Transitions::enabled`]
+    /// instead.
+    #[doc(alias = "CHECK_DEADLOCK")]
     pub fn never_deadlocks(self) -> Scenario<T> {
         let sentence = "Some action is enabled in every state.";
         self.always("no-deadlock", sentence, |system, state| !system.enabled(state).is_empty())

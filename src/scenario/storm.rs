@@ -1,4 +1,4 @@
-//! How the simulator runs a scenario: how long, under which kinds of fault, with what workload.
+//! The settings of a simulation: its duration, kinds of fault and workload.
 
 use crate::protocol::mail::Links;
 use crate::protocol::time::{Span, Units};
@@ -7,51 +7,53 @@ use crate::scenario::budget::Faults;
 use crate::scenario::invariant::Goal;
 use crate::scenario::{Scenario, To};
 
-/// What a client asks as its k-th request, from 0, and where; nothing, if it has no more.
+/// Returns a client's request with the given number (from 0) and its target, or `None` if the
+/// client is done.
 pub type ClientRequest<P> = fn(&P, ClientId, u32) -> Option<(To, <P as Protocol>::Input)>;
 
-/// Which client an event answers, and which of its requests, from 0.
+/// Returns the client and the request number (from 0) that an event answers, if any.
 pub type Answered<P> = fn(&<P as Protocol>::Event) -> Option<(ClientId, u32)>;
 
-/// What is counted of events, under which name.
+/// A named counter of the events that match a predicate.
 pub type Count<P> = (&'static str, fn(&<P as Protocol>::Event) -> bool);
 
-/// How the simulator runs a scenario.
+/// The fault and workload settings of a simulation; see [`Scenario::storm`].
+///
+/// A run has two phases. In the *fault phase*, random faults are injected. In the *recovery phase*,
+/// the faults have stopped and the [progress goal](Storm::progress) must be reached.
+#[doc(alias("nemesis", "SimulationConfig"))]
 #[derive(Clone, Debug)]
 pub struct Storm<P: Protocol> {
-    /// How long the stormy phase lasts at most. A run whose clients ask densely is shorter, down to
-    /// a sixth, so that sparse runs get the time they need and dense ones take no more of ours.
+    /// The maximum length of the fault phase. Runs with a high request rate are shorter, down to a
+    /// sixth of this, so that they cost about as much to simulate as the others.
     pub stormy: Span,
-    /// How long the healed phase lasts at most. It ends as soon as progress is seen.
+    /// The maximum length of the recovery phase. It ends when the progress goal is reached.
     pub healed: Span,
-    /// The most steps of one run; one that takes more is cut short, and its campaign inconclusive.
+    /// The maximum number of steps in a run. A run that exceeds it is cut off, which makes the
+    /// simulation inconclusive.
     pub steps: u64,
-    /// The kinds of fault a run may draw.
+    /// The kinds of fault that a run may inject.
     pub kinds: FaultKinds,
-    /// Whether these were named, by [`Storm::kinds`]. Where none are, a run draws of them what the
-    /// scenario allows: [`Scenario::storm_kinds`].
+    /// Whether `kinds` was set by [`Storm::fault_kinds`]. If not, the kinds are derived from the
+    /// scenario; see [`Scenario::storm_kinds`].
     pub named: bool,
-    /// How many nodes are alive at any time, whatever faults are drawn. A plan that is given must
-    /// keep as many.
+    /// How many nodes stay available despite faults. A hand-written plan must respect this too.
     pub keeps: Keeps,
-    /// How many clients ask at most; each run draws how many do.
+    /// The maximum number of clients. Each run picks a random number up to this.
     pub clients: u8,
-    /// What a client asks as its k-th request, from 0. Without it, clients ask what the scenario
-    /// gives them ([`Scenario::client`]).
+    /// Generates the requests of clients. If `None`, they send the inputs given to
+    /// [`Scenario::client`].
     pub request: Option<ClientRequest<P>>,
-    /// Whether a client that has asked all its inputs begins anew. Where that is not said, it
-    /// does if the scenario names no kinds of fault either.
+    /// Whether a client starts again after its last input. If `None`, it does unless the kinds of
+    /// fault were set other than by [`Storm::fault_kinds`].
     pub repeats: Option<bool>,
-    /// What clients ask for, where each run draws it; instead of `request`.
+    /// A random mix of operations, as an alternative to `request`.
     pub operations: Option<Operations<P>>,
-    /// Which request of which client an event answers. With it, clients wait: each asks its
-    /// request again and again, wherever it may go, until it is answered or given up. Without it
-    /// every request that is taken is the client's last word on it.
+    /// Matches events to requests; see [`Storm::answered()`].
     pub answered: Option<Answered<P>>,
-    /// What must come about in the healed phase, and afresh: something seen there, or nodes that are
-    /// so behind a step of that phase, or in its end.
+    /// A goal that must be reached after faults stop; see [`Storm::progress()`].
     pub progress: Option<Goal<P>>,
-    /// What is counted of what nodes tell, beside the faults and the requests.
+    /// Counters of events, which are reported with the faults and requests.
     pub counts: Vec<Count<P>>,
 }
 
@@ -76,33 +78,37 @@ impl<P: Protocol> Default for Storm<P> {
 }
 
 impl<P: Protocol> Storm<P> {
-    /// Sets how long the stormy and the healed phase last at most.
+    /// Sets the maximum lengths of the fault phase and of the recovery phase. The default is 20
+    /// seconds of virtual time each.
     pub fn lasts(mut self, stormy: Span, healed: Span) -> Self {
         (self.stormy, self.healed) = (stormy, healed);
         self
     }
 
-    /// Sets the kinds of fault a run may draw, whatever the scenario allows in exploration.
+    /// Sets the kinds of fault that a run may inject, regardless of the scenario's fault budget.
     pub fn kinds(mut self, kinds: FaultKinds) -> Self {
         (self.kinds, self.named) = (kinds, true);
         self
     }
 
-    /// Sets how many nodes are alive at any time. Drawn faults that would leave fewer are left out.
+    /// Sets how many nodes stay available. Random faults that would leave fewer are skipped.
     pub fn keeps(mut self, keeps: Keeps) -> Self {
         self.keeps = keeps;
         self
     }
 
-    /// Sets the workload: up to that many clients, and what each asks as its k-th request.
+    /// Sets the workload: **up to** `clients` clients, whose requests `request` generates. Each run
+    /// picks a random number of clients, so only some runs have the maximum.
     pub fn clients(mut self, clients: u8, request: ClientRequest<P>) -> Self {
         (self.clients, self.request) = (clients, Some(request));
         self
     }
 
-    /// Sets the workload: up to that many clients, which ask for these operations on that many
-    /// keys. Each run draws how often it asks which and when, what its clients do without an answer,
-    /// and whether they wait for one before they ask for more.
+    /// Sets the workload: **up to** `clients` clients, which perform the operations `names` on
+    /// `keys` keys.
+    ///
+    /// Each run picks a random mix and timing of operations, what clients do when there is no
+    /// answer, and whether they wait for an answer before the next request.
     pub fn operations(
         mut self,
         clients: u8,
@@ -115,80 +121,89 @@ impl<P: Protocol> Storm<P> {
         self
     }
 
-    /// Sets whether clients ask their inputs again and again, or once: for a protocol of which
-    /// each input may come but once, such as commands that a monitor tells apart by their values.
+    /// Sets whether clients repeat the inputs given to [`Scenario::client`]. By default they do.
+    ///
+    /// Pass `false` if each input may occur only once, for example because a monitor identifies
+    /// commands by their values.
     pub fn repeats(mut self, repeats: bool) -> Self {
         self.repeats = Some(repeats);
         self
     }
 
-    /// Whether its clients ask what it says, and not what [`Scenario::client`] says.
+    /// Whether the requests are generated, and not taken from [`Scenario::client`].
     pub(crate) fn says_requests(&self) -> bool {
         self.request.is_some() || self.operations.is_some()
     }
 
-    /// Lets clients wait for answers, and ask again while there is none.
+    /// Makes clients wait for answers. `answered` returns the request that an event answers.
+    ///
+    /// A client then retries its request, at any permitted node, until it gets an answer or gives
+    /// up. By default a client does not retry a request that a node has accepted.
     pub fn answered(mut self, answered: Answered<P>) -> Self {
         self.answered = Some(answered);
         self
     }
 
-    /// Sets what must come about in the healed phase.
+    /// Sets a goal that must be reached after faults stop. Reaching it earlier does not count.
+    ///
+    /// A goal on observations must be observed in the recovery phase. A goal on nodes must hold
+    /// after a step of that phase, or at its end.
     pub fn progress(mut self, goal: Goal<P>) -> Self {
         self.progress = Some(goal);
         self
     }
 
-    /// Counts the events that are so, under a name for several of them: "restores".
+    /// Counts the events for which `is` returns `true`. `name` is a plural noun, such as
+    /// `"restores"`.
     pub fn counts(mut self, name: &'static str, is: fn(&P::Event) -> bool) -> Self {
         self.counts.push((name, is));
         self
     }
 }
 
-/// A request that is drawn, before the model says what it is.
+/// A randomly generated operation, which an [`OperationRequest`] turns into an input.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Asked {
-    /// Who asks. Each request that is without an answer has a client of its own.
+    /// The client. Each outstanding request has a client of its own.
     pub client: ClientId,
-    /// The number of the request at that client, from 0. One that is asked again has its own again,
-    /// unless it is asked as a new one.
+    /// The number of the request at this client, from 0. A retry keeps its number, unless it is
+    /// sent as a new request.
     pub number: u32,
-    /// Which of the storm's operations it is.
+    /// The operation: one of [`Operations::names`].
     pub operation: &'static str,
-    /// For which key, from 0.
+    /// The key, from 0.
     pub key: u32,
 }
 
-/// What a request is, and where it goes; nothing, if the client has no more.
+/// Returns the input for an operation and its target, or `None` if the client is done.
 pub type OperationRequest<P> = fn(&P, &Asked) -> Option<(To, <P as Protocol>::Input)>;
 
-/// What the clients of a storm may ask for.
+/// The operations that simulated clients perform; see [`Storm::operations()`].
 #[derive(Clone, Debug)]
 pub struct Operations<P: Protocol> {
-    /// The operations, by name.
+    /// The names of the operations.
     pub names: &'static [&'static str],
-    /// How many keys there are.
+    /// The number of keys.
     pub keys: u32,
-    /// What a request is.
+    /// Turns an operation into an input.
     pub request: OperationRequest<P>,
 }
 
-/// How many nodes a storm keeps alive at any time: up, not standing still, and each reaching each
-/// other both ways. What chance loses, and what is slow, does not count.
+/// How many nodes a simulation keeps available at all times: up, not paused, and connected to each
+/// other in both directions. Random message loss and slowness are still possible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Keeps {
-    /// It keeps none.
+    /// Any number of nodes may be unavailable.
     #[default]
     Nothing,
-    /// More than half of them.
+    /// More than half of the nodes stay available.
     Majority,
-    /// So many, or all if there are fewer.
+    /// This many nodes stay available, or all in a smaller cluster.
     AtLeast(u8),
 }
 
 impl Keeps {
-    /// Of so many nodes.
+    /// Returns the number of available nodes in a cluster of `nodes`.
     pub(crate) fn of(self, nodes: u8) -> u8 {
         match self {
             Keeps::Nothing => 0,
@@ -198,40 +213,42 @@ impl Keeps {
     }
 }
 
-/// The kinds of fault a run may draw.
+/// The kinds of fault that a simulated run may inject; see [`Storm::fault_kinds`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FaultKinds {
     /// Messages are lost.
     pub loss: bool,
-    /// Messages arrive twice.
+    /// Messages are duplicated.
     pub duplication: bool,
-    /// Links are cut: one node isolated, halves, a bridge, one-way.
+    /// The network is partitioned: an isolated node, two halves, a bridge, or a one-way cut.
     pub partitions: bool,
-    /// Nodes stand still for a while, then act on old news.
+    /// Nodes pause, and then resume with stale state.
     pub pauses: bool,
-    /// Nodes crash, and restart with what they keep.
+    /// Nodes crash, and restart with their durable state.
     pub crashes: bool,
-    /// Nodes crash and come back with an empty disk.
+    /// Nodes crash, and restart with an empty disk.
     pub wipes: bool,
-    /// Clocks are off, drift and jump, as far as the scenario lets them be apart.
+    /// Clocks are offset, drift and jump, within the skew that the scenario allows.
     pub clocks: bool,
-    /// Links are cut in patterns: minorities, rings of majorities, flapping.
+    /// Partitions follow patterns: minorities, rings of majorities, flapping links.
     pub patterns: bool,
     /// Nodes and links are slow for a while.
     pub slow: bool,
-    /// Nodes crash in waves: all at once, one after another, again and again.
+    /// Nodes crash in waves: all at once, one after another, or repeatedly.
     pub waves: bool,
-    /// Clocks get stuck, and are corrected at once or little by little.
+    /// Clocks stall, and are then corrected in one step or gradually.
     pub corrections: bool,
-    /// Messages go through a drawn [`Network`](crate::simulate::Network).
+    /// Messages travel through a random [`Network`](crate::simulate::Network).
     pub networks: bool,
-    /// The power of nodes fails: what they did not sync may be lost ([`Disk`](crate::Disk)).
+    /// Nodes lose power, so unsynced writes to a [`Disk`](crate::Disk) may be lost.
     pub power: bool,
 }
 
 impl FaultKinds {
-    /// Every plain kind but wiped disks, which few protocols survive. The kinds from `patterns` on
-    /// are drawn where a scenario asks for them, or a [`Preset`](crate::simulate::Preset).
+    /// The basic kinds: loss, duplication, partitions, pauses, crashes and clocks.
+    ///
+    /// This excludes `wipes`, which few protocols survive, and the kinds from `patterns` on. Enable
+    /// those explicitly or with a [`Preset`](crate::simulate::Preset).
     pub const ALL: FaultKinds = FaultKinds {
         loss: true,
         duplication: true,
@@ -260,9 +277,9 @@ impl FaultKinds {
         power: false,
     };
 
-    /// `pauses, crashes`, or `no faults`.
+    /// Lists the kinds for a report: `pauses, crashes`, or `no faults`.
     pub(crate) fn in_words(self) -> String {
-        // Every field is named, so that the compiler asks for a new one. A network is no fault.
+        // No `..`, so that a new field is a compile error here. A network is not a fault.
         let FaultKinds {
             loss,
             duplication,
@@ -295,15 +312,16 @@ impl FaultKinds {
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// The kinds of fault that its simulated runs may draw: those that its storm names, or else those
-    /// that it allows.
+    /// Returns the kinds of fault that simulated runs may inject: those given to
+    /// [`Storm::fault_kinds`], or else those that the scenario allows.
     ///
-    /// Pauses, slowness and clocks that are off are always allowed: they change when a thing happens,
-    /// and exploration tries every order. Messages are lost, links cut, messages doubled and disks wiped
-    /// where [`faults`](Scenario::faults) allows any of that, or [`Links::Set`] does. Nodes crash where
-    /// it allows crashes *and* restarts, for in a run they come back. What comes to a node meanwhile is
-    /// lost: on links that lose nothing, and under invariants of mail or of quiet worlds, that takes
-    /// drops as well.
+    /// - Pauses, slowness and clock skew are always allowed. They change only the order of events,
+    ///   and exploration tries every order.
+    /// - Loss, partitions, duplication and wiped disks are allowed if the [fault
+    ///   budget](Scenario::faults) or [`Links::Set`] allows them.
+    /// - Crashes need a budget of both crashes and restarts, because simulated nodes always come
+    ///   back. Messages to a node that is down are lost, so crashes also need a budget of drops if
+    ///   the links are lossless, or if a check depends on messages in flight or on quiescence.
     pub fn storm_kinds(&self) -> FaultKinds {
         if self.names_kinds() {
             return self.storm.kinds;
@@ -329,12 +347,12 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Whether it says which kinds of fault its simulated runs draw.
+    /// Whether the kinds of fault were set explicitly.
     pub(crate) fn names_kinds(&self) -> bool {
         self.storm.named || self.storm.kinds != FaultKinds::ALL
     }
 
-    /// Whether clients of its simulated runs ask what the scenario says again and again.
+    /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let storm = &self.storm;
         !storm.says_requests() && storm.repeats.unwrap_or(!self.asked_once && !self.names_kinds())

@@ -16,25 +16,27 @@ use crate::testing::failure::failure_in_words;
 use crate::testing::watch::CheckWatch;
 use crate::verdict::Verdict;
 
-/// How much of a scenario an engine covered.
+/// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Covered {
-    /// Different states; 0 of a simulation.
+    /// The number of distinct states; 0 for a simulation.
     pub states: usize,
-    /// Steps from them; 0 of a simulation.
+    /// The number of transitions; 0 for a simulation.
     pub transitions: u64,
-    /// The greatest depth; 0 of a simulation.
+    /// The greatest depth reached; 0 for a simulation.
     pub depth: u32,
-    /// Runs; 0 of an exploration.
+    /// The number of runs; 0 for an exploration.
     pub runs: u64,
-    /// Steps of all runs; 0 of an exploration.
+    /// The number of steps in all runs; 0 for an exploration.
     pub steps: u64,
-    /// Requests that nodes took in all runs; 0 of an exploration.
+    /// The number of requests that nodes accepted in all runs; 0 for an exploration.
     pub requests: u64,
 }
 
-/// What an engine showed of a scenario; ask it with the assertions, or for its numbers:
+/// The result of [`Scenario::explore`] or [`Scenario::simulate`]. Call
+/// [`assert_holds`](Checked::assert_holds) or [`assert_violates`](Checked::assert_violates) on it,
+/// or read its statistics:
 ///
 /// ```
 /// # use splitbrain::{Held, Invariant, Nothing, NodeId, Outbox, Protocol, Scenario, Units};
@@ -60,11 +62,12 @@ pub struct Covered {
 #[derive(Clone, Debug)]
 #[must_use = "a check that is not asserted shows nothing"]
 pub struct Checked<P: Protocol = AnyProtocol> {
-    /// What the engine says.
+    /// The verdict.
     pub verdict: Verdict,
-    /// How much it covered.
+    /// How much the check covered.
     pub covered: Covered,
-    /// The first violation, shrunk, and the scenario it runs in.
+    /// The first violation after shrinking, and the scenario in which it replays. That scenario may
+    /// have fewer nodes.
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
     scenario: Scenario<P>,
     system: String,
@@ -72,10 +75,12 @@ pub struct Checked<P: Protocol = AnyProtocol> {
 }
 
 impl<P: Saved> Scenario<P> {
-    /// Explores it exhaustively, to the first violation.
+    /// Explores every reachable state within the scenario's bounds, breadth first, and stops at the
+    /// first violation.
     ///
     /// # Panics
-    /// When the scenario makes no sense.
+    /// If the scenario is [invalid](Scenario::validate).
+    #[doc(alias("model check", "spawn_bfs", "checker"))]
     #[track_caller]
     pub fn explore(&self) -> Checked<P> {
         self.explore_within(Duration::MAX)
@@ -91,11 +96,15 @@ impl<P: Saved> Scenario<P> {
         explored(&self.saved_system(), time).unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 
-    /// Simulates that many runs of it on all cores, to the first failure, and shrinks that. Its clients
-    /// ask their inputs again and again: see [`Scenario::client`].
+    /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
+    /// same `seed` gives the same runs.
+    ///
+    /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
+    /// inputs; see [`Scenario::client`].
     ///
     /// # Panics
-    /// When the scenario makes no sense.
+    /// If the scenario is [invalid](Scenario::validate).
+    #[doc(alias("spawn_simulation", "fuzz"))]
     #[track_caller]
     pub fn simulate(&self, runs: u64, seed: u64) -> Checked<P> {
         self.simulate_within(runs, seed, Duration::MAX)
@@ -193,13 +202,14 @@ impl Checked {
 }
 
 impl<P: Saved> Checked<P> {
-    /// Asserts that every invariant holds in what was covered, and that no goal was missed.
+    /// Asserts that the check finished, no invariant was violated, and every goal was reached.
+    /// Notes on what may not have been exercised are printed, but do not fail the test.
     ///
     /// # Panics
-    /// When it does not hold, was not covered whole, or is vacuous. What may not have been put to
-    /// the test is printed, and fails nothing. A violation is told with its
-    /// invariant, the reason and the steps in words, and is left on disk as a counterexample file and
-    /// as a picture.
+    /// If the verdict is violated, inconclusive or vacuous. For a violation, the message shows the
+    /// invariant, the reason and the trace. The counterexample and a diagram are saved in
+    /// `target/splitbrain`, or in the folder that `SPLITBRAIN_FOUND` names.
+    #[doc(alias = "assert_properties")]
     #[track_caller]
     pub fn assert_holds(&self) {
         if self.verdict.holds() {
@@ -214,10 +224,11 @@ impl<P: Saved> Checked<P> {
         }
     }
 
-    /// Asserts that the invariant of that name breaks.
+    /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
     ///
     /// # Panics
-    /// When it does not, or another one does, or there is none of that name.
+    /// If nothing or a different invariant is violated, or if the scenario has no such invariant.
+    #[doc(alias = "assert_any_discovery")]
     #[track_caller]
     pub fn assert_violates(&self, invariant: &str) -> &Counterexample<P> {
         self.scenario.promised(invariant).unwrap_or_else(|why| panic!("{why}"));
@@ -232,7 +243,8 @@ impl<P: Saved> Checked<P> {
         }
     }
 
-    /// What happens in the counterexample, if there is one: as text, as a picture.
+    /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
+    #[doc(alias = "trace")]
     pub fn story(&self) -> Option<Story> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.story(scenario))
@@ -243,7 +255,7 @@ impl<P: Saved> Checked<P> {
         std::iter::once(self.verdict.to_string()).chain(notes).collect()
     }
 
-    /// The violation, told for the reader of a failed test. Leaves its file on disk.
+    /// Returns the failure message for the violation, and saves the counterexample.
     fn failure_in_words(&self) -> String {
         let Some((scenario, file)) = &self.counterexample else { return String::new() };
         failure_in_words(&scenario.saved_system(), &file.untyped())

@@ -9,7 +9,7 @@ use crate::shell;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
-/// A violation, told for the reader of a failed test. Leaves its file on disk.
+/// Returns the failure message for a violation, and saves the counterexample.
 pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) -> String {
     let story = file.story(scenario);
     let mut text = String::new();
@@ -30,7 +30,7 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
     if let Some(hint) = file.hint(scenario) {
         let _ = writeln!(text, "  note: {hint}\n");
     }
-    // How a run stalls is told beside its last steps; a step that breaks something speaks for itself.
+    // A stalled run needs an explanation after its last steps. Other traces end in the violation.
     let told = match file.run {
         None => story.steps_in_words().join("\n"),
         Some(_) => story.to_text(),
@@ -67,10 +67,10 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
     text
 }
 
-/// The longest trace that gets a page: all that could have happened at each step is in it.
+/// The longest trace that gets an interactive page, which lists all possible steps at each point.
 const PLAYED_UP_TO: usize = 100;
 
-/// A page that steps through a counterexample, if it has steps, and not too many.
+/// Returns a page that steps through the counterexample, unless it is a stalled run or too long.
 fn played(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
     if file.run.is_some() || file.steps.len() > PLAYED_UP_TO {
         return None;
@@ -79,7 +79,8 @@ fn played(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
     Some(play.page(&play.look("").recorded.join(".")))
 }
 
-/// Where a counterexample can be kept: in the folder, under a name of its own if another has its name there.
+/// Returns the destination for copying `found` into `folder`, with a new name if a different file
+/// has its name.
 fn place_to_keep(found: &Path, folder: &Path) -> String {
     let (stem, text) = (found.file_stem().unwrap_or_default().display(), std::fs::read(found).ok());
     let mut name = format!("{stem}.json");
@@ -99,8 +100,8 @@ fn place_to_keep(found: &Path, folder: &Path) -> String {
     folder.join(name).display().to_string()
 }
 
-/// Where failing checks leave their counterexamples: `target/splitbrain` of the package's or the
-/// workspace's target folder, or what `SPLITBRAIN_FOUND` names.
+/// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
+/// `target/splitbrain` of the package or workspace.
 fn folder_for_found() -> PathBuf {
     if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
         return PathBuf::from(folder);

@@ -1,4 +1,4 @@
-//! Whether values that are equal do the same: a key that leaves too much out makes one of two.
+//! Checks that equal values behave the same. A key that omits too much merges distinct states.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -14,19 +14,20 @@ use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
 
-/// How far a walk goes, where the scenario's bounds let it go on for ever.
+/// The maximum length of a walk, for scenarios whose bounds do not end it.
 const MOST_STEPS: usize = 200;
 
 impl<P: Saved> Scenario<P> {
-    /// Asserts that equal states and messages do the same, as far as random walks through the scenario
-    /// show. Types with an equality of their own need that, such as
-    /// [`Keyed::by`](crate::foreign::Keyed::by): what a key leaves out must change nothing.
+    /// Asserts that equal states and messages behave the same, on `walks` random walks. Use it for
+    /// types with a custom equality, such as [`Keyed::by`](crate::foreign::Keyed::by): whatever a
+    /// key omits must not affect behaviour.
     ///
-    /// Where a node comes to a state that equals an earlier one and prints itself differently, all that
-    /// can happen next happens to both. It returns how often there were such two.
+    /// When a walk reaches a state that equals an earlier one but has different `Debug` output,
+    /// every possible step is tried on both. Returns the number of such pairs.
     ///
     /// # Panics
-    /// When the two do not do the same: it names the fields in which they differ. Also when `walks` is 0.
+    /// If a pair behaves differently; the message names the fields that differ. Also if `walks` is
+    /// 0.
     #[track_caller]
     pub fn assert_keys(&self, walks: u64, seed: u64) -> usize {
         assert!(walks > 0, "{}: no keys are compared in 0 walks", self.name);
@@ -37,21 +38,22 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
-/// Of values that are equal, the one that was met first.
+/// The first value seen of each class of equal values.
 #[derive(Default)]
 struct First {
     nodes: BTreeSet<Shared<AnyNode>>,
     messages: BTreeSet<Value>,
 }
 
-/// Notes a value, unless an equal one is known, and returns the one that is.
+/// Returns the first value seen that equals `value`, inserting it if there is none.
 fn first_of<T: Ord + Clone>(known: &mut BTreeSet<T>, value: &T) -> T {
     known.insert(value.clone());
     known.get(value).expect("it was put in").clone()
 }
 
 impl First {
-    /// How many situations on a random walk had an equal one that prints itself differently.
+    /// Takes one random walk. Returns how many of its states had an equal one with different
+    /// `Debug` output.
     fn walk(&mut self, scenario: &AnyScenario, run: (u64, u64)) -> Result<usize, String> {
         let mut draws = stream(run.0, run.1, Purpose::Run);
         let mut out = scenario.outbox();
@@ -69,7 +71,7 @@ impl First {
         Ok(compared)
     }
 
-    /// The same situation, made of the values that were met first.
+    /// Returns an equal state built from the values that were seen first.
     fn twin(&mut self, here: &Situation) -> Situation {
         let mut twin = here.clone();
         for node in &mut twin.world.nodes {
@@ -83,7 +85,7 @@ impl First {
     }
 }
 
-/// Lets everything that can happen next happen in two situations that are equal.
+/// Tries every possible step in two equal states, and compares the outcomes.
 fn do_the_same(
     scenario: &AnyScenario,
     one: &Situation,
@@ -113,7 +115,7 @@ fn do_the_same(
     Ok(())
 }
 
-/// In which fields two equal situations differ, as far as a step concerns them.
+/// Returns an error message with the fields that differ in the node and the message of `step`.
 fn differ(
     scenario: &AnyScenario,
     one: &Situation,
@@ -143,7 +145,7 @@ mod tests {
     use crate::foreign::Keyed;
     use crate::{Faults, NodeId, Nothing, Outbox, Protocol, To};
 
-    /// A type without an equality. Its third visitor gets a prize.
+    /// A type without `Eq`. Its third visitor gets a prize.
     #[derive(Clone, Debug)]
     struct Shop {
         open: bool,
@@ -151,7 +153,7 @@ mod tests {
         lamps: u32,
     }
 
-    /// Its key leaves out the lamps, and the visitors, if it is told to.
+    /// The key of the shop omits the lamps, and also the visitors unless `counts` is set.
     #[crate::data(Copy, Saved)]
     struct Street {
         counts: bool,

@@ -1,10 +1,10 @@
-//! How much memory this process uses, and how much it may use: what the machine, its control groups and
-//! its resource limits (`ulimit -v`, `ulimit -d`) leave.
+//! How much memory this process uses, and how much the machine, its control groups and its resource
+//! limits (`ulimit -v`, `ulimit -d`) allow.
 
 use std::fs::read_to_string;
 use std::path::Path;
 
-/// The memory that this process takes, in bytes, where the system says so.
+/// Returns the resident memory of this process in bytes, if the system reports it.
 pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
 }
@@ -46,14 +46,14 @@ fn kilobytes(file: &str, name: &str) -> Option<u64> {
     number_behind(&text, name).map(|kilobytes| kilobytes * 1_024)
 }
 
-/// The number behind that name, at the beginning of a line.
+/// Returns the number after `name` on the line that starts with it.
 fn number_behind(text: &str, name: &str) -> Option<u64> {
     let said = text.lines().find_map(|line| line.strip_prefix(name))?;
     said.split_whitespace().next()?.parse().ok()
 }
 
-/// What control groups leave a process, given its own ones as `/proc/self/cgroup` tells them: the least
-/// of each group and all those around it. Pages that only cache files do not count as taken.
+/// Returns the least memory left in any of the process's control groups or their ancestors, given
+/// the text of `/proc/self/cgroup`. The page cache does not count as used.
 fn left_by(root: &Path, groups: &str) -> Option<u64> {
     let least = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
@@ -100,7 +100,7 @@ mod tests {
         for (groups, left) in [
             ("0::/a.slice/b.service\n", Some(4_000)),
             ("0::/\n", None),
-            // What a container sees of the machine's path to it.
+            // A container sees the host's path to its group.
             ("4:cpu,memory:/docker/abc\n3:pids:/\n0::/\n", Some(600)),
             ("3:pids:/a.slice\n", None),
             ("", None),

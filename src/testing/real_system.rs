@@ -6,11 +6,12 @@ use crate::scenario::Scenario;
 use crate::testing::watch::CheckWatch;
 
 impl<P: Saved> Scenario<P> {
-    /// Looks for a run of it that explains a log of a real system:
-    /// `scenario.follow(&log).assert_fits()`.
+    /// Checks a log of a real system against the scenario, by searching for a run that explains it
+    /// (trace validation): `scenario.follow(&log).assert_fits()`.
     ///
     /// # Panics
-    /// When the log cannot be read.
+    /// If the log cannot be read.
+    #[doc(alias("check_log", "trace validation", "conforms"))]
     #[track_caller]
     pub fn follow(&self, log: &Log) -> Followed {
         let mut watch = CheckWatch::over(&self.name);
@@ -21,10 +22,12 @@ impl<P: Saved> Scenario<P> {
         }
     }
 
-    /// Makes tests for a real system from it: `scenario.cover().suite.assert_passes(…)`.
+    /// Generates tests for a real system from the scenario:
+    /// `scenario.cover().suite.assert_passes(…)`.
     ///
     /// # Panics
-    /// When the scenario makes no sense, or memory runs out.
+    /// If the scenario is invalid, or memory runs out.
+    #[doc(alias("gen_tests", "model-based testing"))]
     #[track_caller]
     pub fn cover(&self) -> Covering {
         let (system, mut watch) =

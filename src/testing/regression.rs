@@ -13,12 +13,13 @@ use crate::system::untyped::{AnyScenario, Files, Of};
 use crate::testing::watch::CheckWatch;
 use crate::verdict::Verdict;
 
-/// Replays every counterexample in a folder, and asserts that each still breaks its invariant as
-/// recorded. Each runs in the scenario of its name, with the configuration it was saved with.
+/// Asserts that every counterexample in `folder` still violates its invariant as recorded. Each
+/// file is replayed in the scenario of the same name, with the protocol configuration that was
+/// saved in it.
 ///
 /// # Panics
-/// When one does not break as recorded, belongs to no scenario given, or is no sound file; or when
-/// the folder holds none.
+/// If a file does not reproduce, is invalid, or belongs to none of the scenarios, or if the folder
+/// has no `*.json` files.
 #[track_caller]
 pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
     reproduces(folder.as_ref(), &systems(scenarios), &Of::<P>::new());

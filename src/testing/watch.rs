@@ -1,5 +1,5 @@
-//! The watch over a check in `cargo test`: it shows that work goes on, and ends it at its time limit or
-//! before memory is full. Nothing else in the library knows a clock or a terminal.
+//! The observer of a check in `cargo test`. It prints progress, and stops the check at its time
+//! limit or before memory runs out. No other part of the library uses a clock or a terminal.
 
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,13 +15,13 @@ use crate::words::many;
 #[expect(clippy::disallowed_types, reason = "when to speak and when to stop, never a verdict")]
 type Stopwatch = std::time::Instant;
 
-/// Memory is read, and a live line drawn, this often.
+/// The interval at which memory is read and the status line is updated.
 const LOOKS_APART: Duration = Duration::from_millis(200);
-/// Whoever waits longer than that sees a live line, if there is a terminal.
+/// On a terminal, the status line appears after this time.
 const LIVE_AFTER: Duration = Duration::from_secs(2);
-/// Elsewhere there is a sentence this often.
+/// Without a terminal, a progress line is printed at this interval.
 const SENTENCES_APART: Duration = Duration::from_secs(30);
-/// A counterexample is made shorter for as long as that.
+/// The time limit for shrinking a counterexample.
 const SHRINKS_FOR: Duration = Duration::from_secs(60);
 
 /// A [`Cutoff`] evaluates its limits this often.
@@ -71,7 +71,7 @@ impl Cutoff {
     }
 }
 
-/// Watches a check.
+/// Reports the progress of a check and enforces its limits.
 pub(super) struct CheckWatch {
     name: String,
     began: Stopwatch,
@@ -80,24 +80,24 @@ pub(super) struct CheckWatch {
     /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
     recovery: (String, Option<usize>),
     looked: Stopwatch,
-    /// When a sentence was last due.
+    /// When the last progress line was printed.
     spoke: Stopwatch,
-    /// Since when a counterexample is made shorter.
+    /// When shrinking started.
     shrinks: Option<Stopwatch>,
-    /// Whether that took too long.
+    /// Whether shrinking reached its time limit.
     pub(super) gave_up: bool,
     live: bool,
-    /// Whether there is a live line now.
+    /// Whether the status line is on the screen.
     drawn: bool,
 }
 
 impl CheckWatch {
-    /// A watch over a check of that name.
+    /// Creates an observer for the check called `name`, without a time limit.
     pub(super) fn over(name: &str) -> CheckWatch {
         CheckWatch::within(name, Duration::MAX)
     }
 
-    /// The same, with a time limit.
+    /// Creates an observer with a time limit.
     pub(super) fn within(name: &str, time_limit: Duration) -> CheckWatch {
         let now = Stopwatch::now();
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
@@ -116,16 +116,16 @@ impl CheckWatch {
         }
     }
 
-    /// The most bytes that this process should take, all its checks together.
+    /// Returns the memory limit in bytes, which all checks of this process share.
     pub(super) fn allowed() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
         *ALLOWED.get_or_init(memory::allowed)
     }
 
-    /// Shows these words, if it is time to.
+    /// Prints the progress if an update is due.
     fn show(&mut self, words: impl FnOnce() -> String, now: Stopwatch) {
         let seconds = now.duration_since(self.began).as_secs();
-        // `cargo test` keeps back what is printed, and not what is written.
+        // `cargo test` captures `eprint!`, but not direct writes to stderr.
         if self.live && now.duration_since(self.began) >= LIVE_AFTER {
             self.drawn = true;
             let line: String =
@@ -163,7 +163,7 @@ impl Observer for CheckWatch {
 }
 
 impl CheckWatch {
-    /// As [`Observer::look`], for work that counts these things.
+    /// Like [`Observer::look`], for work that has finished `done` of `all` items.
     pub(super) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
         self.look_with(|| format!("{done} of {}", many(all, thing)))
     }

@@ -1,4 +1,4 @@
-//! A value of a foreign type, told apart by a text.
+//! A wrapper that compares values by a string key.
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -8,11 +8,11 @@ use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A value of a type that has no `Eq`, `Ord` or `Hash`: two are the same where their *keys* are, a text
-/// that says all that matters of them. It can be used as the value itself.
+/// Gives `Eq`, `Ord` and `Hash` to a type that lacks them, by comparing a string *key* that covers
+/// all its relevant state. It dereferences to the value.
 ///
-/// The key is made when somebody asks for it, and made anew once the value has changed. Values with
-/// interior mutability change behind its back: they do not fit.
+/// The key is computed on demand, and again after each mutable access. Types with interior
+/// mutability are not supported, because their changes go unnoticed.
 ///
 /// ```
 /// use splitbrain::foreign::Keyed;
@@ -29,52 +29,51 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// one.reads += 1;
 /// assert_ne!(one, Keyed::new(new.clone()), "by default its whole `Debug` text is the key");
 ///
-/// // How often it was read changes nothing that it does.
+/// // The number of reads does not affect its behaviour.
 /// let mut one = Keyed::without(new.clone(), &["reads"]);
 /// one.reads += 1;
 /// assert_eq!(one.key(), "Account { balance: 5.0 }");
 /// assert_eq!(one, Keyed::without(new, &["reads"]));
 /// ```
 ///
-/// A key that leaves out something that matters makes one state of two, and a search then misses what
-/// only the other one does. [`Scenario::assert_keys`](crate::Scenario::assert_keys) looks for that.
+/// A key that omits relevant state merges distinct states, so exploration can miss bugs.
+/// [`Scenario::assert_keys`](crate::Scenario::assert_keys) tests for that.
 ///
 /// # In files
 ///
-/// A message is saved as its key. One that was read from a file stands for the equal one that a node
-/// has sent, and only that one is delivered. So inputs and timers, which nobody sends, have to be of
-/// types of your own. Where nobody sends such a message any more, the replay says so.
+/// A message is saved as its key. On replay, the key selects the equal message that a node has
+/// sent; if there is none, the replay reports it. No node sends inputs or timers, so those must be
+/// types of your own.
 #[derive(Clone)]
 pub struct Keyed<T> {
-    /// None, where only its key is known: it was read from a file.
+    /// `None` if it was read from a file, so that only the key is known.
     value: Option<T>,
     key: OnceLock<Arc<str>>,
     say: fn(&T) -> String,
-    /// The fields that are cut out of what it says.
+    /// The fields that are removed from the key.
     without: &'static [&'static str],
 }
 
 impl<T: Debug> Keyed<T> {
-    /// A value whose key is its whole `Debug` text.
+    /// Wraps a value whose key is its whole `Debug` output.
     pub fn new(value: T) -> Keyed<T> {
         Keyed::without(value, &[])
     }
 
-    /// A value whose key is its `Debug` text without the fields of these names, wherever in it they are:
-    /// metrics, caches, whatever changes nothing that the value does.
+    /// Wraps a value whose key is its `Debug` output without the named fields, at any depth. Use it
+    /// to omit metrics, caches and other fields that do not affect behaviour.
     pub fn without(value: T, fields: &'static [&'static str]) -> Keyed<T> {
         Keyed { without: fields, ..Keyed::by(value, |value| format!("{value:?}")) }
     }
 }
 
 impl<T> Keyed<T> {
-    /// A value whose key is what this function says of it. It may leave out what changes nothing that
-    /// the value does.
+    /// Wraps a value whose key `say` computes. The key may omit whatever does not affect behaviour.
     pub fn by(value: T, say: fn(&T) -> String) -> Keyed<T> {
         Keyed { value: Some(value), key: OnceLock::new(), say, without: &[] }
     }
 
-    /// The text that tells it apart.
+    /// Returns the key.
     pub fn key(&self) -> &str {
         self.shared_key()
     }
@@ -85,7 +84,7 @@ impl<T> Keyed<T> {
     }
 }
 
-/// A `Debug` text without the fields of that name.
+/// Removes all fields called `field` from `Debug` output.
 fn cut(text: &str, field: &str) -> String {
     let named = format!("{field}: ");
     let (mut kept, mut rest) = (String::new(), text);
@@ -96,7 +95,7 @@ fn cut(text: &str, field: &str) -> String {
                 rest = &value[end_of(value)..];
                 match rest.strip_prefix(", ") {
                     Some(next) => rest = next,
-                    // It was the last one: what stands before it ends there.
+                    // It was the last field, so remove the separator before it.
                     None => kept.truncate(kept.trim_end_matches([',', ' ']).len()),
                 }
             }
@@ -110,7 +109,7 @@ fn cut(text: &str, field: &str) -> String {
     kept
 }
 
-/// Where the value ends that a text begins with: at a comma or a bracket that is not within it.
+/// Returns the end of the first value in `text`: the first comma or closing bracket outside it.
 fn end_of(text: &str) -> usize {
     let (mut depth, mut at) = (0, 0);
     while at < text.len() {
@@ -127,7 +126,7 @@ fn end_of(text: &str) -> usize {
     text.len()
 }
 
-/// How long the first token of a text is: a string or a character in its quotes, or a single letter.
+/// Returns the length of the first token: a quoted string or character, or else one character.
 fn token(text: &str) -> usize {
     let mut letters = text.char_indices();
     let Some((_, first)) = letters.next() else { return 0 };
@@ -138,7 +137,7 @@ fn token(text: &str) -> usize {
                 _ if escaped => escaped = false,
                 '\\' => escaped = true,
                 _ if letter != first => {}
-                // A lone apostrophe quotes nothing.
+                // A lone apostrophe does not start a quotation.
                 _ if first == '\'' && !is_character(&text[1..at]) => break,
                 _ => return at + 1,
             }
@@ -195,7 +194,7 @@ impl<T> Hash for Keyed<T> {
     }
 }
 
-/// As the value itself, where it is known.
+/// Formats the value, or the key if only that is known.
 impl<T: Debug> Debug for Keyed<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {

@@ -1,5 +1,5 @@
-//! Other people's code as a protocol: their values, which often have none of the traits that
-//! [`Data`](crate::protocol::Data) asks for.
+//! Wrappers for types of other crates, which often lack the traits of
+//! [`Data`](crate::protocol::Data).
 
 mod keyed;
 mod replayed;

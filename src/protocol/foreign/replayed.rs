@@ -1,4 +1,4 @@
-//! A value that cannot be copied, as the list of what happened to it.
+//! Represents a value that cannot be cloned by the list of its events.
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::protocol::Data;
 
-/// A machine of a foreign type that things happen to, and that cannot be copied. It is deterministic:
-/// the same events in the same order lead to the same machine.
+/// A state machine that cannot be cloned, for use in [`Replayed`]. It must be deterministic: the
+/// same events in the same order give the same state.
 ///
 /// ```
 /// use splitbrain::foreign::{Machine, Replayed};
 ///
-/// /// A type of another crate: nothing is derived for it.
+/// A type from another crate, without any derives.
 /// struct Account {
 ///     balance: u64,
 /// }
@@ -25,7 +25,7 @@ use crate::protocol::Data;
 ///     }
 /// }
 ///
-/// /// What happens to it.
+/// The events that it handles.
 /// #[splitbrain::data]
 /// enum Happens {
 ///     Withdraw(u64),
@@ -59,45 +59,45 @@ use crate::protocol::Data;
 /// assert_eq!((before.view(), state.view()), (&5, &2));
 /// ```
 pub trait Machine: Sized + Send + 'static {
-    /// What it begins with: its configuration, what was on its disk.
+    /// The initial data, such as a configuration and the contents of a disk.
     type Start: Data;
-    /// What happens to it.
+    /// The events that the machine handles.
     type Event: Data;
-    /// What it answers.
+    /// The result of handling an event.
     type Answer;
-    /// What invariants and traces see of it.
+    /// The part of the state that invariants and traces see.
     type View: Data;
 
-    /// A new machine.
+    /// Creates the machine.
     fn start(start: &Self::Start) -> Self;
-    /// Lets something happen to it.
+    /// Handles an event.
     fn step(&mut self, event: &Self::Event) -> Self::Answer;
-    /// What is to be seen of it now.
+    /// Returns the current view.
     fn view(&self) -> Self::View;
 }
 
-/// A [`Machine`] that can be copied, compared and hashed all the same: it is known by what it began with
-/// and by all that has happened to it since. A copy is a new machine to which the same things happen.
+/// Makes a [`Machine`] cloneable, comparable and hashable, by identifying it with its initial data
+/// and its list of events. A clone is rebuilt by replaying the events.
 ///
-/// Two that came to the same state on different ways are different. That is never wrong, and it makes a
-/// search larger than it need be: simulation is the engine for these.
+/// Two machines that reach the same state by different paths count as different. That is sound, but
+/// it enlarges the state space, so prefer simulation for such protocols.
 pub struct Replayed<M: Machine> {
     start: Arc<M::Start>,
     events: Vec<Arc<M::Event>>,
     view: M::View,
-    /// The machine itself. It goes to the next copy; then there is none, until somebody needs it.
+    /// The machine itself. It moves to the next clone, and is rebuilt here when needed.
     live: Mutex<Option<M>>,
 }
 
 impl<M: Machine> Replayed<M> {
-    /// A new machine.
+    /// Creates a machine.
     pub fn new(start: M::Start) -> Replayed<M> {
         let live = M::start(&start);
         let (view, live) = (live.view(), Mutex::new(Some(live)));
         Replayed { start: Arc::new(start), events: Vec::new(), view, live }
     }
 
-    /// Lets something happen to it.
+    /// Handles and records an event.
     pub fn step(&mut self, event: M::Event) -> M::Answer {
         let (answer, view) = self.read(|live| {
             let answer = live.step(&event);
@@ -108,12 +108,12 @@ impl<M: Machine> Replayed<M> {
         answer
     }
 
-    /// What is to be seen of it.
+    /// Returns the current view.
     pub fn view(&self) -> &M::View {
         &self.view
     }
 
-    /// What this function finds in the machine: what a crash leaves on its disk, for example.
+    /// Calls `look` on the machine, for example to read what a crash would leave on its disk.
     pub fn look<T>(&self, look: impl FnOnce(&M) -> T) -> T {
         self.read(|live| look(live))
     }
@@ -128,7 +128,7 @@ impl<M: Machine> Replayed<M> {
 
     fn live(&self) -> MutexGuard<'_, Option<M>> {
         self.live.lock().unwrap_or_else(|panicked| {
-            // It may be half changed: it is made again.
+            // A panic may have left the machine inconsistent, so rebuild it.
             self.live.clear_poison();
             let mut live = panicked.into_inner();
             *live = None;
@@ -144,7 +144,7 @@ impl<M: Machine> Replayed<M> {
 impl<M: Machine> Clone for Replayed<M> {
     fn clone(&self) -> Self {
         let (start, events, view) = (self.start.clone(), self.events.clone(), self.view.clone());
-        // Mostly it is the copy that goes on.
+        // Usually it is the clone that takes the next step.
         Replayed { start, events, view, live: Mutex::new(self.live().take()) }
     }
 }
@@ -175,7 +175,7 @@ impl<M: Machine> Hash for Replayed<M> {
     }
 }
 
-/// What is to be seen of it.
+/// Formats the view.
 impl<M: Machine> Debug for Replayed<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.view.fmt(f)
@@ -186,7 +186,7 @@ impl<M: Machine> Debug for Replayed<M> {
 mod tests {
     use super::*;
 
-    /// It adds up, and counts how often it was asked since it was made.
+    /// Sums its events, and counts them.
     struct Adder(u64, u64);
 
     impl Machine for Adder {

@@ -1,15 +1,14 @@
-//! Values as short strings of bits. Nothing is lost: two values have the same bits only if they are
-//! equal, and no string is the beginning of another one of the same type.
+//! A lossless, prefix-free bit encoding of values.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem::needs_drop;
 
 use crate::protocol::{ClientId, Data, NodeId};
 
-/// A value that a search can store as a few bits: see [`StateStorage`](crate::StateStorage).
+/// A value that exploration can store as a few bits; see [`StateStorage`](crate::StateStorage).
 ///
-/// `#[data(Compact)]` implements it for your structs and enums. Do not implement it by hand: a
-/// search takes states with the same bits for equal.
+/// `#[data(Compact)]` implements it for your structs and enums. Do not implement it by hand: states
+/// with the same bits are treated as equal.
 #[diagnostic::on_unimplemented(
     message = "a search cannot store `{Self}` compactly",
     label = "if this type is yours, write `#[data(Compact)]` on it"
@@ -30,7 +29,7 @@ pub trait Compact: Data {
         *self = Self::read_bits(bits);
     }
 
-    /// Becomes equal to a value that differs little, and reuses its memory.
+    /// Like `clone_from`, optimised for a value that differs little.
     #[doc(hidden)]
     #[inline]
     fn reset_to(&mut self, other: &Self) {
@@ -38,10 +37,10 @@ pub trait Compact: Data {
     }
 }
 
-/// A number below this one takes three bits. These three bits announce a larger one.
+/// Smaller numbers take three bits. This value in those bits marks a larger number.
 const LARGE: u64 = 7;
 
-/// Writes bits into words. Each word has a leading 1, and then up to 63 bits in the order they came.
+/// Writes bits into words. Each word has a leading 1, followed by up to 63 bits in order.
 ///
 /// Functions take and return it by value, so that it stays in two registers.
 #[derive(Debug)]
@@ -74,7 +73,7 @@ impl BitWriter<'_> {
         if number < LARGE { self.put(number, 3) } else { self.put_large(number - LARGE) }
     }
 
-    /// Writes seven bits at a time. An eighth says whether more follow.
+    /// Writes seven bits at a time. The eighth bit is set if more follow.
     #[cold]
     fn put_large(mut self, mut number: u64) -> Self {
         self = self.put(LARGE, 3);
@@ -117,7 +116,7 @@ impl BitReader<'_> {
         value.read_over(&mut BitReader { words: words.iter(), rest: Self::EMPTY });
     }
 
-    /// Looks at the next value.
+    /// Returns the next `width` bits without consuming them.
     #[inline(always)]
     pub fn peek(&mut self, width: u32) -> u64 {
         if width > 0 && self.rest == Self::EMPTY {
@@ -126,7 +125,7 @@ impl BitReader<'_> {
         self.rest.unbounded_shr(64 - width)
     }
 
-    /// Takes the next value.
+    /// Consumes the next `width` bits.
     #[inline(always)]
     pub fn take(&mut self, width: u32) -> u64 {
         let value = self.peek(width);
@@ -156,7 +155,7 @@ impl BitReader<'_> {
     }
 }
 
-/// Implements [`Compact`] for types that are read anew each time.
+/// Implements [`Compact`] for types that have no memory worth reusing.
 macro_rules! simple {
     ($($type:ty),+: |$it:ident, $bits:ident| $write:expr, $read:expr) => {$(
         #[allow(clippy::unnecessary_cast, reason = "numbers of all widths share their code")]
@@ -324,7 +323,7 @@ impl<T: Compact> Compact for BTreeSet<T> {
     }
     fn read_bits(bits: &mut BitReader<'_>) -> Self {
         match usize::read_bits(bits) {
-            // `collect` goes by way of a list, which pays only for more items.
+            // `collect` builds a vector first, which pays off only for larger sets.
             len @ ..4 => {
                 let mut set = BTreeSet::new();
                 set.extend((0..len).map(|_| T::read_bits(bits)));

@@ -1,7 +1,7 @@
-//! A plain transition system: first states, and the actions that lead from one to the next.
+//! Plain transition systems: initial states, and actions that lead from one state to the next.
 //!
-//! To the engines it is a protocol of one node. For each action that is enabled a timer is set, and when
-//! it fires, the action is taken. One search asks for its states alone ([`Steps`]).
+//! The engines treat one as a protocol with a single node. Each enabled action is a pending timer,
+//! and firing the timer takes the action. A specialised search bypasses the timers ([`Steps`]).
 
 pub(crate) mod compact;
 pub(crate) mod small_set;
@@ -15,9 +15,10 @@ use crate::protocol::transitions::storage::{StateDraft, StateStorage, StateStore
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
 use crate::shape::unquoted;
 
-/// A transition system, as TLA+ specifies one: no nodes and no messages, but states and what may be
-/// done in them. It is a [`Protocol`] of a single node, so that everything in this crate works on it;
-/// [`Scenario::of`](crate::Scenario::of) makes a scenario of it.
+/// A transition system in the style of TLA+: states and actions, without nodes or messages.
+///
+/// It is automatically a [`Protocol`] with a single node, so every engine works on it.
+/// [`Scenario::of`](crate::Scenario::of) creates a scenario for it.
 ///
 /// ```
 #[doc = include_str!("../../../examples/die_hard.rs")]
@@ -27,29 +28,35 @@ use crate::shape::unquoted;
     label = "write `impl Protocol for {Self}` or `impl Transitions for {Self}`"
 )]
 pub trait Transitions: Data {
-    /// All there is, at one moment.
+    /// The state of the whole system: the `VARIABLES` of a TLA+ specification.
     type State: Data;
-    /// What may be done; with its arguments, where it has some.
+    /// An action, with its arguments if it has any.
     type Action: Data;
 
     /// How a search stores states. [`StateStorage::COMPACT`] makes a large search several times faster,
     /// and much smaller.
     const STORAGE: StateStorage<Self::State> = StateStorage::WHOLE;
 
-    /// The states in which it may begin. It is asked for them once for each: where there are many
-    /// thousands, begin in one state, and let an action choose.
+    /// Returns the initial states, like `Init` in TLA+.
+    ///
+    /// It is called once for each initial state. If there are many thousands, start from one state
+    /// and let an action choose.
+    #[doc(alias("Init", "init_states"))]
     fn first(&self) -> Vec<Self::State>;
 
-    /// Tells every action that is enabled in a state, and what it changes there.
+    /// Adds every action that is enabled in `state` to `enabled`, with its effect, like `Next` in
+    /// TLA+.
+    #[doc(alias("next_state", "actions"))]
     fn next(&self, state: &Self::State, enabled: &mut Enabled<'_, Self>);
 
-    /// What an action is called in traces: as it prints itself, without quotes.
+    /// Returns the name of `action` in traces. The default is its `Debug` output without quotes.
+    #[doc(alias = "format_action")]
     fn in_words(&self, action: &Self::Action) -> String {
         let printed = format!("{action:?}");
         unquoted(&printed).unwrap_or(printed)
     }
 
-    /// The actions that are enabled in a state, in their order.
+    /// Returns the actions that are enabled in `state`, sorted.
     fn enabled(&self, state: &Self::State) -> Vec<Self::Action> {
         let enabled = Enabled::collect(self, state, ActionsTaken::None, Vec::new());
         let mut actions: Vec<Self::Action> =
@@ -59,27 +66,27 @@ pub trait Transitions: Data {
     }
 }
 
-/// What [`Transitions::next`] tells.
+/// Collects the enabled actions in [`Transitions::next`].
 #[derive(Debug)]
 pub struct Enabled<'a, T: Transitions> {
     state: &'a T::State,
     taken: ActionsTaken<'a, T::Action, T::State>,
-    /// The actions, and where they lead if each is taken.
+    /// The actions, and their successors if `taken` is `Each`.
     actions: Vec<(T::Action, StateDraft)>,
 }
 
-/// Which actions are taken.
+/// Which actions' effects are evaluated.
 #[derive(Debug)]
 enum ActionsTaken<'a, A, S> {
     None,
-    /// The list gets the different states that this action may lead to.
+    /// One action. The list receives its distinct successors.
     One(&'a A, &'a mut Vec<S>),
     Each(&'a mut dyn StateStore<S>),
 }
 
 impl<'a, T: Transitions> Enabled<'a, T> {
-    /// The actions that are enabled in a state, in their order, each as often as it was told. It reuses
-    /// the memory of the given list.
+    /// Returns the enabled actions, sorted, each as often as it was added. Reuses the memory of
+    /// `actions`.
     fn collect(
         system: &T,
         state: &'a T::State,
@@ -93,8 +100,10 @@ impl<'a, T: Transitions> Enabled<'a, T> {
         enabled.actions
     }
 
-    /// This action is enabled, and changes the state so. What it does not change stays as it is. An
-    /// action that is told several times may do any of these.
+    /// Enables `action`, whose effect is `change`. Whatever `change` does not modify stays the
+    /// same, so there is no need for `UNCHANGED`.
+    ///
+    /// An action that is added several times is nondeterministic: it may have any of the effects.
     #[inline(always)]
     pub fn add(&mut self, action: impl Into<T::Action>, change: impl FnOnce(&mut T::State)) {
         let action = action.into();
@@ -117,12 +126,12 @@ impl<'a, T: Transitions> Enabled<'a, T> {
     }
 }
 
-/// A plain transition system as a search of its own takes it: by states, and without timers.
+/// The interface for the specialised search of a transition system, which uses no timers.
 #[doc(hidden)]
 pub trait Steps<P: Protocol> {
-    /// An empty space for its states. It takes any state, to have one to work on.
+    /// Creates an empty state space. The argument is any state, for use as scratch space.
     fn space(&self, state: &P::State) -> Box<dyn StateSpace + '_>;
-    /// The node that is in that state.
+    /// Returns the node that is in `state`.
     fn node(&self, state: &P::State) -> Node<P>;
 }
 
@@ -137,7 +146,8 @@ impl<T: Transitions> Steps<T> for T {
     }
 }
 
-/// How long an action takes in simulated runs: all as long, so that each is as likely to be next.
+/// The delay of every action in simulation. It is the same for all, so each is equally likely to be
+/// next.
 const SOON: std::ops::Range<Span> = Span::millis(1)..Span::millis(100);
 
 impl<T: Transitions> Protocol for T {
@@ -180,7 +190,7 @@ impl<T: Transitions> Protocol for T {
     }
 }
 
-/// One of these states. Where there is but one, nothing is chosen.
+/// Chooses one of the states. A single state records no choice.
 fn one_of<T: Transitions>(mut states: Vec<T::State>, out: &mut Outbox<T>) -> T::State {
     let taken = match states.len() {
         1 => 0,

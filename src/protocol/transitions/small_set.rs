@@ -7,10 +7,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
 
-/// A set of up to some dozens of items, for the state of a transition system.
+/// A set of up to a few dozen items, for the state of a transition system.
 ///
-/// It iterates, compares and prints as a `BTreeSet` does, and a search copies and stores it faster.
-/// It is a sorted slice, which gives it `contains`, `iter`, `len`, `first` and `last`.
+/// It iterates, compares and prints like a `BTreeSet`, but is faster to clone and store. It
+/// dereferences to a sorted slice, which provides `contains`, `iter`, `len`, `first` and `last`.
 ///
 /// ```
 /// let mut voters = splitbrain::SmallSet::from([3, 1]);
@@ -23,22 +23,22 @@ use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
 pub struct SmallSet<T>(Vec<T>);
 
 impl<T: Ord> SmallSet<T> {
-    /// The empty set.
+    /// Creates an empty set.
     pub const fn new() -> SmallSet<T> {
         SmallSet(Vec::new())
     }
 
-    /// Adds an item, and says whether it is new.
+    /// Adds an item. Returns whether it was new.
     pub fn insert(&mut self, item: T) -> bool {
         self.0.binary_search(&item).map_err(|at| self.0.insert(at, item)).is_err()
     }
 
-    /// Removes an item, and says whether it was there.
+    /// Removes an item. Returns whether it was present.
     pub fn remove(&mut self, item: &T) -> bool {
         self.0.binary_search(item).map(|at| self.0.remove(at)).is_ok()
     }
 
-    /// Keeps only the items that pass a test.
+    /// Keeps only the items for which `keep` returns `true`.
     pub fn retain(&mut self, keep: impl FnMut(&T) -> bool) {
         self.0.retain(keep);
     }
@@ -48,12 +48,12 @@ impl<T: Ord> SmallSet<T> {
         self.0.clear();
     }
 
-    /// Whether the other set has all of these items.
+    /// Returns whether `other` contains all of these items.
     pub fn is_subset(&self, other: &SmallSet<T>) -> bool {
         self.iter().all(|item| other.contains(item))
     }
 
-    /// Whether the other set has none of these items.
+    /// Returns whether `other` contains none of these items.
     pub fn is_disjoint(&self, other: &SmallSet<T>) -> bool {
         !self.iter().any(|item| other.contains(item))
     }

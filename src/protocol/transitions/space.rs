@@ -1,5 +1,5 @@
-//! The states that a search of a transition system has found. This part knows their type, so no
-//! state and no action is boxed. The search itself knows them by numbers.
+//! The visited states of a transition system. This part knows their type, so no state or action is
+//! boxed. The search itself refers to them by index.
 
 use std::any::Any;
 use std::hint::black_box;
@@ -9,27 +9,28 @@ use crate::protocol::node::Node;
 use crate::protocol::transitions::storage::{StateDraft, StateStore};
 use crate::protocol::transitions::{ActionsTaken, Enabled, SOON, Transitions};
 
-/// So many states are all asked twice, however they are stored.
+/// This many states are expanded twice to check purity, whatever the storage.
 const ALWAYS_REPEATED: usize = 10_000;
 
-/// The stored states, numbered in the order they came, and the successors of one of them, numbered in
-/// the order of their actions. Each `node` is a [`Node`] of the transition system.
+/// The stored states in order of discovery, and the successors of one of them in the order of their
+/// actions. Each `node` argument is a [`Node`] of the transition system.
 pub trait StateSpace {
-    /// Stores a state that the search begins with.
+    /// Stores an initial state.
     fn begin_with(&mut self, node: &dyn Any);
-    /// Works out the successors of a state and counts them. `None` says that `next` is not pure.
+    /// Computes the successors of a state and returns their number, or `None` if `next` is not
+    /// pure.
     fn expand(&mut self, state: usize) -> Option<usize>;
-    /// Whether a successor is stored already, as the state with the number `from` or a later one.
+    /// Whether a successor is already stored, at index `from` or later.
     fn is_stored(&self, successor: usize, from: usize) -> bool;
     /// Puts a successor into a node, with the actions that are enabled there as its timers.
     fn read_successor(&mut self, successor: usize, node: &mut dyn Any);
     /// Stores a successor that is new.
     fn store(&mut self, successor: usize);
-    /// Which of the enabled actions leads to a successor, and what it chooses on the way.
+    /// Returns the index of the enabled action that leads to a successor, and its choices.
     fn step_to(&self, successor: usize) -> (usize, Vec<u32>);
     /// Puts a stored state into a node, and leaves its timers as they are.
     fn read(&self, state: usize, node: &mut dyn Any);
-    /// The bytes that it takes, at most, until it has so many more states in its index.
+    /// Returns the peak memory in bytes while `more` states are added to the index.
     fn bytes(&self, more: usize) -> usize;
     /// Whether it is about to run out of places.
     fn is_full(&self) -> bool;
@@ -85,7 +86,7 @@ impl<'a, T: Transitions> TypedSpace<'a, T> {
             && pairs.all(|(one, other)| one.0 == other.0 && self.store.are_equal(one.1, other.1))
     }
 
-    /// Touches all that the lookups will read, so that the processor waits for it at once.
+    /// Touches the memory that the lookups will read, so that their cache misses overlap.
     fn prefetch(&self) {
         for (_, draft) in &self.successors {
             black_box(self.index.cells[self.index.home(draft.hash)]);
@@ -172,8 +173,8 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
     }
 }
 
-/// Finds the places of states by their hashes. Unlike hashbrown's table, it tells where a lookup will
-/// begin, so that cells can be fetched ahead.
+/// Finds the places of states by hash. Unlike hashbrown's table, it exposes where a lookup starts,
+/// so that cells can be prefetched.
 struct PlaceIndex {
     /// Each has a hash and a place. Their number is a power of two.
     cells: Vec<(u32, u32)>,

@@ -9,18 +9,19 @@ use rustc_hash::FxBuildHasher;
 use crate::protocol::Data;
 use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
 
-/// How a search stores states: the value of [`Transitions::STORAGE`](crate::Transitions::STORAGE).
-/// Both ways are exact, and give the same counts and traces.
+/// How exploration stores states: the value of
+/// [`Transitions::STORAGE`](crate::Transitions::STORAGE). Both options are exact, and give the same
+/// counts and traces.
 #[derive(Debug)]
 pub struct StateStorage<S> {
-    /// Makes an empty store. It takes any state, to have one to work on.
+    /// Creates an empty store. The argument is any state, for use as scratch space.
     pub(super) open: fn(&S) -> Box<dyn StateStore<S>>,
-    /// A large search asks one of so many states twice, to see that `next` is pure.
+    /// A large search expands one in this many states twice, to check that `next` is pure.
     pub(super) repeats_every: usize,
 }
 
 impl<S: Data> StateStorage<S> {
-    /// The search keeps each state as it is, and copies it for each action. This works for any state.
+    /// Stores each state as it is, and clones it for each action. This works for any state.
     pub const WHOLE: StateStorage<S> = StateStorage {
         open: |_| Box::new(WholeStates { stored: Vec::new(), drafts: Vec::new() }),
         repeats_every: 1,
@@ -28,10 +29,11 @@ impl<S: Data> StateStorage<S> {
 }
 
 impl<S: Compact> StateStorage<S> {
-    /// The search keeps each state as a few bits, and tries all actions on one copy. Write
+    /// Stores each state as a few bits, and applies all actions to one reused copy. Write
     /// `#[data(Compact)]` on the state and on the types in it.
     ///
-    /// To see that `next` is pure, it asks the first 10,000 states twice, and then one in 64.
+    /// To check that `next` is pure, the search expands the first 10,000 states twice, and then one
+    /// in 64.
     pub const COMPACT: StateStorage<S> = StateStorage {
         open: |state| {
             let (stored, drafts, ends) = (Vec::new(), Vec::new(), vec![0]);
@@ -47,7 +49,7 @@ pub(super) trait StateStore<S>: Debug + Send + Sync {
     fn clear_drafts(&mut self);
     /// Lends a copy of a state, for an action to change.
     fn begin_draft(&mut self, from: &S) -> &mut S;
-    /// Makes that copy a draft, and returns its number and its hash.
+    /// Turns that copy into a draft, and returns its number and hash.
     fn end_draft(&mut self) -> StateDraft;
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool;
     fn is_at(&self, draft: StateDraft, place: u32) -> bool;
@@ -55,10 +57,10 @@ pub(super) trait StateStore<S>: Debug + Send + Sync {
     fn prefetch(&self, _place: u32) {}
     fn read_draft(&self, draft: StateDraft, into: &mut S);
     fn read(&self, place: u32, into: &mut S);
-    /// Stores a draft at the next place. The draft is gone then.
+    /// Moves a draft to the next place.
     fn store(&mut self, draft: StateDraft);
     fn next_place(&self) -> usize;
-    /// The bytes of the stored states, without what they point to.
+    /// Returns the size of the stored states in bytes, without their heap allocations.
     fn bytes(&self) -> usize;
 }
 
@@ -66,13 +68,13 @@ pub(super) trait StateStore<S>: Debug + Send + Sync {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct StateDraft {
     pub(super) number: u32,
-    /// It only says where to look.
+    /// Used only for lookup. Equality is always checked on the state itself.
     pub(super) hash: u32,
 }
 
 impl StateDraft {
     fn new(number: usize, value: impl Hash) -> StateDraft {
-        // Without a seed, leading zeros would change nothing.
+        // Without a seed, leading zeros would not affect the hash.
         let hash = FxBuildHasher.hash_one((0x9e37_79b9_u32, value));
         StateDraft { number: number as u32, hash: (hash ^ hash >> 32) as u32 }
     }
@@ -159,7 +161,7 @@ impl<S: Compact> StateStore<S> for CompactStates<S> {
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool {
         self.drafts[self.range(one)] == self.drafts[self.range(other)]
     }
-    /// No state begins with all the words of another one, so lengths need not be stored.
+    /// No encoded state is a prefix of another, so lengths need not be stored.
     fn is_at(&self, draft: StateDraft, place: u32) -> bool {
         let mut stored = self.stored[place as usize..].iter();
         self.drafts[self.range(draft)].iter().all(|word| stored.next() == Some(word))
