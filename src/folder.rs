@@ -1,4 +1,5 @@
-//! Folders whose entries survive a power failure. Syncing a file does not sync its name (`fsync(2)`).
+//! Folders whose entries survive a power failure. Syncing a file does not sync its name
+//! (`fsync(2)`).
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Result};

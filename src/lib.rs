@@ -1,73 +1,134 @@
-//! A harness that checks distributed protocols: write a protocol once as a pure state machine,
-//! declare what must never happen, and splitbrain either shows the shortest way to break it or says
-//! exactly how much it has ruled out.
+//! A model checker and simulator for distributed protocols.
 //!
-//! Here is a protocol of two machines, whole. Its [`explore`](Scenario::explore) tries every order
-//! of everything that can happen; [`simulate`](Scenario::simulate) draws thousands of runs from
-//! seeds, with slow nodes, crashes and all else that the scenario allows.
+//! Write a protocol once, as a deterministic state machine, and state what must hold. splitbrain
+//! either finds a short counterexample that you can replay, or reports exactly what it covered.
+//!
+//! # Concepts
+//!
+//! - A [`Protocol`] is the code of one node: handlers for messages, timers and client inputs. They
+//!   update the node's state and act through an [`Outbox`]. They do no I/O.
+//! - A [`Scenario`] is a system to check: the protocol, the number of nodes, the [`Links`] between
+//!   them, the clients, and a budget of [`Faults`].
+//! - An [`Invariant`] is a property that must hold. A [`Goal`] is a condition that must be
+//!   reachable, so that a protocol which does nothing cannot pass.
+//! - [`Scenario::explore`] tries every schedule of a small cluster, like TLC.
+//!   [`Scenario::simulate`] samples random runs of a larger one, with random faults.
+//! - Both return a [`Verdict`] and, for a violation, a counterexample: a list of [`Step`]s.
+//!
+//! # Example
+//!
+//! A server grants a lock to the first node that asks. It must remember that across a crash.
 //!
 //! ```
-#![doc = include_str!("../examples/primary_backup.rs")]
+//! use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario};
+//! use splitbrain::{broken, data};
+//!
+//! const SERVER: NodeId = NodeId(0);
+//!
+//! #[data(Saved)]
+//! struct Lock { durable: bool }
+//!
+//! #[data(Saved)]
+//! enum Message { Acquire, Granted }
+//!
+//! impl Protocol for Lock {
+//!     type State = bool; // at the server: the lock is taken; elsewhere: this node holds it
+//!     type Message = Message;
+//!     type Timer = Nothing;
+//!     type Input = Nothing;
+//!     type Event = Nothing;
+//!
+//!     fn start(&self, out: &mut Outbox<Self>) -> bool {
+//!         if out.me() != SERVER {
+//!             out.send(SERVER, Message::Acquire);
+//!         }
+//!         false
+//!     }
+//!
+//!     fn on_message(&self, locked: &mut bool, from: NodeId, m: Message, out: &mut Outbox<Self>) {
+//!         if m == Message::Acquire && !*locked {
+//!             out.send(from, Message::Granted);
+//!         }
+//!         *locked = true;
+//!     }
+//!
+//!     fn restart(&self, locked: &bool, _: &mut Outbox<Self>) -> bool {
+//!         self.durable && *locked
+//!     }
+//! }
+//!
+//! fn scenario(durable: bool) -> Scenario<Lock> {
+//!     Scenario::new("lock", Lock { durable }, 3)
+//!         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+//!         .invariant(Invariant::nodes("mutex", "At most one node holds the lock.", |_, nodes| {
+//!             if nodes[1].state && nodes[2].state { broken("n1 and n2 hold it") } else { Ok(()) }
+//!         }))
+//!         .goal(Goal::nodes("granted", "n1 gets the lock.", |_, nodes| nodes[1].state))
+//! }
+//!
+//! scenario(true).explore().assert_holds();
+//! scenario(true).simulate(100, 1).assert_holds();
+//! scenario(false).explore().assert_violates("mutex");
 //! ```
 //!
-//! The last line finds the mistake: the primary says `Confirmed(1)`, the copy is still on its way,
-//! and the backup takes over without it. Had that line been `assert_holds`, the test would fail
-//! with the invariant, the reason and the steps in words, and leave them as a picture and as a JSON
-//! file in `target/splitbrain` (or in the folder that `SPLITBRAIN_FOUND` names). Keep such
-//! files, and [`testing::assert_reproduces`] or [`testing::assert_fixed`] replays a folder of them.
+//! The last line finds the bug: the server grants the lock, restarts, and grants it again. With
+//! `assert_holds`, the test would fail, print that trace, and save it as a diagram and a JSON file
+//! in `target/splitbrain` (or in `$SPLITBRAIN_FOUND`). [`testing::assert_reproduces`] and
+//! [`testing::assert_fixed`] turn such files into regression tests.
 //!
-//! # The parts
+//! # What a pass means
 //!
-//! - A [`Protocol`] is the code of one node: pure handlers that change a state and speak through an
-//!   [`Outbox`]. It has no clock, no randomness and no I/O of its own: for time it sets timers or
-//!   reads [`Outbox::now`], for chance it asks [`Outbox::choose`].
-//! - A [`Scenario`] is a system to check: the protocol, how many nodes, what the links promise
-//!   ([`Links`]), what clients ask, which [`Faults`] are allowed, what must hold and what must be
-//!   reachable. It is data, and everything in it that bounds a verdict is printed with the verdict.
-//! - A [`RawNode`] is one node whose handlers are called by hand, for their unit tests.
-//! - An [`Invariant`] looks at a node, at the nodes together, at the whole world, at worlds in which
-//!   nothing is on its way, or at the history. For histories, [`invariants`] has the field's own
-//!   conditions, from agreement to linearizability. A [`Goal`] must be *reached*: a check that
-//!   reaches none has shown nothing and fails as vacuous.
-//! - A [`Step`] is something that happens at one node. Explorer, simulator, replay, shrinker and
-//!   diagrams share that one alphabet, so that a run of the simulator is a path in the graph the
-//!   explorer searches, and can be shrunk to the shortest one.
+//! After exploration, [`Verdict::Holds`] means that no reachable state within the scenario's bounds
+//! violates an invariant. By default states are compared exactly, not by hash. After simulation, it
+//! means only that the sampled runs found no violation. A check that stops early is
+//! [inconclusive](Verdict::Inconclusive), and one that misses a goal is
+//! [vacuous](Verdict::Vacuous). Neither is a pass.
 //!
-//! # Systems without nodes
+//! Exploration lets a pending timer fire at any moment, so safety may depend on a clock
+//! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`] and
+//! [`simulate::Storm::progress`].
 //!
-//! [`Transitions`] is a plain transition system, as TLA+ specifies one: first states, and actions that
-//! lead from state to state. It is explored, simulated, shrunk, saved and drawn like any protocol, and
-//! its invariants and goals are said of its states ([`Scenario::always`], [`Scenario::sometimes`],
-//! [`Scenario::never_deadlocks`]). `examples/one_value.rs` and the repository's `models/gallery/` follow
-//! published specifications. [`StateStorage::COMPACT`] and [`SmallSet`] make a large search quick.
+//! # Coming from TLA+ or Stateright
 //!
-//! # What a verdict says
+//! For a specification without nodes or messages, implement [`Transitions`] and start from
+//! [`Scenario::of`]. [`StateStorage::COMPACT`] and [`SmallSet`] speed up a large search.
 //!
-//! [`Verdict::Holds`] of an exploration says that no reachable state within the scenario's bounds
-//! breaks an invariant. States are compared whole, so that does not rest on a hash. Of a simulation
-//! it says that so many runs broke none: a sample. A set timer may fire at any moment in an
-//! exploration, so safety may rest on a clock ([`Outbox::now`]) but never on the length of a timer.
-//! That something good happens in the end is asked of every schedule once the faults are over
-//! ([`Invariant::recovers`], `docs/liveness.md`). [`Invariant::quiet`], [`Invariant::settles`] and
-//! [`simulate::Storm::progress`] find stalls, too; `docs/verdicts.md` compares them.
+//! | TLA+ | Stateright | splitbrain |
+//! |---|---|---|
+//! | `Init`, `Next` | `Model` | [`Transitions`] |
+//! | | `Actor`, `Out` | [`Protocol`], [`Outbox`] |
+//! | `INVARIANT` | `Property::always` | [`Invariant`], [`Scenario::always`] |
+//! | | `Property::sometimes` | [`Goal`], [`Scenario::sometimes`] |
+//! | liveness under fairness | `Property::eventually` | [`Invariant::recovers`] |
+//! | `CONSTRAINT` | `within_boundary` | [`Scenario::constraint`] |
+//! | `CHECK_DEADLOCK` | | [`Scenario::never_deadlocks`] |
 //!
-//! # Further
+//! # Modules, most used first
 //!
-//! - Whether a real system does what its model does: [`conformance`].
-//! - Nodes that say different things to different nodes: [`Scenario::with_liars`].
-//! - Property tests over fault plans, with proptest: [`simulate::Storms`].
-//! - The engines with limits, progress and all their figures: [`explore::explore`],
-//!   [`simulate::simulate`], [`shrink::shrink`].
-//! - A command line for models of one's own: put them in a [`catalog::Catalog`] and hand it to
-//!   `splitbrain_cli::run`.
+//! | Module | Use it to |
+//! |---|---|
+//! | [`testing`] | assert on a check, and replay saved counterexamples |
+//! | [`invariants`] | reuse standard conditions, from agreement to linearizability |
+//! | [`settings`] | bound timers, and give nodes clocks |
+//! | [`simulate`] | choose the faults and workload of a simulation, or write a fault plan |
+//! | [`explore`] | set the limits of an exploration, and read its statistics |
+//! | [`foreign`] | check the code of another crate |
+//! | [`conformance`] | validate the logs of a real system, and generate tests for it |
+//! | [`liars`] | add Byzantine nodes |
+//! | [`counterexample`], [`shrink`] | load, replay and shorten counterexamples |
+//! | [`explain`], [`play`] | render a trace, or step through it in a browser |
+//! | [`catalog`], [`report`] | run your models from the command line, with `splitbrain_cli::run` |
+//! | [`engine`] | build tools on global states and replay |
+//!
+//! To unit-test handlers without an engine, use [`RawNode`].
 //!
 //! # Features
 //!
-//! - `stateright`: any scenario as a `stateright::Model`, for an independent second opinion.
+//! - `stateright`: converts any scenario to a `stateright::Model`, for an independent check.
 
 #![warn(missing_docs)]
 
-// In the order of what they are made of.
+// In dependency order.
 mod protocol;
 mod scenario;
 mod system;
@@ -103,12 +164,12 @@ pub mod shell;
 mod verdict;
 mod words;
 
-// For the derives of a protocol that is saved in files, without a dependency of one's own.
+// Lets `#[data(Saved)]` work without a direct dependency on serde.
 pub use serde;
 pub use splitbrain_invariants as invariants;
 pub use splitbrain_macros::data;
 
-// What a protocol of one's own is written, checked and tested with.
+// The names needed to write and check a protocol.
 pub use invariants::{Broken, Held, broken};
 pub use protocol::cluster::Nodes;
 pub use protocol::disk::Disk;
@@ -124,35 +185,41 @@ pub use protocol::transitions::{Enabled, Transitions};
 pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
-pub use scenario::invariant::{Goal, Invariant, Observed, Violation};
+pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};
 
-// What the code that `#[data(Compact)]` writes refers to.
+// Used by the code that `#[data(Compact)]` generates.
 #[doc(hidden)]
 pub mod compact {
     pub use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
     pub use splitbrain_macros::Compact;
 }
 
-/// Somebody else's crate as a protocol: `docs/your-crate.md` shows how.
+/// Adapters for checking the code of another crate as a protocol.
+///
+/// Wrap a type without `Eq`, `Ord` or `Hash` in [`Keyed`](foreign::Keyed), and one without `Clone`
+/// in [`Replayed`](foreign::Replayed). [`log_invariants`](foreign::log_invariants) checks a
+/// replicated log, and [`documents`](foreign::documents) a CRDT.
 pub mod foreign {
     pub use crate::protocol::foreign::{Keyed, Machine, Replayed};
     pub use crate::scenario::document::{Document, Documents, documents};
     pub use crate::scenario::replica::{
         Replica, ReplicaEvent, Shows, log_invariants, something_committed, state_machine_safety,
     };
-    // Its name in the first releases.
+    // The old name. A deprecated type alias would break `use Progress::*`.
     #[doc(hidden)]
     pub use crate::scenario::replica::ReplicaEvent as Progress;
 }
 
-/// Nodes that lie ([`Scenario::with_liars`]): `docs/liars.md` shows how.
+/// Byzantine nodes; see [`Scenario::with_liars`].
+#[doc(alias = "byzantine")]
 pub mod liars {
     pub use crate::protocol::lying::{Conduct, TimerOrLie, WithLiars, honest};
 }
 
-/// The finer settings of a [`Scenario`]: what timers, clocks and clients do, and where a search ends.
+/// Types for the less common settings of a [`Scenario`]: timer bounds, clocks, client scripts and
+/// state constraints.
 pub mod settings {
     pub use crate::protocol::time::Delay;
     pub use crate::scenario::budget::{Bound, Firing};
@@ -162,8 +229,7 @@ pub mod settings {
     };
 }
 
-/// A system as the engines see it: worlds, their mail, what happens in them, and steps that are taken
-/// again. For tools that drive or show it themselves.
+/// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
     pub use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
     pub use crate::protocol::cluster::{Flight, World};
@@ -178,10 +244,18 @@ pub mod engine {
     pub use splitbrain_invariants::interrupt::Interrupt;
 }
 
-// Names that stood here in the first release.
+// Old paths. A re-export cannot be deprecated, and a type alias would break `use Firing::*` and
+// make `use splitbrain::*` conflict with `use splitbrain::engine::*`.
 #[doc(hidden)]
-pub use engine::*;
-#[doc(hidden)]
-pub use scenario::invariant::Observed as Sight;
-#[doc(hidden)]
-pub use settings::*;
+pub use {
+    engine::{
+        Choice, Choices, Data, Detour, DiskUse, Embeds, Flight, Ledger, Letter, Mailbox, Observer,
+        Occurrence, Panicked, Progress, Replay, Saved, Shared, Situation, Undisturbed, World,
+        Written, follow_all, panicked_at, replay, walk,
+    },
+    scenario::invariant::Observed as Sight,
+    settings::{
+        Bound, Boundary, Clocks, DETERMINISTIC, Delay, Firing, Lane, NO_PANIC, Offered, Patience,
+        TimerRule, Timers, Waypoint, Within,
+    },
+};

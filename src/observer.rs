@@ -78,9 +78,9 @@ pub trait Observer {
     /// Called periodically. Return a reason, such as "out of time", to stop the engine.
     fn look(&mut self, progress: &Progress<'_>) -> Option<String>;
 
-    /// Returns the condition that ends work between two calls of [`look`](Observer::look): in the middle of
-    /// a simulated run, a replay or a monitor. It should fire once a limit has been exceeded for `grace`.
-    /// Engines ask for a grace period where they are saving a result.
+    /// Returns the condition that ends work between two calls of [`look`](Observer::look): in the
+    /// middle of a simulated run, a replay or a monitor. It should fire once a limit has been
+    /// exceeded for `grace`. Engines ask for a grace period where they are saving a result.
     ///
     /// The default never fires. An interrupted run is discarded, along with every run after it.
     fn interrupt(&self, grace: Duration) -> Interrupt {

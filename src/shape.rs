@@ -5,8 +5,8 @@
 
 use std::fmt;
 
-/// The limit on nesting in everything that is read: logs, generated tests and `Debug` output. The first two
-/// are refused when they reach it. Deeper parts of a shape stay unparsed, as atoms.
+/// The limit on nesting in everything that is read: logs, generated tests and `Debug` output. The
+/// first two are refused when they reach it. Deeper parts of a shape stay unparsed, as atoms.
 pub(crate) const MAX_DEPTH: usize = 128;
 
 /// The structure of a printed value.
@@ -384,8 +384,8 @@ pub(super) fn unquoted(printed: &str) -> Option<String> {
                 't' => '\t',
                 '0' => '\0',
                 'u' => {
-                    let (code, behind) = rest.as_str().strip_prefix('{')?.split_once('}')?;
-                    rest = behind.chars();
+                    let (code, after) = rest.as_str().strip_prefix('{')?.split_once('}')?;
+                    rest = after.chars();
                     char::from_u32(u32::from_str_radix(code, 16).ok()?)?
                 }
                 same => same,
@@ -411,10 +411,10 @@ fn quoted(text: &[u8]) -> Option<usize> {
 
 /// Returns the offset of the closing quote of a `char` literal, or 0 for a plain apostrophe.
 fn quoted_character(text: &str) -> usize {
-    let mut behind = text.char_indices().skip(1);
-    match (behind.next(), behind.next()) {
+    let mut after = text.char_indices().skip(1);
+    match (after.next(), after.next()) {
         (Some((_, '\\')), Some(_)) => {
-            behind.take(10).find(|(_, c)| *c == '\'').map_or(0, |(at, _)| at)
+            after.take(10).find(|(_, c)| *c == '\'').map_or(0, |(at, _)| at)
         }
         (Some(_), Some((at, '\''))) => at,
         _ => 0,

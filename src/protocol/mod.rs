@@ -75,22 +75,21 @@ impl NodeId {
     pub(crate) fn renamed(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
         let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
         let joins = |sign: Option<char>| matches!(sign, Some('.' | ':'));
-        let (mut told, mut rest) = (String::new(), text);
+        let (mut renamed, mut rest) = (String::new(), text);
         while !rest.is_empty() {
-            let (word, behind) =
-                rest.split_at(rest.find(|it| !is_letter(it)).unwrap_or(rest.len()));
-            let mut next = behind.chars();
-            let is_part = joins(told.chars().last())
+            let (word, after) = rest.split_at(rest.find(|it| !is_letter(it)).unwrap_or(rest.len()));
+            let mut next = after.chars();
+            let is_part = joins(renamed.chars().last())
                 || joins(next.next()) && next.next().is_some_and(is_letter);
             let node = NodeId::printed(word).filter(|_| !is_part);
             // A transition system has no nodes to name.
             let name = node.map(name_of).filter(|name| !name.is_empty());
-            told += name.as_deref().unwrap_or(word);
-            let signs = behind.find(is_letter).unwrap_or(behind.len());
-            told += &behind[..signs];
-            rest = &behind[signs..];
+            renamed += name.as_deref().unwrap_or(word);
+            let signs = after.find(is_letter).unwrap_or(after.len());
+            renamed += &after[..signs];
+            rest = &after[signs..];
         }
-        told
+        renamed
     }
 }
 
@@ -119,7 +118,7 @@ macro_rules! written_as {
                 text.strip_prefix($letter)
                     .and_then(|number| number.parse().ok())
                     .map($id)
-                    .ok_or_else(|| format!(concat!("`{}` is no ", $what), text))
+                    .ok_or_else(|| format!(concat!("`{}` is not a ", $what), text))
             }
         }
 
@@ -311,7 +310,7 @@ pub trait Protocol: Data {
     ///
     /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,
     /// [`Scenario::timers_wait_for`](crate::Scenario::timers_wait_for) does not hold it back, and
-    /// [`Invariant::quiet`](crate::Invariant::quiet) is not checked while one is set.
+    /// [`Invariant::quiescent`](crate::Invariant::quiescent) is not checked while one is set.
     fn is_work(&self, timer: &Self::Timer) -> bool {
         let _ = timer;
         false
@@ -328,8 +327,9 @@ pub trait Protocol: Data {
         None
     }
 
-    /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the choices
-    /// in a trace of `saved` their meaning. Returns `None` if the protocol has no scheduler.
+    /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the
+    /// choices in a trace of `saved` their meaning. Returns `None` if the protocol has no
+    /// scheduler.
     #[doc(hidden)]
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {
         let _ = saved;

@@ -133,22 +133,22 @@ impl<P: Protocol> Node<P> {
                 self.receive(protocol, me, (from, message), out);
             }
             Occurrence::Timeout(timer) => self.wake(protocol, me, timer, out),
-            Occurrence::Input(input) => self.speak(me, out, |node, out| {
+            Occurrence::Input(input) => self.with_outbox(me, out, |node, out| {
                 in_system(|| protocol.on_input(&mut node.state, input, out));
             }),
-            Occurrence::Tick => self.speak(me, out, |node, _| {
+            Occurrence::Tick => self.with_outbox(me, out, |node, _| {
                 let clock = node.clock.as_mut().expect("only nodes with a clock tick");
                 *clock += 1;
             }),
-            Occurrence::Crash => self.speak(me, out, |node, _| {
+            Occurrence::Crash => self.with_outbox(me, out, |node, _| {
                 node.up = false;
                 node.timers.clear();
             }),
-            Occurrence::Restart => self.speak(me, out, |node, out| {
+            Occurrence::Restart => self.with_outbox(me, out, |node, out| {
                 node.state = in_system(|| protocol.restart(&node.state, out));
                 node.up = true;
             }),
-            Occurrence::Wiped => self.speak(me, out, |node, out| {
+            Occurrence::Wiped => self.with_outbox(me, out, |node, out| {
                 node.state = in_system(|| protocol.start(out));
                 node.up = true;
             }),
@@ -164,7 +164,7 @@ impl<P: Protocol> Node<P> {
         (from, message): (NodeId, P::Message),
         out: &mut Outbox<P>,
     ) {
-        self.speak(me, out, |node, out| {
+        self.with_outbox(me, out, |node, out| {
             in_system(|| protocol.on_message(&mut node.state, from, message, out));
         });
     }
@@ -172,7 +172,7 @@ impl<P: Protocol> Node<P> {
     /// The case of [`react`](Node::react) for a timeout.
     #[inline(always)]
     pub(crate) fn wake(&mut self, protocol: &P, me: NodeId, timer: P::Timer, out: &mut Outbox<P>) {
-        self.speak(me, out, |node, out| {
+        self.with_outbox(me, out, |node, out| {
             node.timers.retain(|(set, _)| *set != timer);
             in_system(|| protocol.on_timeout(&mut node.state, timer, out));
         });
@@ -180,7 +180,7 @@ impl<P: Protocol> Node<P> {
 
     /// Resets the outbox, runs `happens`, and applies its changes to the timers.
     #[inline(always)]
-    fn speak(
+    fn with_outbox(
         &mut self,
         me: NodeId,
         out: &mut Outbox<P>,
@@ -292,9 +292,9 @@ pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
 /// unwinding. Every search and replay passes through here, so this is where they are interrupted.
 pub(crate) fn caught<T>(calls: impl FnOnce() -> T) -> Result<T, Panicked> {
     interrupt::poll();
-    hush();
+    silence_panics();
     let outer = IN_SYSTEM.get();
-    panic::catch_unwind(AssertUnwindSafe(calls)).map_err(|panic| sentence_of(panic, outer))
+    panic::catch_unwind(AssertUnwindSafe(calls)).map_err(|panic| message_of(panic, outer))
 }
 
 /// Runs `calls`, and lets a panic in user code print its message and location as usual.
@@ -324,7 +324,7 @@ pub(crate) fn mistaken(sentence: &str) -> ! {
 }
 
 /// Installs a panic hook that silences panics in user code.
-fn hush() {
+fn silence_panics() {
     static QUIET: Once = Once::new();
     QUIET.call_once(|| {
         let usual = panic::take_hook();
@@ -337,7 +337,7 @@ fn hush() {
     });
 }
 
-fn sentence_of(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
+fn message_of(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
     if !IN_SYSTEM.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }

@@ -135,7 +135,8 @@ impl<P: Protocol> RawNode<P> {
         self.react(Occurrence::Restart)
     }
 
-    /// Calls [`Protocol::on_message`], whether or not the node [defers](RawNode::defers) the message.
+    /// Calls [`Protocol::on_message`], whether or not the node [defers](RawNode::defers) the
+    /// message.
     pub fn on_message(&mut self, from: NodeId, message: P::Message) -> Effects<P> {
         self.react(Occurrence::Message { from, message })
     }
@@ -242,7 +243,7 @@ mod tests {
         assert_eq!(
             node.on_message(NodeId(0), 1).sent,
             [],
-            "what was done earlier is not told again"
+            "earlier effects are not returned again"
         );
     }
 

@@ -13,24 +13,24 @@ use std::sync::Arc;
 /// has one state and changes it at every step. There, checking a reference count would double the
 /// cost of a cheap step, so the value is owned instead.
 #[derive(Clone)]
-pub struct Shared<T>(Holding<T>);
+pub struct Shared<T>(Ownership<T>);
 
 #[derive(Clone)]
-enum Holding<T> {
-    Together(Arc<T>),
-    Alone(Box<T>),
+enum Ownership<T> {
+    Counted(Arc<T>),
+    Owned(Box<T>),
 }
 
 impl<T> Shared<T> {
     /// Creates a shared value. Cloning it copies only the pointer.
     pub fn new(value: T) -> Shared<T> {
-        Shared(Holding::Together(Arc::new(value)))
+        Shared(Ownership::Counted(Arc::new(value)))
     }
 }
 
 impl<T> From<Arc<T>> for Shared<T> {
     fn from(value: Arc<T>) -> Shared<T> {
-        Shared(Holding::Together(value))
+        Shared(Ownership::Counted(value))
     }
 }
 
@@ -38,10 +38,10 @@ impl<T: Clone> Shared<T> {
     /// Converts to an owned value, which is changed in place and cloned deeply.
     pub(crate) fn alone(self) -> Shared<T> {
         match self.0 {
-            Holding::Together(value) => {
-                Shared(Holding::Alone(Box::new(Arc::unwrap_or_clone(value))))
+            Ownership::Counted(value) => {
+                Shared(Ownership::Owned(Box::new(Arc::unwrap_or_clone(value))))
             }
-            alone @ Holding::Alone(_) => Shared(alone),
+            alone @ Ownership::Owned(_) => Shared(alone),
         }
     }
 
@@ -49,8 +49,8 @@ impl<T: Clone> Shared<T> {
     #[inline]
     pub(crate) fn make_mut(&mut self) -> &mut T {
         match &mut self.0 {
-            Holding::Together(value) => Arc::make_mut(value),
-            Holding::Alone(value) => value,
+            Ownership::Counted(value) => Arc::make_mut(value),
+            Ownership::Owned(value) => value,
         }
     }
 }
@@ -61,8 +61,8 @@ impl<T> Deref for Shared<T> {
     #[inline]
     fn deref(&self) -> &T {
         match &self.0 {
-            Holding::Together(value) => value,
-            Holding::Alone(value) => value,
+            Ownership::Counted(value) => value,
+            Ownership::Owned(value) => value,
         }
     }
 }

@@ -11,8 +11,8 @@ use crate::scenario::Scenario;
 #[doc(alias("fairness", "GST"))]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Calm {
-    /// A timer that stays set fires before more than this many timeouts of other timers have overtaken
-    /// it. Setting it again resets the count.
+    /// A timer that stays set fires before more than this many timeouts of other timers have
+    /// overtaken it. Setting it again resets the count.
     pub overtaken: u8,
     /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
     /// recovered by then, the check is inconclusive.

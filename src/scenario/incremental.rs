@@ -39,7 +39,7 @@ impl<P: Protocol> Invariant<P> {
 
     fn quicker(mut self, begins: Begins<P>) -> Invariant<P> {
         let of_nodes = matches!(self.scope, Scope::Node(_) | Scope::Nodes(_));
-        assert!(of_nodes, "`{}` is not of nodes", self.name);
+        assert!(of_nodes, "`{}` is not an invariant of nodes", self.name);
         self.still = Some(begins);
         self
     }

@@ -103,6 +103,42 @@ pub struct Invariant<P: Protocol> {
     pub(crate) still: Option<Begins<P>>,
 }
 
+/// The kind of an [`Invariant`], which corresponds to the constructor that created it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum InvariantKind {
+    /// Created by [`Invariant::node`] or [`Scenario::always`](crate::Scenario::always).
+    Node,
+    /// Created by [`Invariant::nodes`].
+    Nodes,
+    /// Created by [`Invariant::world`].
+    World,
+    /// Created by [`Invariant::quiescent`].
+    Quiescent,
+    /// Created by [`Invariant::converges`].
+    Converges,
+    /// Created by [`Invariant::recovers`] or [`Invariant::recovers_despite_loss`].
+    Recovers,
+    /// Created by [`Invariant::history`].
+    History,
+}
+
+impl InvariantKind {
+    /// Returns the name of the kind in JSON reports: `node`, `nodes`, `world`, `quiet`, `settles`,
+    /// `recovers` or `history`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            InvariantKind::Node => "node",
+            InvariantKind::Nodes => "nodes",
+            InvariantKind::World => "world",
+            InvariantKind::Quiescent => "quiet",
+            InvariantKind::Converges => "settles",
+            InvariantKind::Recovers => "recovers",
+            InvariantKind::History => "history",
+        }
+    }
+}
+
 /// The check of an invariant. Each function is the user's, or a wrapper that applies it to an
 /// embedded protocol.
 pub(crate) enum Scope<P: Protocol> {
@@ -164,7 +200,7 @@ impl<P: Protocol> Invariant<P> {
     /// Pending timeouts do not prevent quiescence, so a node may still be about to retry a lost
     /// request. Accept such a node ([`Node::has_set`]), or use [`recovers`](Invariant::recovers).
     #[doc(alias = "deadlock")]
-    pub fn quiet(
+    pub fn quiescent(
         name: &'static str,
         sentence: &'static str,
         check: fn(&P, &Nodes<P>) -> Held,
@@ -196,7 +232,7 @@ impl<P: Protocol> Invariant<P> {
     /// perfect failure detector reports. Simulation checks this once per run: when faults stop, or
     /// else in the first quiescent state after that.
     #[doc(alias = "convergence")]
-    pub fn settles(
+    pub fn converges(
         name: &'static str,
         sentence: &'static str,
         within: Span,
@@ -214,8 +250,9 @@ impl<P: Protocol> Invariant<P> {
     /// perfect failure detector reports.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
-    /// [set links](crate::Links::Set), or with [`recovers_despite_loss`](Invariant::recovers_despite_loss).
-    /// Each loss is a step of the counterexample.
+    /// [set links](crate::Links::Set), or with
+    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss). Each loss is a step of the
+    /// counterexample.
     ///
     /// Exploration checks this from every state that it reached. It reports the most timeouts that
     /// recovery takes, or a run that ends or loops without recovering. A simulated run samples a
@@ -231,12 +268,12 @@ impl<P: Protocol> Invariant<P> {
         Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
     }
 
-    /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's budget of
-    /// drops is. Unlike a budget, this adds no states to the main search.
+    /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's
+    /// budget of drops is. Unlike a budget, this adds no states to the main search.
     ///
-    /// A message to a node that is down may be lost. So may all messages in flight at the moment when faults
-    /// stop, unless the links are FIFO, timers wait for messages, or the scenario assumes
-    /// [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
+    /// A message to a node that is down may be lost. So may all messages in flight at the moment
+    /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
+    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
     pub fn recovers_despite_loss(
         name: &'static str,
         sentence: &'static str,
@@ -281,28 +318,32 @@ impl<P: Protocol> Invariant<P> {
             Scope::Quiet(check) => Scope::Quiet(look_through(check)),
             Scope::Settles(within, well) => Scope::Settles(within, look_through(well)),
             Scope::Recovers(rules, well) => Scope::Recovers(rules, look_through(well)),
-            Scope::World(_) => panic!("`{}` looks at mail, which is not seen through", self.name),
+            Scope::World(_) => panic!(
+                "`{}` reads the messages in flight, so it cannot be seen through an outer protocol",
+                self.name
+            ),
             Scope::History(monitor) => Scope::History(Box::new(Through::<O, P>::new(monitor))),
         };
         Invariant::of(self.name, self.sentence, scope)
     }
 
     /// Returns the kind of the invariant.
-    pub fn looks_at(&self) -> &'static str {
+    pub fn kind(&self) -> InvariantKind {
         match self.scope {
-            Scope::Node(_) => "node",
-            Scope::Nodes(_) => "nodes",
-            Scope::World(_) => "world",
-            Scope::Quiet(_) => "quiet",
-            Scope::Settles(..) => "settles",
-            Scope::Recovers(..) => "recovers",
-            Scope::History(_) => "history",
+            Scope::Node(_) => InvariantKind::Node,
+            Scope::Nodes(_) => InvariantKind::Nodes,
+            Scope::World(_) => InvariantKind::World,
+            Scope::Quiet(_) => InvariantKind::Quiescent,
+            Scope::Settles(..) => InvariantKind::Converges,
+            Scope::Recovers(..) => InvariantKind::Recovers,
+            Scope::History(_) => InvariantKind::History,
         }
     }
 }
 
-/// Makes linearizability monitors use a copy of their search that is compiled in this crate, so that
-/// optimising `splitbrain` optimises the search. Inlining would move the copy into the caller's crate.
+/// Makes linearizability monitors use a copy of their search that is compiled in this crate, so
+/// that optimising `splitbrain` optimises the search. Inlining would move the copy into the
+/// caller's crate.
 #[inline(never)]
 fn compile_linearizability_search() {
     splitbrain_invariants::install_search();
@@ -488,7 +529,7 @@ struct Projection<P: Protocol, M> {
 
 impl<P: Protocol, M: Data> Projection<P, M> {
     /// Downcasts another state of the same monitor.
-    fn kin(other: &dyn Monitor<P>) -> &M {
+    fn downcast(other: &dyn Monitor<P>) -> &M {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
         &other.monitor
     }
@@ -508,10 +549,10 @@ impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
         Box::new(Projection { monitor: self.monitor.clone(), project: self.project })
     }
     fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
-        self.monitor.cmp(Self::kin(other))
+        self.monitor.cmp(Self::downcast(other))
     }
     fn same(&self, other: &dyn Monitor<P>) -> bool {
-        self.monitor == *Self::kin(other)
+        self.monitor == *Self::downcast(other)
     }
     fn digest(&self, mut hasher: &mut dyn Hasher) {
         self.monitor.hash(&mut hasher);
@@ -536,7 +577,7 @@ impl<O: Embeds<P>, P: Protocol> Through<O, P> {
     }
 
     /// Downcasts another state of the same monitor.
-    fn kin(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
+    fn downcast(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
         &*other.monitor
     }
@@ -556,10 +597,10 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
         Box::new(Through::<O, P>::new(self.monitor.copied()))
     }
     fn compare(&self, other: &dyn Monitor<O>) -> Ordering {
-        self.monitor.compare(Self::kin(other))
+        self.monitor.compare(Self::downcast(other))
     }
     fn same(&self, other: &dyn Monitor<O>) -> bool {
-        self.monitor.same(Self::kin(other))
+        self.monitor.same(Self::downcast(other))
     }
     fn digest(&self, hasher: &mut dyn Hasher) {
         self.monitor.digest(hasher);

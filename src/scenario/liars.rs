@@ -35,18 +35,22 @@ impl<P: Protocol> Scenario<P> {
         self,
         liars: impl IntoIterator<Item = (NodeId, Vec<P::Message>)>,
     ) -> Scenario<WithLiars<P>> {
-        assert!(self.protocol.liars().is_none(), "name all liars in one call of `with_liars`");
-        if let Some(call) = self.said_too_early() {
+        assert!(
+            self.protocol.liars().is_none(),
+            "name all Byzantine nodes in one call of `with_liars`"
+        );
+        if let Some(call) = self.called_too_early() {
             panic!(
-                "`{call}` cannot be carried over to a cluster with liars: say it behind `with_liars`"
+                "`{call}` cannot be carried over to a cluster with Byzantine nodes: call it after \
+                 `with_liars`"
             );
         }
         let mut named = BTreeMap::new();
         for (liar, messages) in liars {
             let last = NodeId::at(self.nodes - 1);
-            assert!(liar <= last, "{liar} is to lie, but the cluster ends at {last}");
+            assert!(liar <= last, "{liar} is named as Byzantine, but the cluster ends at {last}");
             let before = named.insert(liar, messages);
-            assert!(before.is_none(), "{liar} is named twice: give it one list of what it may say");
+            assert!(before.is_none(), "{liar} is named twice: give it one list of messages");
         }
         Scenario {
             model: self.model,
@@ -80,15 +84,15 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the name of a builder method that stored a function pointer over `P`. Such a pointer
     /// cannot be wrapped in a closure, so it cannot be converted.
-    fn said_too_early(&self) -> Option<&'static str> {
+    fn called_too_early(&self) -> Option<&'static str> {
         let calls = [
             (!self.patience.is_empty(), "timers_wait_for"),
-            (self.offered.is_some(), "inputs_if"),
-            (self.boundary.is_some(), "boundary"),
+            (self.offered.is_some(), "input_guard"),
+            (self.boundary.is_some(), "constraint"),
             (!self.waypoints.is_empty(), "waypoint"),
             (self.storm.says_requests(), "storm"),
         ];
-        calls.into_iter().find_map(|(is_said, call)| is_said.then_some(call))
+        calls.into_iter().find_map(|(is_called, call)| is_called.then_some(call))
     }
 
     /// Whether `node` is Byzantine.
@@ -123,7 +127,7 @@ impl<P: Protocol> Scenario<P> {
                 && self.is_liar(node)
             {
                 return Err(format!(
-                    "an input is bound to {node}, but a liar takes none: leave that input out"
+                    "an input is bound to {node}, but a Byzantine node takes none: remove that input"
                 ));
             }
         }

@@ -11,6 +11,7 @@
 
 pub(crate) mod budget;
 pub(crate) mod calm;
+mod deprecated;
 pub(crate) mod document;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
@@ -30,7 +31,7 @@ use crate::protocol::step::Step;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
 use crate::scenario::budget::{Bound, Faults, Firing};
-use crate::scenario::invariant::{DETERMINISTIC, Goal, Invariant, NO_PANIC};
+use crate::scenario::invariant::{DETERMINISTIC, Goal, Invariant, InvariantKind, NO_PANIC};
 use crate::scenario::storm::Storm;
 use crate::words::many;
 
@@ -158,7 +159,7 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// By default exploration stores [`Delay::ANY`](crate::settings::Delay::ANY), so states that
     /// differ only in their delays are merged.
-    pub fn tells_lengths_of_timers(mut self) -> Self {
+    pub fn keep_timer_delays(mut self) -> Self {
         self.lengths_told = true;
         self
     }
@@ -219,9 +220,9 @@ impl<P: Protocol> Scenario<P> {
     /// # Panics
     /// If the scenario already has an input guard. Join the conditions with `&&`.
     #[doc(alias("enabling condition", "precondition"))]
-    pub fn inputs_if(mut self, offered: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.offered = Some(Offered::Nodes(offered));
-        self
+    #[track_caller]
+    pub fn input_guard(self, guard: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
+        self.with_guard(Offered::Nodes(guard))
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees only the node that the input
@@ -233,13 +234,13 @@ impl<P: Protocol> Scenario<P> {
     /// # Panics
     /// If the scenario already has an input guard.
     #[doc(alias = "failure detector")]
-    pub fn inputs_about_if(
-        mut self,
+    #[track_caller]
+    pub fn input_guard_about(
+        self,
         whom: fn(&P::Input) -> NodeId,
-        offered: fn(&P::Input, &Node<P>) -> bool,
+        guard: fn(&P::Input, &Node<P>) -> bool,
     ) -> Self {
-        self.offered = Some(Offered::About(whom, offered));
-        self
+        self.with_guard(Offered::About(whom, guard))
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees the global state, including
@@ -249,40 +250,21 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// # Panics
     /// If the scenario already has an input guard.
-    pub fn inputs_in_world_if(mut self, offered: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.offered = Some(Offered::World(offered));
+    #[track_caller]
+    pub fn global_input_guard(self, guard: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
+        self.with_guard(Offered::World(guard))
+    }
+
+    #[track_caller]
+    fn with_guard(mut self, guard: Offered<P>) -> Self {
+        assert!(
+            self.offered.is_none(),
+            "the scenario `{}` already has an input guard: join the conditions in one guard, or \
+             set `offered` to `None` to replace it",
+            self.name
+        );
+        self.offered = Some(guard);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn patient(
-        self,
-        sentence: &'static str,
-        of: fn(&P::Timer) -> bool,
-        awaits: fn(NodeId, &Flight<'_, P>) -> bool,
-    ) -> Self {
-        self.timers_wait_for(sentence, of, awaits)
-    }
-
-    /// Like [`client`](Scenario::client), but simulated clients send each input once.
-    #[doc(hidden)]
-    pub fn lane(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
-        self.asked_once = true;
-        self.client(inputs)
-    }
-
-    #[doc(hidden)]
-    pub fn offered(self, offered: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.inputs_if(offered)
-    }
-
-    #[doc(hidden)]
-    pub fn offered_about(
-        self,
-        whom: fn(&P::Input) -> NodeId,
-        offered: fn(&P::Input, &Node<P>) -> bool,
-    ) -> Self {
-        self.inputs_about_if(whom, offered)
     }
 
     /// Sets the fault budget of exploration. The default is [`Faults::NONE`].
@@ -345,9 +327,9 @@ impl<P: Protocol> Scenario<P> {
     /// # Panics
     /// If the scenario already has a state constraint. Join the conditions with `&&`.
     #[doc(alias("state constraint", "within_boundary"))]
-    pub fn boundary(mut self, sentence: &'static str, within: fn(&P, &World<P>) -> bool) -> Self {
-        self.boundary = Some(Boundary { sentence, within: Within::World(within) });
-        self
+    #[track_caller]
+    pub fn constraint(self, sentence: &'static str, within: fn(&P, &World<P>) -> bool) -> Self {
+        self.with_constraint(Boundary { sentence, within: Within::World(within) })
     }
 
     /// Like [`constraint`](Scenario::constraint), but `within` must hold for each node separately.
@@ -357,12 +339,25 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// # Panics
     /// If the scenario already has a state constraint.
-    pub fn node_boundary(
-        mut self,
+    #[track_caller]
+    pub fn node_constraint(
+        self,
         sentence: &'static str,
         within: fn(&P, NodeId, &Node<P>) -> bool,
     ) -> Self {
-        self.boundary = Some(Boundary { sentence, within: Within::Nodes(within) });
+        self.with_constraint(Boundary { sentence, within: Within::Nodes(within) })
+    }
+
+    #[track_caller]
+    fn with_constraint(mut self, constraint: Boundary<P>) -> Self {
+        if let Some(Boundary { sentence: first, .. }) = self.boundary {
+            panic!(
+                "the scenario `{}` already has the state constraint \"{first}\": join it with \
+                 \"{}\" in one constraint, or set `boundary` to `None` to replace it",
+                self.name, constraint.sentence
+            );
+        }
+        self.boundary = Some(constraint);
         self
     }
 
@@ -418,15 +413,15 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn nodes_called(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
         let is_called =
             |node: &NodeId, name: &String| [node.to_string(), self.node_name(*node)].contains(name);
-        let nobody = |name: &&String| !self.node_ids().any(|node| is_called(&node, name));
-        if let Some(name) = names.iter().find(nobody) {
+        let is_unknown = |name: &&String| !self.node_ids().any(|node| is_called(&node, name));
+        if let Some(name) = names.iter().find(is_unknown) {
             let all: Vec<String> = self.node_ids().map(|node| self.node_name(node)).collect();
             return Err(format!("there is no node `{name}`; the nodes are {}", all.join(", ")));
         }
         let nodes = self.node_ids().filter(|node| names.iter().any(|name| is_called(node, name)));
         let nodes: Vec<NodeId> = nodes.collect();
         match nodes[..] {
-            [only] => Err(format!("{only} alone can be compared with nobody: name two or more")),
+            [only] => Err(format!("only {only} is named: name two or more nodes")),
             _ => Ok(nodes),
         }
     }
@@ -440,7 +435,7 @@ impl<P: Protocol> Scenario<P> {
     /// of simulation, [`NO_PANIC`] and [`DETERMINISTIC`].
     #[doc(alias = "properties")]
     pub fn promises(&self) -> Vec<&'static str> {
-        let own = self.invariants.iter().map(|held| held.name);
+        let own = self.invariants.iter().map(|invariant| invariant.name);
         let progress = self.storm.progress.iter().map(|goal| goal.name);
         own.chain(progress).chain([NO_PANIC, DETERMINISTIC]).collect()
     }
@@ -469,7 +464,7 @@ impl<P: Protocol> Scenario<P> {
                 Some("A handler is a function of its node's state and what reaches it.")
             }
             name => {
-                let own = self.find_invariant(name).map(|held| held.sentence);
+                let own = self.find_invariant(name).map(|invariant| invariant.sentence);
                 own.or_else(|| self.progress_named(name).map(|goal| goal.sentence))
             }
         }
@@ -481,29 +476,35 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Whether the scenario has an invariant of this kind.
-    pub(crate) fn has_invariant_on(&self, scope: &str) -> bool {
-        self.invariants.iter().any(|held| held.looks_at() == scope)
+    pub(crate) fn has_invariant(&self, kind: InvariantKind) -> bool {
+        self.invariants.iter().any(|invariant| invariant.kind() == kind)
+    }
+
+    pub(crate) fn has_invariant_on(&self, kind: &str) -> bool {
+        self.invariants.iter().any(|invariant| invariant.kind().as_str() == kind)
     }
 
     /// Returns the names of the history invariants, in the order of their monitors.
     pub(crate) fn histories(&self) -> impl Iterator<Item = &'static str> {
-        self.invariants.iter().filter(|it| it.looks_at() == "history").map(|it| it.name)
+        self.invariants.iter().filter(|it| it.kind() == InvariantKind::History).map(|it| it.name)
     }
 
     /// Whether anything reads the messages in flight: an invariant, an input guard, a timing
     /// assumption, the state constraint, or a recovery check on set links that cannot lose them
     /// all.
     pub(crate) fn looks_at_mail(&self) -> bool {
-        self.has_invariant_on("world")
+        self.has_invariant(InvariantKind::World)
             || self.offers_by_mail()
             || !self.patience.is_empty()
             || self.has_world_boundary()
-            || self.links == Links::Set && !self.loses_freely() && self.has_invariant_on("recovers")
+            || self.links == Links::Set
+                && !self.loses_freely()
+                && self.has_invariant(InvariantKind::Recovers)
     }
 
     /// Whether an invariant that is checked in each state depends on the messages in flight.
     pub(crate) fn judges_mail(&self) -> bool {
-        self.has_invariant_on("world") || self.waits_for_quiet().is_some()
+        self.has_invariant(InvariantKind::World) || self.waits_for_quiet().is_some()
     }
 
     /// Whether the input guard reads the messages in flight.
@@ -513,12 +514,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the name of the first invariant that is checked only in quiescent states.
     pub(crate) fn waits_for_quiet(&self) -> Option<&'static str> {
-        let waits = |held: &&Invariant<P>| match held.looks_at() {
-            "quiet" => true,
-            "settles" => !self.loses_freely(),
+        let waits = |invariant: &&Invariant<P>| match invariant.kind() {
+            InvariantKind::Quiescent => true,
+            InvariantKind::Converges => !self.loses_freely(),
             _ => false,
         };
-        self.invariants.iter().find(waits).map(|held| held.name)
+        self.invariants.iter().find(waits).map(|invariant| invariant.name)
     }
 
     /// Whether the scenario allows a message to stay undelivered forever while others are
@@ -561,7 +562,9 @@ impl<P: Protocol> Scenario<P> {
     /// Returns an empty outbox for exploration. It discards timer delays unless a check needs them,
     /// so that states which differ only in delays are merged.
     pub(crate) fn outbox(&self) -> Outbox<P> {
-        let is_timed = |held: &Invariant<P>| matches!(held.looks_at(), "settles" | "recovers");
+        let is_timed = |invariant: &Invariant<P>| {
+            matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
+        };
         let mut out = Outbox::new(self.nodes);
         out.keeps_lengths = self.lengths_told || self.invariants.iter().any(is_timed);
         out
@@ -611,7 +614,9 @@ impl<P: Protocol> Scenario<P> {
         let bind = bounds.filter(|(place, bound)| {
             *place == 0 || liars.contains(bound) || bound.starts_with("assuming") || ends(bound)
         });
-        bind.map(|(_, bound)| bound.replace(", each message at most once", "")).collect()
+        let lines = bind.map(|(_, bound)| bound.replace(", each message at most once", ""));
+        let clients = || format!("up to {}", many(self.storm.clients, "client"));
+        lines.chain(self.storm.says_requests().then(clients)).collect()
     }
 
     /// Describes the bounds and assumptions of an exploration, one per line.
@@ -629,7 +634,7 @@ impl<P: Protocol> Scenario<P> {
         lines.extend(self.protocol.leaves_out());
         lines.extend(self.protocol.assumes().map(|assumed| format!("assuming {assumed}")));
         lines.extend(self.timers.iter().map(TimerRule::in_words));
-        lines.extend(self.patience.iter().map(|held| format!("assuming {}", held.sentence)));
+        lines.extend(self.patience.iter().map(|rule| format!("assuming {}", rule.sentence)));
         lines.extend((!is_system).then(|| self.faults.to_string()));
         if self.lost_only_when_down {
             lines.push("assuming messages are lost only at nodes that are down".to_string());
@@ -690,27 +695,34 @@ impl<P: Protocol> Scenario<P> {
             return Err(format!("{node} is given a clock, but the cluster ends at {last}"));
         }
         if self.clocks.of.len() > 1 && self.clocks.apart == 0 {
-            return Err("clocks that may not be apart at all cannot tick, since they tick one by \
-                        one: let them be at least 1 apart"
+            return Err("clocks tick one at a time, so they cannot advance with a skew of 0: let \
+                        them be at least 1 apart"
                 .to_string());
         }
-        let recovers = self.invariants.iter().find(|held| held.looks_at() == "recovers");
+        let recovers =
+            self.invariants.iter().find(|invariant| invariant.kind() == InvariantKind::Recovers);
         if let Some(recovers) = recovers.filter(|_| !self.clocks.of.is_empty()) {
             return Err(format!(
-                "`{}` asks what happens once it is calm, and clocks would have to go on for ever \
-                 there: use Invariant::settles in scenarios with clocks",
+                "`{}` checks recovery after faults stop, which would need unbounded clocks: \
+                 use Invariant::converges in scenarios with clocks",
                 recovers.name
             ));
         }
         if self.links == Links::Set {
             if !self.patience.is_empty() {
-                return Err("timers cannot be held back on set links, where every message stays \
-                            on its way: use unordered or FIFO links"
-                    .to_string());
+                return Err(
+                    "timers cannot wait for messages on set links, where every message stays \
+                            in flight: use unordered or FIFO links"
+                        .to_string(),
+                );
             }
-            if let Some(quiet) = self.invariants.iter().find(|held| held.looks_at() == "quiet") {
+            if let Some(quiet) = self
+                .invariants
+                .iter()
+                .find(|invariant| invariant.kind() == InvariantKind::Quiescent)
+            {
                 return Err(format!(
-                    "`{}` is checked where nothing is on its way, which never is on set links: \
+                    "`{}` is checked only in quiescent states, which set links never reach: \
                      use unordered or FIFO links",
                     quiet.name
                 ));
@@ -719,7 +731,7 @@ impl<P: Protocol> Scenario<P> {
         if let Some(goal) = self.storm.progress.as_ref().filter(|_| self.storm.healed == Span::ZERO)
         {
             return Err(format!(
-                "`{}` is to come about in no time behind a storm: say how long runs are waited for \
+                "`{}` must be reached after faults stop, but that phase has length 0: lengthen it \
                  (Storm::lasts)",
                 goal.name
             ));
@@ -728,7 +740,7 @@ impl<P: Protocol> Scenario<P> {
         names.sort_unstable();
         match names.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) if self.progress_named(pair[0]).is_some() => Err(format!(
-                "an invariant and the goal of progress are called `{}`: rename one",
+                "an invariant and the progress goal are both called `{}`: rename one",
                 pair[0]
             )),
             Some(pair) => Err(format!("two invariants are called `{}`: rename one", pair[0])),

@@ -226,7 +226,7 @@ impl<P: Protocol> Scenario<P> {
             (Some(rules), _) => rules.offers_about(input, node),
             (None, Some(Offered::About(_, offered))) => offered(input, node),
             (None, Some(Offered::Nodes(_) | Offered::World(_)) | None) => {
-                unreachable!("inputs are about nobody")
+                unreachable!("the input guard is not about one node")
             }
         }
     }

@@ -86,8 +86,10 @@ impl<P: Protocol> Storm<P> {
     }
 
     /// Sets the kinds of fault that a run may inject, regardless of the scenario's fault budget.
-    pub fn kinds(mut self, kinds: FaultKinds) -> Self {
+    pub fn fault_kinds(mut self, kinds: FaultKinds) -> Self {
         (self.kinds, self.named) = (kinds, true);
+        // With `None`, setting the kinds would stop clients from repeating.
+        self.repeats.get_or_insert(true);
         self
     }
 
@@ -297,14 +299,14 @@ impl FaultKinds {
         } = self;
         let kinds = [
             (loss, "lost messages"),
-            (duplication, "doubled messages"),
+            (duplication, "duplicated messages"),
             (partitions || patterns, "partitions"),
             (pauses, "pauses"),
             (slow, "slow nodes and links"),
             (crashes || waves, "crashes"),
             (wipes, "wiped disks"),
-            (power, "failures of power"),
-            (clocks || corrections, "clocks that are off"),
+            (power, "power failures"),
+            (clocks || corrections, "clock skew"),
         ];
         let said: Vec<&str> = kinds.iter().filter(|(on, _)| *on).map(|(_, name)| *name).collect();
         if said.is_empty() { "no faults".to_string() } else { said.join(", ") }

@@ -60,7 +60,7 @@ pub struct Covered {
 /// assert_eq!((simulated.runs, simulated.steps), (10, 20));
 /// ```
 #[derive(Clone, Debug)]
-#[must_use = "a check that is not asserted shows nothing"]
+#[must_use = "a check has no effect unless you assert on its result"]
 pub struct Checked<P: Protocol = AnyProtocol> {
     /// The verdict.
     pub verdict: Verdict,
@@ -86,8 +86,9 @@ impl<P: Saved> Scenario<P> {
         self.explore_within(Duration::MAX)
     }
 
-    /// Like [`explore`](Scenario::explore), but stops after `time` on the wall clock. The verdict is then
-    /// inconclusive, so [`assert_holds`](Checked::assert_holds) fails and says how far the search got.
+    /// Like [`explore`](Scenario::explore), but stops after `time` on the wall clock. The verdict
+    /// is then inconclusive, so [`assert_holds`](Checked::assert_holds) fails and says how far the
+    /// search got.
     ///
     /// # Panics
     /// When the scenario is invalid.
@@ -110,9 +111,9 @@ impl<P: Saved> Scenario<P> {
         self.simulate_within(runs, seed, Duration::MAX)
     }
 
-    /// Like [`simulate`](Scenario::simulate), but stops after `time` on the wall clock, even in the middle
-    /// of a run. The verdict is then inconclusive, unless a run has failed; its counterexample is shrunk
-    /// only for the time that remains.
+    /// Like [`simulate`](Scenario::simulate), but stops after `time` on the wall clock, even in the
+    /// middle of a run. The verdict is then inconclusive, unless a run has failed; its
+    /// counterexample is shrunk only for the time that remains.
     ///
     /// # Panics
     /// When the scenario is invalid.
@@ -127,8 +128,7 @@ fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
     let mut watch = CheckWatch::within(&scenario.name, time);
     let bytes = CheckWatch::allowed().map(|bytes| bytes as usize);
     let limits = Limits { bytes, ..Limits::default() };
-    let explored =
-        explore(scenario, &limits, &mut watch).map_err(|why| scenario.senseless(&why))?;
+    let explored = explore(scenario, &limits, &mut watch).map_err(|why| scenario.invalid(&why))?;
     let found = explored.found.first();
     let counterexample = found.map(|found| of_found(scenario, &explored, found, &mut watch));
     let covered = Covered {
@@ -151,7 +151,7 @@ fn simulated(
     let campaign = Campaign { threads, ..Campaign::new(runs, seed) };
     let mut watch = CheckWatch::within(&scenario.name, time);
     let simulated =
-        simulate(scenario, &campaign, &mut watch).map_err(|why| scenario.senseless(&why))?;
+        simulate(scenario, &campaign, &mut watch).map_err(|why| scenario.invalid(&why))?;
     let effort = Some(Effort { states: 50_000, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| of_failure(scenario, failure, effort, &mut watch));
@@ -162,7 +162,7 @@ fn simulated(
     let mut system = scenario.storm_in_words();
     if watch.gave_up {
         system.push_str(
-            "; to make the counterexample shorter took too long, and it is as it was by then",
+            "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
     }
     let scenario = scenario.clone();
@@ -178,15 +178,15 @@ impl AnyScenario {
         let (name, stormy) = (&self.name, self.storm.stormy);
         let words = self.runs_in_words().join("; ");
         let kinds = self.storm_kinds().in_words();
-        format!("{name}, simulated: {words}; storms of up to {stormy} with {kinds}{healed}")
+        format!("{name}, simulated: {words}; faults for up to {stormy}: {kinds}{healed}")
     }
 
     fn headline(&self) -> String {
         format!("{}: {}", self.name, self.in_words().join("; "))
     }
 
-    fn senseless(&self, why: &str) -> String {
-        format!("the scenario `{}` makes no sense: {why}", self.name)
+    fn invalid(&self, why: &str) -> String {
+        format!("the scenario `{}` is invalid: {why}", self.name)
     }
 }
 
@@ -235,10 +235,17 @@ impl<P: Saved> Checked<P> {
         match &self.counterexample {
             Some((_, file)) if file.invariant == invariant => file,
             Some(_) => {
-                panic!("`{invariant}` should break, another one does\n{}", self.failure_in_words());
+                panic!(
+                    "`{invariant}` should be violated, but another invariant is\n{}",
+                    self.failure_in_words()
+                );
             }
             None => {
-                panic!("`{invariant}` should break\n{}\n{}", self.system, self.verdict_with_notes())
+                panic!(
+                    "`{invariant}` should be violated\n{}\n{}",
+                    self.system,
+                    self.verdict_with_notes()
+                )
             }
         }
     }

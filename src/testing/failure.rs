@@ -23,7 +23,7 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
         Some(run) => writeln!(
             text,
-            "  found by {}; told is what its plan was made, with the draws of run {}: {steps}\n",
+            "  found by {}; showing the shrunk fault plan, with the random choices of run {}: {steps}\n",
             file.found_by, run.run
         ),
     };
@@ -31,11 +31,11 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         let _ = writeln!(text, "  note: {hint}\n");
     }
     // A stalled run needs an explanation after its last steps. Other traces end in the violation.
-    let told = match file.run {
+    let trace = match file.run {
         None => story.steps_in_words().join("\n"),
         Some(_) => story.to_text(),
     };
-    let _ = writeln!(text, "{told}\n");
+    let _ = writeln!(text, "{trace}\n");
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
     let (folder, stem) = (folder_for_found(), format!("{}-{}", file.scenario, file.invariant));
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
@@ -54,7 +54,7 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
     let _ = match saved {
         Ok(()) => writeln!(
             text,
-            "saved as {}\ndrawn as {}\n{play_it}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
+            "saved as {}\ndiagram:   {}\n{play_it}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
                  splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario]), or \
                  `splitbrain replay {path}` for a model in a catalog",
             path.display(),

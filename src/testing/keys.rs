@@ -95,10 +95,10 @@ fn do_the_same(
     let acts = |here: &Situation| here.acts(scenario, &mut BTreeSet::new());
     let (steps, others) = (acts(one), acts(other));
     if let Some(step) = steps.iter().find(|step| !others.contains(step)) {
-        return Err(differ(scenario, one, other, step, "only one of them lets it happen"));
+        return Err(differ(scenario, one, other, step, "the step is enabled in only one of them"));
     }
     if let Some(step) = others.iter().find(|step| !steps.contains(step)) {
-        return Err(differ(scenario, one, other, step, "only one of them lets it happen"));
+        return Err(differ(scenario, one, other, step, "the step is enabled in only one of them"));
     }
     for step in &steps {
         let mut outcomes = |here: &Situation| {
@@ -132,8 +132,8 @@ fn differ(
         fields.extend(changes(&sent(one), &sent(other)));
     }
     format!(
-        "{}: two values are equal and are not the same. At `{step}` {how}. They differ in:\n  {}\n\
-         Put what matters of it into the key",
+        "{}: two values are equal but behave differently. At `{step}` {how}. They differ in:\n  {}\n\
+         Add the relevant fields to the key",
         scenario.name,
         fields.join("\n  ")
     )

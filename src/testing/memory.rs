@@ -9,10 +9,11 @@ pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
 }
 
-/// Returns the resident memory that this process should stay below, in bytes, if the system reports it.
+/// Returns the resident memory that this process should stay below, in bytes, if the system reports
+/// it.
 ///
-/// That is what it uses already, plus three quarters of what the machine and its control groups leave.
-/// Under a resource limit it is less, because those count memory that is only reserved.
+/// That is what it uses already, plus three quarters of what the machine and its control groups
+/// leave. Under a resource limit it is less, because those count memory that is only reserved.
 pub fn allowed() -> Option<u64> {
     let machine = kilobytes("/proc/meminfo", "MemAvailable:")?;
     let [groups, limits, status] = ["cgroup", "limits", "status"]
@@ -30,8 +31,8 @@ const RESERVED_PER_THREAD: u64 = (2 + 64) << 20;
 /// `/proc/self/limits` and `/proc/self/status`.
 fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
     let left = |limit: &str, used: &str| {
-        let used = number_behind(status, used).unwrap_or(0) * 1_024;
-        Some(number_behind(limits, limit)?.saturating_sub(used))
+        let used = number_after(status, used).unwrap_or(0) * 1_024;
+        Some(number_after(limits, limit)?.saturating_sub(used))
     };
     // There may be a thread for each core, and one for signals.
     let without_threads = |left: u64| left - ((cores + 1) * RESERVED_PER_THREAD).min(left / 2);
@@ -43,11 +44,11 @@ fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
 
 fn kilobytes(file: &str, name: &str) -> Option<u64> {
     let text = read_to_string(file).ok()?;
-    number_behind(&text, name).map(|kilobytes| kilobytes * 1_024)
+    number_after(&text, name).map(|kilobytes| kilobytes * 1_024)
 }
 
 /// Returns the number after `name` on the line that starts with it.
-fn number_behind(text: &str, name: &str) -> Option<u64> {
+fn number_after(text: &str, name: &str) -> Option<u64> {
     let said = text.lines().find_map(|line| line.strip_prefix(name))?;
     said.split_whitespace().next()?.parse().ok()
 }
@@ -71,7 +72,7 @@ fn left_by(root: &Path, groups: &str) -> Option<u64> {
             let group = folder.join(group);
             let limit: u64 = read_to_string(group.join(limit)).ok()?.trim().parse().ok()?;
             let counts = read_to_string(group.join("memory.stat")).unwrap_or_default();
-            Some(limit.saturating_sub(number_behind(&counts, taken).unwrap_or(0)))
+            Some(limit.saturating_sub(number_after(&counts, taken).unwrap_or(0)))
         });
         left.min()
     };

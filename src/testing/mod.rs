@@ -1,11 +1,12 @@
 //! Checking a scenario in `cargo test`.
 //!
-//! [`Scenario::explore`](crate::Scenario::explore) and [`Scenario::simulate`](crate::Scenario::simulate)
-//! return a [`Checked`] to assert on. [`assert_reproduces`] and [`assert_fixed`] turn a folder of saved
-//! counterexamples into a regression test.
+//! [`Scenario::explore`](crate::Scenario::explore) and
+//! [`Scenario::simulate`](crate::Scenario::simulate) return a [`Checked`] to assert on.
+//! [`assert_reproduces`] and [`assert_fixed`] turn a folder of saved counterexamples into a
+//! regression test.
 //!
-//! A long check prints its progress. It ends as inconclusive before the machine runs out of memory, or at
-//! the time limit given to [`explore_within`](crate::Scenario::explore_within) or
+//! A long check prints its progress. It ends as inconclusive before the machine runs out of memory,
+//! or at the time limit given to [`explore_within`](crate::Scenario::explore_within) or
 //! [`simulate_within`](crate::Scenario::simulate_within).
 
 mod checked;

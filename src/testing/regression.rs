@@ -30,7 +30,7 @@ fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
     for_each_file(folder, scenarios, files, &|place, file, scenario| match file.replay(scenario) {
         Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
         Replay::Breaks { steps, violation } => panic!(
-            "{place}: breaks `{}` behind step {steps}: {}\nrecorded: behind step {}: {}",
+            "{place}: violates `{}` after step {steps}: {}\nrecorded: after step {}: {}",
             violation.invariant,
             violation.reason,
             file.length(),
@@ -38,16 +38,16 @@ fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
         ),
         Replay::RanToEnd if file.breaks_nothing() => {}
         Replay::RanToEnd if file.run.is_some() => panic!(
-            "{place}: its run comes to `{}`: assert it fixed; or its draws come out otherwise \
-                 than they did: simulate again",
+            "{place}: the run now reaches `{}`: use `assert_fixed`, or simulate again if its \
+                 random choices have changed",
             file.invariant
         ),
         Replay::RanToEnd => panic!(
-            "{place}: `{}` no longer breaks: assert it fixed, or find it again",
+            "{place}: `{}` is no longer violated: use `assert_fixed`, or find it again",
             file.invariant
         ),
         Replay::WentAnotherWay(detour) if file.run.is_some() => {
-            panic!("{place}: its run ends in another way: {}", detour.why)
+            panic!("{place}: the run ends differently: {}", detour.why)
         }
         Replay::WentAnotherWay(detour) => panic!(
             "{place}: step {} ({}) cannot happen any more: {}",
@@ -58,24 +58,24 @@ fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
     });
 }
 
-/// Asserts that the violation of every counterexample in a folder is gone. Each file is checked in the
-/// first scenario of its name, with that scenario's own protocol configuration.
+/// Asserts that the violation of every counterexample in a folder is gone. Each file is checked in
+/// the first scenario of its name, with that scenario's own protocol configuration.
 ///
-/// A replay that violates nothing proves little: any refactoring can derail a trace. So the violation is
-/// looked for again, as [`Recheck`] describes. The assertion passes only if exhaustive searches rule it
-/// out. If the scenario is too large for that, or the file is a stalled run, accept a sample with
-/// [`assert_fixed_with`].
+/// A replay that violates nothing proves little: any refactoring can derail a trace. So the
+/// violation is looked for again, as [`Recheck`] describes. The assertion passes only if exhaustive
+/// searches rule it out. If the scenario is too large for that, or the file is a stalled run,
+/// accept a sample with [`assert_fixed_with`].
 ///
 /// # Panics
-/// When a violation is still there or was not ruled out, when a file is invalid or belongs to none of the
-/// scenarios, or when the folder has no `*.json` files. Subfolders are not read.
+/// When a violation is still there or was not ruled out, when a file is invalid or belongs to none
+/// of the scenarios, or when the folder has no `*.json` files. Subfolders are not read.
 #[track_caller]
 pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
     assert_fixed_with(folder, scenarios, Recheck::default());
 }
 
-/// Like [`assert_fixed`], with a chosen effort. `Recheck::default().accept_sample()` lets it pass when
-/// the violation does not recur in simulated runs.
+/// Like [`assert_fixed`], with a chosen effort. `Recheck::default().accept_sample()` lets it pass
+/// when the violation does not recur in simulated runs.
 ///
 /// # Panics
 /// As [`assert_fixed`].
@@ -97,7 +97,7 @@ fn are_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort
         let replay = file.replay(fixed);
         if let Replay::Breaks { steps, violation } = replay {
             let (invariant, reason) = (violation.invariant, violation.reason);
-            panic!("{place}: still breaks `{invariant}` behind step {steps}: {reason}");
+            panic!("{place}: still violates `{invariant}` after step {steps}: {reason}");
         }
         let watch = &mut CheckWatch::over(place);
         let (standing, evidence) = recheck(file, &replay, (fixed, declared), effort, watch);

@@ -12,23 +12,23 @@ use crate::observer::{Observer, Progress};
 use crate::testing::memory;
 use crate::words::many;
 
-#[expect(clippy::disallowed_types, reason = "when to speak and when to stop, never a verdict")]
+#[expect(clippy::disallowed_types, reason = "only for progress and limits")]
 type Stopwatch = std::time::Instant;
 
 /// The interval at which memory is read and the status line is updated.
-const LOOKS_APART: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// On a terminal, the status line appears after this time.
 const LIVE_AFTER: Duration = Duration::from_secs(2);
 /// Without a terminal, a progress line is printed at this interval.
-const SENTENCES_APART: Duration = Duration::from_secs(30);
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The time limit for shrinking a counterexample.
-const SHRINKS_FOR: Duration = Duration::from_secs(60);
+const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 
 /// A [`Cutoff`] evaluates its limits this often.
-const CHECKS_APART: Duration = Duration::from_millis(50);
+const CUTOFF_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Turns limits that are costly to evaluate into the interrupts of an [`Observer`]. The command line uses
-/// it too.
+/// Turns limits that are costly to evaluate into the interrupts of an [`Observer`]. The command
+/// line uses it too.
 pub struct Cutoff {
     exceeded: Box<dyn Fn() -> Option<String> + Send + Sync>,
     began: Stopwatch,
@@ -64,7 +64,7 @@ impl Cutoff {
         let Some(reason) = (self.exceeded)() else {
             // Memory may have been freed.
             *since = None;
-            self.next_check.store((now + CHECKS_APART).as_millis() as u64, Ordering::Relaxed);
+            self.next_check.store((now + CUTOFF_INTERVAL).as_millis() as u64, Ordering::Relaxed);
             return None;
         };
         (now.saturating_sub(*since.get_or_insert(now)) >= grace).then_some(reason)
@@ -77,11 +77,12 @@ pub(super) struct CheckWatch {
     began: Stopwatch,
     time_limit: Duration,
     cutoff: Arc<Cutoff>,
-    /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
+    /// The invariant whose recovery is searched, and its states if the next look belongs to that
+    /// search.
     recovery: (String, Option<usize>),
     looked: Stopwatch,
     /// When the last progress line was printed.
-    spoke: Stopwatch,
+    printed: Stopwatch,
     /// When shrinking started.
     shrinks: Option<Stopwatch>,
     /// Whether shrinking reached its time limit.
@@ -108,7 +109,7 @@ impl CheckWatch {
             cutoff: Cutoff::new(move || out_of_time(now, time_limit).or_else(out_of_memory)),
             recovery: (String::new(), None),
             looked: now,
-            spoke: now,
+            printed: now,
             shrinks: None,
             gave_up: false,
             live: !dumb && std::io::stderr().is_terminal(),
@@ -131,8 +132,8 @@ impl CheckWatch {
             let line: String =
                 format!("{}: {}, {seconds} s", self.name, words()).chars().take(100).collect();
             let _ = write!(std::io::stderr(), "\r\x1b[2K{line}");
-        } else if !self.live && now.duration_since(self.spoke) >= SENTENCES_APART {
-            self.spoke = now;
+        } else if !self.live && now.duration_since(self.printed) >= LINE_INTERVAL {
+            self.printed = now;
             let _ = writeln!(std::io::stderr(), "{}: {}, {seconds} s", self.name, words());
         }
     }
@@ -173,14 +174,14 @@ impl CheckWatch {
         if now.duration_since(self.began) >= self.time_limit {
             return out_of_time(self.began, self.time_limit);
         }
-        if now.duration_since(self.looked) < LOOKS_APART {
+        if now.duration_since(self.looked) < POLL_INTERVAL {
             return None;
         }
         self.looked = now;
         self.show(words, now);
-        if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINKS_FOR) {
+        if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINK_LIMIT) {
             self.gave_up = true;
-            return Some("it was made shorter for long enough".to_string());
+            return Some("shrinking reached its time limit".to_string());
         }
         out_of_memory()
     }
@@ -220,8 +221,8 @@ fn in_words(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String 
             None => many(runs, "run"),
         },
         Progress::Shrinking { steps, .. } => {
-            let seconds = SHRINKS_FOR.as_secs();
-            format!("being made shorter for up to {seconds} s, {} so far", many(steps, "step"))
+            let seconds = SHRINK_LIMIT.as_secs();
+            format!("shrinking for up to {seconds} s, {} so far", many(steps, "step"))
         }
     }
 }
@@ -231,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_is_told_what_is_done() {
+    fn progress_is_described() {
         let exploring = Progress::Exploring {
             states: 7,
             transitions: 9,
@@ -248,10 +249,7 @@ mod tests {
         watch.look(&exploring);
         assert_eq!(watch.recovery.1, None, "the next look may belong to another search");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        assert_eq!(
-            in_words(&shrinking, None),
-            "being made shorter for up to 60 s, 40 steps so far"
-        );
+        assert_eq!(in_words(&shrinking, None), "shrinking for up to 60 s, 40 steps so far");
     }
 
     #[test]
@@ -265,15 +263,15 @@ mod tests {
     }
 
     #[test]
-    fn what_takes_too_long_to_shorten_is_left_as_it_is() {
+    fn shrinking_stops_at_its_time_limit() {
         let mut watch = CheckWatch::over("a check");
         watch.found("run 3 breaks `x`");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
         let at_once = watch.look(&shrinking);
-        let long_ago = Stopwatch::now().checked_sub(SHRINKS_FOR + SHRINKS_FOR).expect("a moment");
+        let long_ago = Stopwatch::now().checked_sub(SHRINK_LIMIT + SHRINK_LIMIT).expect("a moment");
         (watch.shrinks, watch.looked) = (Some(long_ago), long_ago);
         assert_eq!(at_once, None);
-        assert!(watch.look(&shrinking).is_some_and(|why| why.contains("long enough")));
+        assert!(watch.look(&shrinking).is_some_and(|why| why.contains("time limit")));
         assert!(watch.gave_up);
     }
 }

@@ -100,9 +100,9 @@ fn cut(text: &str, field: &str) -> String {
                 }
             }
             None => {
-                let (next, behind) = rest.split_at(token(rest));
+                let (next, after) = rest.split_at(token(rest));
                 kept.push_str(next);
-                rest = behind;
+                rest = after;
             }
         }
     }

@@ -20,7 +20,7 @@ use crate::protocol::Data;
 ///
 /// impl Account {
 ///     fn withdraw(&mut self, sum: u64) -> Result<(), String> {
-///         self.balance = self.balance.checked_sub(sum).ok_or("there is not so much")?;
+///         self.balance = self.balance.checked_sub(sum).ok_or("insufficient funds")?;
 ///         Ok(())
 ///     }
 /// }
@@ -136,7 +136,7 @@ impl<M: Machine> Replayed<M> {
         })
     }
 
-    fn way(&self) -> (&M::Start, &[Arc<M::Event>]) {
+    fn history(&self) -> (&M::Start, &[Arc<M::Event>]) {
         (&self.start, &self.events)
     }
 }
@@ -151,7 +151,7 @@ impl<M: Machine> Clone for Replayed<M> {
 
 impl<M: Machine> PartialEq for Replayed<M> {
     fn eq(&self, other: &Self) -> bool {
-        self.way() == other.way()
+        self.history() == other.history()
     }
 }
 
@@ -165,13 +165,13 @@ impl<M: Machine> PartialOrd for Replayed<M> {
 
 impl<M: Machine> Ord for Replayed<M> {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.way().cmp(&other.way())
+        self.history().cmp(&other.history())
     }
 }
 
 impl<M: Machine> Hash for Replayed<M> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.way().hash(hasher);
+        self.history().hash(hasher);
     }
 }
 

@@ -33,8 +33,8 @@ pub trait Transitions: Data {
     /// An action, with its arguments if it has any.
     type Action: Data;
 
-    /// How a search stores states. [`StateStorage::COMPACT`] makes a large search several times faster,
-    /// and much smaller.
+    /// How a search stores states. [`StateStorage::COMPACT`] makes a large search several times
+    /// faster, and much smaller.
     const STORAGE: StateStorage<Self::State> = StateStorage::WHOLE;
 
     /// Returns the initial states, like `Init` in TLA+.

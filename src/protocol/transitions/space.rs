@@ -79,7 +79,7 @@ impl<'a, T: Transitions> TypedSpace<'a, T> {
         steps
     }
 
-    fn answers_alike(&mut self) -> bool {
+    fn is_repeatable(&mut self) -> bool {
         self.spare = self.take_actions();
         let mut pairs = self.successors.iter().zip(&self.spare);
         self.successors.len() == self.spare.len()
@@ -122,7 +122,7 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
         self.spare = replace(&mut self.successors, successors);
         self.prefetch();
         let repeats = state < ALWAYS_REPEATED || state.is_multiple_of(T::STORAGE.repeats_every);
-        (!repeats || self.answers_alike()).then_some(self.successors.len())
+        (!repeats || self.is_repeatable()).then_some(self.successors.len())
     }
 
     fn is_stored(&self, successor: usize, from: usize) -> bool {

@@ -43,8 +43,8 @@ impl<S: Compact> StateStorage<S> {
     };
 }
 
-/// Holds the stored states, each at a *place*, and the *drafts*: the successors of one state, numbered
-/// from 0, which may be stored or not.
+/// Holds the stored states, each at a *place*, and the *drafts*: the successors of one state,
+/// numbered from 0, which may be stored or not.
 pub(super) trait StateStore<S>: Debug + Send + Sync {
     fn clear_drafts(&mut self);
     /// Lends a copy of a state, for an action to change.
