@@ -1,4 +1,4 @@
-//! A value that worlds share, or that one run has to itself.
+//! A value that is either shared between global states or owned by one run.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -7,50 +7,50 @@ use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// A value behind a pointer, compared, ordered and hashed by what it is.
+/// A smart pointer that is compared, ordered and hashed by its value.
 ///
-/// Where worlds are kept by the million, those next to each other share what is the same in both. A
-/// simulated run has one world and changes it at every step; asking each time whether somebody shares
-/// a node costs as much as all else that an idle protocol's step takes, so there it is held alone.
+/// Exploration keeps millions of global states, which share their unchanged nodes. A simulated run
+/// has one state and changes it at every step. There, checking a reference count would double the
+/// cost of a cheap step, so the value is owned instead.
 #[derive(Clone)]
-pub struct Shared<T>(Holding<T>);
+pub struct Shared<T>(Ownership<T>);
 
 #[derive(Clone)]
-enum Holding<T> {
-    Together(Arc<T>),
-    Alone(Box<T>),
+enum Ownership<T> {
+    Counted(Arc<T>),
+    Owned(Box<T>),
 }
 
 impl<T> Shared<T> {
-    /// A value that may be shared: a copy is a pointer.
+    /// Creates a shared value. Cloning it copies only the pointer.
     pub fn new(value: T) -> Shared<T> {
-        Shared(Holding::Together(Arc::new(value)))
+        Shared(Ownership::Counted(Arc::new(value)))
     }
 }
 
 impl<T> From<Arc<T>> for Shared<T> {
     fn from(value: Arc<T>) -> Shared<T> {
-        Shared(Holding::Together(value))
+        Shared(Ownership::Counted(value))
     }
 }
 
 impl<T: Clone> Shared<T> {
-    /// The same value held alone: it is changed in place, and a copy of it is a copy.
+    /// Converts to an owned value, which is changed in place and cloned deeply.
     pub(crate) fn alone(self) -> Shared<T> {
         match self.0 {
-            Holding::Together(value) => {
-                Shared(Holding::Alone(Box::new(Arc::unwrap_or_clone(value))))
+            Ownership::Counted(value) => {
+                Shared(Ownership::Owned(Box::new(Arc::unwrap_or_clone(value))))
             }
-            alone @ Holding::Alone(_) => Shared(alone),
+            alone @ Ownership::Owned(_) => Shared(alone),
         }
     }
 
-    /// The value, to be changed; one that others share is copied before.
+    /// Returns the value mutably, after cloning it if it is shared.
     #[inline]
     pub(crate) fn make_mut(&mut self) -> &mut T {
         match &mut self.0 {
-            Holding::Together(value) => Arc::make_mut(value),
-            Holding::Alone(value) => value,
+            Ownership::Counted(value) => Arc::make_mut(value),
+            Ownership::Owned(value) => value,
         }
     }
 }
@@ -61,8 +61,8 @@ impl<T> Deref for Shared<T> {
     #[inline]
     fn deref(&self) -> &T {
         match &self.0 {
-            Holding::Together(value) => value,
-            Holding::Alone(value) => value,
+            Ownership::Counted(value) => value,
+            Ownership::Owned(value) => value,
         }
     }
 }

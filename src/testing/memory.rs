@@ -1,18 +1,19 @@
-//! How much memory this process uses, and how much it may use: what the machine, its control groups and
-//! its resource limits (`ulimit -v`, `ulimit -d`) leave.
+//! How much memory this process uses, and how much the machine, its control groups and its resource
+//! limits (`ulimit -v`, `ulimit -d`) allow.
 
 use std::fs::read_to_string;
 use std::path::Path;
 
-/// The memory that this process takes, in bytes, where the system says so.
+/// Returns the resident memory of this process in bytes, if the system reports it.
 pub fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
 }
 
-/// Returns the resident memory that this process should stay below, in bytes, if the system reports it.
+/// Returns the resident memory that this process should stay below, in bytes, if the system reports
+/// it.
 ///
-/// That is what it uses already, plus three quarters of what the machine and its control groups leave.
-/// Under a resource limit it is less, because those count memory that is only reserved.
+/// That is what it uses already, plus three quarters of what the machine and its control groups
+/// leave. Under a resource limit it is less, because those count memory that is only reserved.
 pub fn allowed() -> Option<u64> {
     let machine = kilobytes("/proc/meminfo", "MemAvailable:")?;
     let [groups, limits, status] = ["cgroup", "limits", "status"]
@@ -30,8 +31,8 @@ const RESERVED_PER_THREAD: u64 = (2 + 64) << 20;
 /// `/proc/self/limits` and `/proc/self/status`.
 fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
     let left = |limit: &str, used: &str| {
-        let used = number_behind(status, used).unwrap_or(0) * 1_024;
-        Some(number_behind(limits, limit)?.saturating_sub(used))
+        let used = number_after(status, used).unwrap_or(0) * 1_024;
+        Some(number_after(limits, limit)?.saturating_sub(used))
     };
     // There may be a thread for each core, and one for signals.
     let without_threads = |left: u64| left - ((cores + 1) * RESERVED_PER_THREAD).min(left / 2);
@@ -43,17 +44,17 @@ fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
 
 fn kilobytes(file: &str, name: &str) -> Option<u64> {
     let text = read_to_string(file).ok()?;
-    number_behind(&text, name).map(|kilobytes| kilobytes * 1_024)
+    number_after(&text, name).map(|kilobytes| kilobytes * 1_024)
 }
 
-/// The number behind that name, at the beginning of a line.
-fn number_behind(text: &str, name: &str) -> Option<u64> {
+/// Returns the number after `name` on the line that starts with it.
+fn number_after(text: &str, name: &str) -> Option<u64> {
     let said = text.lines().find_map(|line| line.strip_prefix(name))?;
     said.split_whitespace().next()?.parse().ok()
 }
 
-/// What control groups leave a process, given its own ones as `/proc/self/cgroup` tells them: the least
-/// of each group and all those around it. Pages that only cache files do not count as taken.
+/// Returns the least memory left in any of the process's control groups or their ancestors, given
+/// the text of `/proc/self/cgroup`. The page cache does not count as used.
 fn left_by(root: &Path, groups: &str) -> Option<u64> {
     let least = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
@@ -71,7 +72,7 @@ fn left_by(root: &Path, groups: &str) -> Option<u64> {
             let group = folder.join(group);
             let limit: u64 = read_to_string(group.join(limit)).ok()?.trim().parse().ok()?;
             let counts = read_to_string(group.join("memory.stat")).unwrap_or_default();
-            Some(limit.saturating_sub(number_behind(&counts, taken).unwrap_or(0)))
+            Some(limit.saturating_sub(number_after(&counts, taken).unwrap_or(0)))
         });
         left.min()
     };
@@ -100,7 +101,7 @@ mod tests {
         for (groups, left) in [
             ("0::/a.slice/b.service\n", Some(4_000)),
             ("0::/\n", None),
-            // What a container sees of the machine's path to it.
+            // A container sees the host's path to its group.
             ("4:cpu,memory:/docker/abc\n3:pids:/\n0::/\n", Some(600)),
             ("3:pids:/a.slice\n", None),
             ("", None),

@@ -1,5 +1,5 @@
-//! The watch over a check in `cargo test`: it shows that work goes on, and ends it at its time limit or
-//! before memory is full. Nothing else in the library knows a clock or a terminal.
+//! The observer of a check in `cargo test`. It prints progress, and stops the check at its time
+//! limit or before memory runs out. No other part of the library uses a clock or a terminal.
 
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,23 +12,23 @@ use crate::observer::{Observer, Progress};
 use crate::testing::memory;
 use crate::words::many;
 
-#[expect(clippy::disallowed_types, reason = "when to speak and when to stop, never a verdict")]
+#[expect(clippy::disallowed_types, reason = "only for progress and limits")]
 type Stopwatch = std::time::Instant;
 
-/// Memory is read, and a live line drawn, this often.
-const LOOKS_APART: Duration = Duration::from_millis(200);
-/// Whoever waits longer than that sees a live line, if there is a terminal.
+/// The interval at which memory is read and the status line is updated.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// On a terminal, the status line appears after this time.
 const LIVE_AFTER: Duration = Duration::from_secs(2);
-/// Elsewhere there is a sentence this often.
-const SENTENCES_APART: Duration = Duration::from_secs(30);
-/// A counterexample is made shorter for as long as that.
-const SHRINKS_FOR: Duration = Duration::from_secs(60);
+/// Without a terminal, a progress line is printed at this interval.
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
+/// The time limit for shrinking a counterexample.
+const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 
 /// A [`Cutoff`] evaluates its limits this often.
-const CHECKS_APART: Duration = Duration::from_millis(50);
+const CUTOFF_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Turns limits that are costly to evaluate into the interrupts of an [`Observer`]. The command line uses
-/// it too.
+/// Turns limits that are costly to evaluate into the interrupts of an [`Observer`]. The command
+/// line uses it too.
 pub struct Cutoff {
     exceeded: Box<dyn Fn() -> Option<String> + Send + Sync>,
     began: Stopwatch,
@@ -64,40 +64,41 @@ impl Cutoff {
         let Some(reason) = (self.exceeded)() else {
             // Memory may have been freed.
             *since = None;
-            self.next_check.store((now + CHECKS_APART).as_millis() as u64, Ordering::Relaxed);
+            self.next_check.store((now + CUTOFF_INTERVAL).as_millis() as u64, Ordering::Relaxed);
             return None;
         };
         (now.saturating_sub(*since.get_or_insert(now)) >= grace).then_some(reason)
     }
 }
 
-/// Watches a check.
+/// Reports the progress of a check and enforces its limits.
 pub(super) struct CheckWatch {
     name: String,
     began: Stopwatch,
     time_limit: Duration,
     cutoff: Arc<Cutoff>,
-    /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
+    /// The invariant whose recovery is searched, and its states if the next look belongs to that
+    /// search.
     recovery: (String, Option<usize>),
     looked: Stopwatch,
-    /// When a sentence was last due.
-    spoke: Stopwatch,
-    /// Since when a counterexample is made shorter.
+    /// When the last progress line was printed.
+    printed: Stopwatch,
+    /// When shrinking started.
     shrinks: Option<Stopwatch>,
-    /// Whether that took too long.
+    /// Whether shrinking reached its time limit.
     pub(super) gave_up: bool,
     live: bool,
-    /// Whether there is a live line now.
+    /// Whether the status line is on the screen.
     drawn: bool,
 }
 
 impl CheckWatch {
-    /// A watch over a check of that name.
+    /// Creates an observer for the check called `name`, without a time limit.
     pub(super) fn over(name: &str) -> CheckWatch {
         CheckWatch::within(name, Duration::MAX)
     }
 
-    /// The same, with a time limit.
+    /// Creates an observer with a time limit.
     pub(super) fn within(name: &str, time_limit: Duration) -> CheckWatch {
         let now = Stopwatch::now();
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
@@ -108,7 +109,7 @@ impl CheckWatch {
             cutoff: Cutoff::new(move || out_of_time(now, time_limit).or_else(out_of_memory)),
             recovery: (String::new(), None),
             looked: now,
-            spoke: now,
+            printed: now,
             shrinks: None,
             gave_up: false,
             live: !dumb && std::io::stderr().is_terminal(),
@@ -116,23 +117,23 @@ impl CheckWatch {
         }
     }
 
-    /// The most bytes that this process should take, all its checks together.
+    /// Returns the memory limit in bytes, which all checks of this process share.
     pub(super) fn allowed() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
         *ALLOWED.get_or_init(memory::allowed)
     }
 
-    /// Shows these words, if it is time to.
+    /// Prints the progress if an update is due.
     fn show(&mut self, words: impl FnOnce() -> String, now: Stopwatch) {
         let seconds = now.duration_since(self.began).as_secs();
-        // `cargo test` keeps back what is printed, and not what is written.
+        // `cargo test` captures `eprint!`, but not direct writes to stderr.
         if self.live && now.duration_since(self.began) >= LIVE_AFTER {
             self.drawn = true;
             let line: String =
                 format!("{}: {}, {seconds} s", self.name, words()).chars().take(100).collect();
             let _ = write!(std::io::stderr(), "\r\x1b[2K{line}");
-        } else if !self.live && now.duration_since(self.spoke) >= SENTENCES_APART {
-            self.spoke = now;
+        } else if !self.live && now.duration_since(self.printed) >= LINE_INTERVAL {
+            self.printed = now;
             let _ = writeln!(std::io::stderr(), "{}: {}, {seconds} s", self.name, words());
         }
     }
@@ -163,7 +164,7 @@ impl Observer for CheckWatch {
 }
 
 impl CheckWatch {
-    /// As [`Observer::look`], for work that counts these things.
+    /// Like [`Observer::look`], for work that has finished `done` of `all` items.
     pub(super) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
         self.look_with(|| format!("{done} of {}", many(all, thing)))
     }
@@ -173,14 +174,14 @@ impl CheckWatch {
         if now.duration_since(self.began) >= self.time_limit {
             return out_of_time(self.began, self.time_limit);
         }
-        if now.duration_since(self.looked) < LOOKS_APART {
+        if now.duration_since(self.looked) < POLL_INTERVAL {
             return None;
         }
         self.looked = now;
         self.show(words, now);
-        if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINKS_FOR) {
+        if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINK_LIMIT) {
             self.gave_up = true;
-            return Some("it was made shorter for long enough".to_string());
+            return Some("shrinking reached its time limit".to_string());
         }
         out_of_memory()
     }
@@ -220,8 +221,8 @@ fn in_words(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String 
             None => many(runs, "run"),
         },
         Progress::Shrinking { steps, .. } => {
-            let seconds = SHRINKS_FOR.as_secs();
-            format!("being made shorter for up to {seconds} s, {} so far", many(steps, "step"))
+            let seconds = SHRINK_LIMIT.as_secs();
+            format!("shrinking for up to {seconds} s, {} so far", many(steps, "step"))
         }
     }
 }
@@ -231,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_is_told_what_is_done() {
+    fn progress_is_described() {
         let exploring = Progress::Exploring {
             states: 7,
             transitions: 9,
@@ -248,10 +249,7 @@ mod tests {
         watch.look(&exploring);
         assert_eq!(watch.recovery.1, None, "the next look may belong to another search");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        assert_eq!(
-            in_words(&shrinking, None),
-            "being made shorter for up to 60 s, 40 steps so far"
-        );
+        assert_eq!(in_words(&shrinking, None), "shrinking for up to 60 s, 40 steps so far");
     }
 
     #[test]
@@ -265,15 +263,15 @@ mod tests {
     }
 
     #[test]
-    fn what_takes_too_long_to_shorten_is_left_as_it_is() {
+    fn shrinking_stops_at_its_time_limit() {
         let mut watch = CheckWatch::over("a check");
         watch.found("run 3 breaks `x`");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
         let at_once = watch.look(&shrinking);
-        let long_ago = Stopwatch::now().checked_sub(SHRINKS_FOR + SHRINKS_FOR).expect("a moment");
+        let long_ago = Stopwatch::now().checked_sub(SHRINK_LIMIT + SHRINK_LIMIT).expect("a moment");
         (watch.shrinks, watch.looked) = (Some(long_ago), long_ago);
         assert_eq!(at_once, None);
-        assert!(watch.look(&shrinking).is_some_and(|why| why.contains("long enough")));
+        assert!(watch.look(&shrinking).is_some_and(|why| why.contains("time limit")));
         assert!(watch.gave_up);
     }
 }
