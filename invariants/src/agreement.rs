@@ -1,15 +1,15 @@
-//! Agreement: for each key at most one value, ever.
+//! Agreement: each key has at most one value.
 
 use crate::table::Table;
 use crate::{Held, Value, broken};
 use std::fmt::Display;
 
-/// For each key at most one value, ever.
+/// Checks that each key has at most one value over the whole history.
 ///
 /// *Definition.* In a history of pairs (key, value), two pairs with the same key have the same
 /// value. A pair may be seen any number of times.
 ///
-/// Many well-known properties are this one with the right key:
+/// Many well-known properties are instances of this one:
 ///
 /// - Consensus: an instance or slot → its decided value (Lamport, *Paxos Made Simple* (2001),
 ///   §2.1).
@@ -21,8 +21,8 @@ use std::fmt::Display;
 /// - Locks: a fencing token → its holder (Burrows, *The Chubby Lock Service* (2006), §2.4, where
 ///   tokens are called sequencers).
 ///
-/// *State.* The pairs seen, in key order: what a later pair can still contradict, and nothing of
-/// when or how often a pair was seen. A pair that breaks agreement is not remembered.
+/// *State.* The pairs seen, in key order, without when or how often each was seen. A pair that
+/// violates agreement is not recorded.
 ///
 /// ```
 /// use splitbrain_invariants::Agreement;
@@ -47,37 +47,37 @@ impl<K, V> Default for Agreement<K, V> {
 }
 
 impl<K, V> Agreement<K, V> {
-    /// Nothing was seen yet, so anything can be agreed on.
+    /// Creates a monitor that has seen no pairs.
     pub const fn new() -> Self {
         Agreement { agreed: Table::new() }
     }
 
-    /// The pairs seen so far, in key order.
+    /// Returns the pairs seen so far, in key order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> + ExactSizeIterator {
         self.agreed.iter()
     }
 }
 
 impl<K: Value, V: Value> Agreement<K, V> {
-    /// The key has this value.
+    /// Records that `key` has `value`.
     ///
     /// # Errors
     ///
-    /// The key was seen with another value: "key 2 has two values: n0, then n2", with keys and
-    /// values as their `Debug` shows them.
+    /// Fails if the key already has another value: "key 2 has two values: n0, then n2". Keys and
+    /// values are formatted with `Debug`.
     pub fn agree(&mut self, key: K, value: V) -> Held {
         self.agree_or(key, value, |key, first, second| {
             format!("key {key:?} has two values: {first:?}, then {second:?}")
         })
     }
 
-    /// The key has this value, in the words of the protocol: `what` the key is and `whose` the
-    /// value, both in the singular.
+    /// Like [`agree`](Self::agree), but the error uses the protocol's terms: `what` is the noun for
+    /// the key and `whose` the noun for the value, both singular.
     ///
     /// # Errors
     ///
-    /// The key was seen with another value: "term 2 has two leaders: n0, then n2" for
-    /// `agree_named("term", "leader", …)`, with keys and values as their `Display` shows them.
+    /// Fails if the key already has another value: "term 2 has two leaders: n0, then n2" for
+    /// `agree_named("term", "leader", …)`. Keys and values are formatted with `Display`.
     pub fn agree_named(&mut self, what: &str, whose: &str, key: K, value: V) -> Held
     where
         K: Display,
@@ -88,7 +88,7 @@ impl<K: Value, V: Value> Agreement<K, V> {
         })
     }
 
-    /// The key has this value; where it has another one, the given function says so.
+    /// Like [`agree`](Self::agree), but `reason` builds the error message.
     ///
     /// ```
     /// use splitbrain_invariants::Agreement;
@@ -105,8 +105,8 @@ impl<K: Value, V: Value> Agreement<K, V> {
     ///
     /// # Errors
     ///
-    /// The key was seen with another value: the reason given, for the key, the value seen first
-    /// and this one.
+    /// Fails if the key already has another value. `reason` receives the key, the first value and
+    /// the new value.
     pub fn agree_or(
         &mut self,
         key: K,
@@ -119,13 +119,13 @@ impl<K: Value, V: Value> Agreement<K, V> {
         }
     }
 
-    /// The value this key was seen with.
+    /// Returns the value recorded for `key`.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.agreed.get(key)
     }
 }
 
-/// The plural of an English noun, for the regular ones a protocol's values have.
+/// Returns the plural of a regular English noun.
 fn plural(noun: &str) -> String {
     let before_y = noun.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u']));
     match before_y {

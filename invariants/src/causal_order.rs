@@ -1,20 +1,20 @@
-//! Causal order: nobody sees an effect before its cause.
+//! Causal order: no member sees an effect before its cause.
 
 use crate::table::Table;
 use crate::{Held, Value, broken};
 use std::fmt::Debug;
 
-/// Nobody sees an effect before its cause.
+/// Checks that no member of a group sees an effect before its cause.
 ///
-/// *Definition.* A message depends on what its sender had sent or been delivered before. Wherever a
-/// message is delivered, all that it depends on was delivered there before.
+/// *Definition.* A message depends on every message that its sender had sent or delivered before. A
+/// member may deliver a message only after all of its dependencies.
 ///
 /// *Source.* Birman, Schiper and Stephenson, *Lightweight Causal and Atomic Group Multicast*
 /// (1991), §2.3 (causal delivery). For replicated writes, causal memory: Ahamad et al., *Causal
 /// Memory: Definitions, Implementation, and Programming* (1995).
 ///
-/// *State.* What each member has seen, and what each message depends on. What every member has seen
-/// can be missing nowhere, and is forgotten. The order in which things were seen leaves no trace.
+/// *State.* The messages that each member has seen, and the dependencies of each message. A message
+/// is dropped once every member has seen it. The order of deliveries is not recorded.
 ///
 /// ```
 /// use splitbrain_invariants::CausalOrder;
@@ -31,46 +31,47 @@ use std::fmt::Debug;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct CausalOrder<N, M> {
     members: usize,
-    /// By member: what it has sent or been delivered, in order.
+    /// The messages that each member has sent or delivered, sorted.
     seen: Table<N, Vec<M>>,
-    /// By message: what it depends on, in order.
+    /// The dependencies of each message, sorted.
     causes: Table<M, Vec<M>>,
 }
 
 impl<N, M> CausalOrder<N, M> {
-    /// Nothing was sent yet among so many members.
+    /// Creates a monitor for a group of `members` members.
     pub const fn among(members: usize) -> Self {
         CausalOrder { members, seen: Table::new(), causes: Table::new() }
     }
 }
 
 impl<N: Value, M: Value> CausalOrder<N, M> {
-    /// A member sends a message of its own, which it has seen thereby. Messages are sent once.
+    /// Records that `member` sends `message`, and so has seen it. Each message may be sent only
+    /// once.
     pub fn send(&mut self, member: N, message: M) {
         let causes = self.seen.get(&member).cloned().unwrap_or_default();
         self.causes.insert_new(message.clone(), causes);
         self.see(member, message);
     }
 
-    /// A message is delivered to a member, for the first time or again.
+    /// Records that `message` is delivered to `member`. Repeated deliveries are allowed.
     ///
     /// # Errors
     ///
-    /// The member has not seen what it depends on: "n2 sees b before a, on which it depends".
+    /// Fails if the member has not seen a dependency: "n2 sees b before a, on which it depends".
     pub fn deliver(&mut self, member: N, message: M) -> Held {
         self.deliver_together(member, &[message])
     }
 
-    /// Messages are delivered to a member all at once, as with a copy of another member's state.
+    /// Records that `messages` are delivered to `member` atomically, as in a state transfer.
     ///
     /// # Errors
     ///
-    /// The member has not seen what one of them depends on, and does not see it now.
+    /// Fails if a dependency has not been seen by the member and is not among `messages`.
     pub fn deliver_together(&mut self, member: N, messages: &[M]) -> Held {
         let seen = self.seen.get(&member).map_or(&[][..], Vec::as_slice);
         let known = |cause: &M| seen.binary_search(cause).is_ok() || messages.contains(cause);
         for message in messages {
-            // What is not known of was seen by everybody.
+            // An unknown message was dropped because every member has seen it.
             let Some(causes) = self.causes.get(message) else { continue };
             if let Some(missing) = causes.iter().find(|cause| !known(cause)) {
                 return broken(format!(
@@ -86,7 +87,7 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
         Ok(())
     }
 
-    /// What the member has seen, and not everybody else.
+    /// Returns the messages that `member` has seen, except those that every member has seen.
     pub fn seen(&self, member: &N) -> &[M] {
         self.seen.get(member).map_or(&[], Vec::as_slice)
     }
@@ -113,7 +114,7 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
 mod tests {
     use super::*;
 
-    /// A member sends or is delivered a message.
+    /// A send or a delivery at a member.
     #[derive(Clone, Copy)]
     enum Step {
         Send(char, u8),

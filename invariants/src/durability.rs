@@ -1,19 +1,19 @@
-//! Durability: what was acknowledged is never lost.
+//! Durability: acknowledged data is never lost.
 
 use crate::table::Table;
 use crate::{Held, Value, broken};
 
-/// What was acknowledged is never lost.
+/// Checks that acknowledged data is never lost.
 ///
-/// *Definition.* At every moment after its acknowledgement, a thing survives: it is found where the
-/// system promised to keep it. Where that is (a majority's logs, the leader's state, any replica's)
-/// is the model's to say, as a predicate.
+/// *Definition.* At every moment after an item is acknowledged, it is stored where the system
+/// promised to keep it. The model defines that place with a predicate: for example a majority of
+/// the logs, the leader's state, or any replica.
 ///
 /// *Source.* Gray, *The Transaction Concept: Virtues and Limitations* (1981); for logs, leader
 /// completeness (Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*
 /// (2014), §5.4); Kingsbury's *Jepsen* checks sets this way ("lost" elements).
 ///
-/// *State.* What was acknowledged, in order, each thing once.
+/// *State.* The sorted set of acknowledged items.
 ///
 /// ```
 /// use splitbrain_invariants::Durability;
@@ -37,33 +37,34 @@ impl<T> Default for Durability<T> {
 }
 
 impl<T> Durability<T> {
-    /// Nothing was acknowledged yet, so there is nothing to lose.
+    /// Creates a monitor with no acknowledged items.
     pub const fn new() -> Self {
         Durability { acknowledged: Table::new() }
     }
 
-    /// What was acknowledged, in order.
+    /// Returns the acknowledged items, sorted.
     pub fn acknowledged(&self) -> impl DoubleEndedIterator<Item = &T> + ExactSizeIterator {
         self.acknowledged.keys()
     }
 }
 
 impl<T: Value> Durability<T> {
-    /// Somebody was told that this is kept.
+    /// Records that `thing` was acknowledged as durable.
     pub fn acknowledge(&mut self, thing: T) {
         self.acknowledged.insert_new(thing, ());
     }
 
-    /// This need not be kept any more: it was deleted or overwritten on purpose.
+    /// Stops requiring `thing` to survive, because it was deleted or overwritten on purpose.
     pub fn release(&mut self, thing: &T) {
         self.acknowledged.remove(thing);
     }
 
-    /// Everything acknowledged is still kept, as far as the predicate sees.
+    /// Checks that `kept` is true of every acknowledged item.
     ///
     /// # Errors
     ///
-    /// Something is gone: "x=1 was acknowledged and is gone", or "x=1, y=2 were … and are gone".
+    /// Fails if an item is lost: "x=1 was acknowledged and is gone", or "x=1, y=2 were … and are
+    /// gone".
     pub fn survives(&self, kept: impl Fn(&T) -> bool) -> Held {
         if self.acknowledged().all(&kept) {
             return Ok(());

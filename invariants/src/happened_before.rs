@@ -1,5 +1,4 @@
-//! Happened-before: which event may have caused which, known from what happened and from no clock;
-//! and whether timestamps say so.
+//! The happened-before relation, tracked without clocks, and checks of timestamps against it.
 
 use std::fmt::Debug;
 
@@ -7,22 +6,22 @@ use crate::sorted::sort;
 use crate::table::Table;
 use crate::{Held, Value, broken};
 
-/// Which event happened before which, and whether their timestamps say so.
+/// Tracks the happened-before relation and checks timestamps against it.
 ///
-/// *Definition.* One event happened before another if they follow each other in one process, or the
-/// one is the sending of a message and the other its receipt, or by several such steps in a row.
-/// Events of which neither happened before the other are concurrent. Timestamps are *consistent* if
-/// what happened before has the smaller one (Lamport's Clock Condition), and *characterize* it if
-/// concurrent events have timestamps of which neither is smaller, besides.
+/// *Definition.* Event `a` happened before event `b` if `a` precedes `b` in one process, if `a`
+/// sends a message that `b` receives, or by transitivity. Two events are concurrent if neither
+/// happened before the other. Timestamps are *consistent* if `a` has a smaller timestamp than `b`
+/// whenever it happened before `b` (Lamport's Clock Condition). They *characterize* the relation
+/// if, in addition, the timestamps of concurrent events are unordered.
 ///
 /// *Source.* Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System* (1978).
-/// The monitor keeps the causal history of every event, as a set of events, which is what vector
-/// clocks abbreviate (Schwarz and Mattern, *Detecting Causal Relationships in Distributed
-/// Computations* (1994), §3): they can be held against it.
+/// The monitor keeps the causal history of every event as a set of events. Vector clocks are a
+/// compact encoding of these sets (Schwarz and Mattern, *Detecting Causal Relationships in
+/// Distributed Computations* (1994), §3), so they can be checked against it.
 ///
-/// *State.* The last event of each process; and of every event that somebody has not heard of its
-/// timestamp and its past. What every process's last event comes after lies in the past of all that
-/// is to come, and is forgotten. Nothing says in which order concurrent events were seen.
+/// *State.* The last event of each process, and the timestamp and causal history of each event. An
+/// event that happened before the last event of every process also precedes all future events, and
+/// is dropped. The order in which concurrent events were observed is not recorded.
 ///
 /// ```
 /// use splitbrain_invariants::HappenedBefore;
@@ -30,7 +29,7 @@ use crate::{Held, Value, broken};
 /// let mut events = HappenedBefore::among(3);
 /// events.happens("alice", "sends", None, 1);
 /// events.happens("bob", "thinks", None, 1);
-/// events.happens("bob", "receives", Some(&"sends"), 1); // by a clock that takes in nothing
+/// events.happens("bob", "receives", Some(&"sends"), 1); // the clock ignores the message
 /// assert!(events.before(&"sends", &"receives"));
 /// assert!(!events.before(&"sends", &"thinks"));
 ///
@@ -45,24 +44,24 @@ pub struct HappenedBefore<P, E, T> {
     events: Table<E, Happened<E, T>>,
 }
 
-/// What is known of an event.
+/// The record of one event.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Happened<E, T> {
-    /// The events that happened before it, in order, without those that are forgotten.
+    /// The events that happened before this one, sorted, except those that were dropped.
     past: Vec<E>,
     timestamp: T,
 }
 
 impl<P, E, T> HappenedBefore<P, E, T> {
-    /// Nothing has happened yet at so many processes.
+    /// Creates a monitor for `processes` processes.
     pub const fn among(processes: usize) -> Self {
         HappenedBefore { processes, last: Table::new(), events: Table::new() }
     }
 }
 
 impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
-    /// An event happens at a process, after all that happened there; and, if it is the receipt of a
-    /// message, after the event that sent it. Events have names of their own, each once.
+    /// Records `event` as the next event of `process`. If the event receives a message, `sent` is
+    /// the event that sent it. Each event must have a unique name.
     pub fn happens(&mut self, process: P, event: E, sent: Option<&E>, timestamp: T) {
         let mut past = Vec::new();
         for (cause, happened) in self.right_before(&process, sent) {
@@ -77,8 +76,8 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         self.forget();
     }
 
-    /// The timestamps of what comes right before the next event of a process: its last event, and
-    /// the sending of what it receives, if it receives anything and that is not forgotten.
+    /// Returns the timestamps of the direct predecessors of the next event of `process`: the last
+    /// event of that process, and `sent` unless it has been dropped.
     pub fn timestamps_before<'a>(
         &'a self,
         process: &P,
@@ -87,7 +86,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         self.right_before(process, sent).map(|(_, happened)| &happened.timestamp)
     }
 
-    /// Whether the one happened before the other. Of the two at least one is not forgotten.
+    /// Returns whether `one` happened before `other`. At most one of them may have been dropped.
     pub fn before(&self, one: &E, other: &E) -> bool {
         match (self.events.get(one), self.events.get(other)) {
             (_, Some(other)) if other.past.binary_search(one).is_ok() => true,
@@ -96,12 +95,13 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         }
     }
 
-    /// What happened before this event, its last, has smaller timestamps.
+    /// Checks that every event that happened before `event`, which was just recorded, has a smaller
+    /// timestamp.
     ///
     /// # Errors
     ///
-    /// An earlier one's is not smaller: "n0's event 1, at 3, happened before n1's event 1, at 2,
-    /// which is not later".
+    /// Fails if an earlier event's timestamp is not smaller: "n0's event 1, at 3, happened before
+    /// n1's event 1, at 2, which is not later".
     pub fn consistent(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> Held {
         let Some(this) = self.events.get(event) else { return Ok(()) };
         for (other, happened) in self.past_of(this) {
@@ -115,13 +115,14 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         Ok(())
     }
 
-    /// Of this event and any other the timestamps say whether one happened before the other, and
-    /// which.
+    /// Checks that the timestamps order `event` and any other event exactly as happened-before
+    /// does.
     ///
     /// # Errors
     ///
-    /// They do not say so, as in [`consistent`](Self::consistent), or say too much: "n0's event 1,
-    /// at 3, did not happen before n1's event 1, at 4, though it is earlier".
+    /// Fails if the timestamps are not [`consistent`](Self::consistent), or if they order
+    /// concurrent events: "n0's event 1, at 3, did not happen before n1's event 1, at 4, though it
+    /// is earlier".
     pub fn characterized(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> Held {
         self.consistent(event, &smaller)?;
         let Some(this) = self.events.get(event) else { return Ok(()) };
@@ -143,12 +144,12 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         Ok(())
     }
 
-    /// No other event has the timestamp of this one, as far as they are remembered. With consistent
-    /// timestamps those that are forgotten have none of the later ones.
+    /// Checks that no other retained event has the timestamp of `event`. If timestamps are
+    /// consistent, a dropped event cannot have it either.
     ///
     /// # Errors
     ///
-    /// Another one has: "n0's event 1 and n1's event 1 are both at 1".
+    /// Fails if two events share a timestamp: "n0's event 1 and n1's event 1 are both at 1".
     pub fn unique(&self, event: &E) -> Held {
         let Some(this) = self.events.get(event) else { return Ok(()) };
         let mut others = self.events.iter().filter(|(other, _)| *other != event);
@@ -160,8 +161,8 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         }
     }
 
-    /// What comes right before the next event of a process. An event that is not known is forgotten,
-    /// and so in everybody's past.
+    /// Returns the direct predecessors of the next event of `process`. An unknown event has been
+    /// dropped, and so precedes every new event.
     fn right_before<'a>(
         &'a self,
         process: &P,
@@ -178,7 +179,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         event.past.iter().filter_map(|other| Some((other, self.events.get(other)?)))
     }
 
-    /// Forgets what every process's last event comes after.
+    /// Drops the events that happened before the last event of every process.
     fn forget(&mut self) {
         if self.last.iter().len() < self.processes {
             return;
@@ -201,13 +202,13 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
 mod tests {
     use super::*;
 
-    /// Process, event, what it receives, its timestamp.
+    /// A process, an event, the send that it receives, and its timestamp.
     type Row = (char, u8, Option<u8>, (u8, u8));
-    /// What it says, its events, and why they are not consistent and not characterized.
+    /// A description, the events, and the expected errors of `consistent` and `characterized`.
     type History<'a> = (&'a str, &'a [Row], Option<&'a str>, Option<&'a str>);
     type Monitor = HappenedBefore<char, u8, (u8, u8)>;
 
-    /// Pairs are ordered as vectors of two entries are.
+    /// Orders pairs as two-entry vector clocks.
     fn smaller(one: &(u8, u8), other: &(u8, u8)) -> bool {
         one != other && one.0 <= other.0 && one.1 <= other.1
     }

@@ -1,19 +1,19 @@
-//! What every condition answers: it holds, or it is broken and here is why.
+//! The result of a check: success, or the reason for the violation.
 
 use std::error::Error;
 use std::fmt::{self, Debug, Display};
 use std::hash::Hash;
 
-/// Plain data: what conditions are stated on.
+/// Plain data that a monitor can store.
 ///
 /// Monitors are compared, ordered, hashed, cloned and sent between threads as part of larger
-/// states, so everything they remember has to allow it. The trait is implemented for every type
-/// that does; there is nothing to write.
+/// states, so their contents must support all of that. This trait has a blanket implementation for
+/// every type that does.
 pub trait Value: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {}
 
 impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Value for T {}
 
-/// Why a condition does not hold: a sentence that names the offending values.
+/// A violation of a condition, with a message that names the offending values.
 ///
 /// ```
 /// use splitbrain_invariants::Broken;
@@ -22,17 +22,18 @@ impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Value for T {}
 /// assert_eq!(broken.to_string(), "term 2 has two leaders: n0, then n2");
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[doc(alias = "Violation")]
 pub struct Broken {
     reason: String,
 }
 
 impl Broken {
-    /// A condition is broken for this reason.
+    /// Creates a violation with the given reason.
     pub fn new(reason: impl Into<String>) -> Self {
         Broken { reason: reason.into() }
     }
 
-    /// The reason, as a sentence without a full stop.
+    /// Returns the reason, a sentence without a final period.
     pub fn reason(&self) -> &str {
         &self.reason
     }
@@ -58,10 +59,11 @@ impl From<&str> for Broken {
     }
 }
 
-/// A condition's answer: `Ok(())` where it holds, the reason where it does not.
+/// The result of a check: `Ok(())` if the condition holds, or the violation.
+#[doc(alias = "CheckResult")]
 pub type Held = Result<(), Broken>;
 
-/// The answer of a condition that does not hold.
+/// Returns a failed check result with the given reason.
 ///
 /// ```
 /// use splitbrain_invariants::{broken, Held};

@@ -1,18 +1,18 @@
-//! Leader completeness: who leads has all that was committed before.
+//! Leader completeness: a leader has every previously committed entry.
 
 use std::fmt::Display;
 
 use crate::{Agreement, Held, Value, broken};
 
-/// Who leads has every entry that was committed under an earlier leader.
+/// Checks that a leader has every entry that was committed under an earlier leader.
 ///
-/// *Definition.* An entry that is committed at a place of the log, in a term, is at that place in the
-/// log of every leader of a later term.
+/// *Definition.* An entry committed at some index in some term is at that index in the log of every
+/// leader of a later term.
 ///
 /// *Source.* Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm* (2014),
 /// Figure 3 and §5.4.
 ///
-/// *State.* By place: the entry that was committed there first, and the term it was committed in.
+/// *State.* For each index, the first entry committed there and the term of that commit.
 ///
 /// ```
 /// use splitbrain_invariants::LeaderCompleteness;
@@ -40,27 +40,28 @@ impl<I, E, T> Default for LeaderCompleteness<I, E, T> {
 }
 
 impl<I, E, T> LeaderCompleteness<I, E, T> {
-    /// Nothing was committed yet.
+    /// Creates a monitor with no committed entries.
     pub const fn new() -> Self {
         LeaderCompleteness { committed: Agreement::new() }
     }
 }
 
 impl<I: Value + Display, E: Value, T: Value + Display> LeaderCompleteness<I, E, T> {
-    /// The leader of a term has committed an entry at that place. What comes later at the same place
-    /// is not noted: that no two entries are committed there is [`Agreement`]'s business.
+    /// Records that the leader of `term` committed `entry` at index `place`. Later commits at the
+    /// same index are ignored; use [`Agreement`] to check that they match.
     pub fn commit(&mut self, place: &I, entry: &E, term: &T) {
         if self.committed.get(place).is_none() {
             let _ = self.committed.agree(place.clone(), (entry.clone(), term.clone()));
         }
     }
 
-    /// Somebody leads a term. `has` says whether an entry is at a place of its log.
+    /// Checks the log of `leader`, which leads `term`. `has` returns whether its log contains an
+    /// entry at an index.
     ///
     /// # Errors
     ///
-    /// An entry of an earlier term is not: "n0 leads term 3 without entry 1, which was committed in
-    /// term 2".
+    /// Fails if an entry committed in an earlier term is missing: "n0 leads term 3 without entry 1,
+    /// which was committed in term 2".
     pub fn lead(&self, leader: impl Display, term: &T, has: impl Fn(&I, &E) -> bool) -> Held {
         let mut committed = self.committed.iter();
         match committed.find(|(place, (entry, by))| by < term && !has(place, entry)) {

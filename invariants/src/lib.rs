@@ -1,41 +1,38 @@
 //! Correctness conditions of distributed protocols, on plain data.
 //!
-//! A *condition* says which histories of a system are right. Here it is a *monitor*: a small value
-//! that is told what happens, one thing after another, and answers at each whether the condition
-//! still [holds](Held). Where it does not, the answer is a [sentence](Broken) with the offending
-//! values, such as "term 2 has two leaders: n0, then n2".
+//! A *condition* defines which histories of a system are correct. Each is implemented as a
+//! *monitor*: a small value that receives events one at a time and returns whether the condition
+//! still [holds](Held). A [violation](Broken) names the offending values, such as "term 2 has two
+//! leaders: n0, then n2".
 //!
-//! The conditions know no engine and no protocol. A model *projects* what it sees onto them: Raft's
-//! election safety is [`Agreement`] on the leader of a term; that no two clients hold the same
-//! fencing token is the same condition again.
+//! The conditions are independent of any engine or protocol. A model maps its own events onto them:
+//! Raft's election safety is [`Agreement`] on the leader of a term, and so is the uniqueness of a
+//! fencing token's holder.
 //!
 //! | condition | says | for example |
 //! |---|---|---|
 //! | [`Agreement`] | for each key at most one value, ever | term → leader, index → entry |
-//! | [`Monotonic`] | what is observed of a key never decreases | terms, ballots, fencing tokens |
+//! | [`Monotonic`] | the value of a key never decreases | terms, ballots, fencing tokens |
 //! | [`MutualExclusion`] | a resource has at most one holder at a time | locks, leases |
 //! | [`Validity`] | only what was proposed is decided | consensus, replicated logs |
 //! | [`Durability`] | what was acknowledged is never lost | replies, commits |
-//! | [`LeaderCompleteness`] | who leads has all that was committed before | replicated logs |
-//! | [`prefix_order`], [`compatible`] | one history is how another begins | chains, logs |
-//! | [`ListOrder`] | all that is shown of a list agrees with one order of its elements | shared texts |
+//! | [`LeaderCompleteness`] | a leader has every committed entry | replicated logs |
+//! | [`prefix_order`], [`compatible`] | one history is a prefix of another | chains, logs |
+//! | [`ListOrder`] | all versions of a list agree on the order of elements | shared texts |
 //! | [`CausalOrder`] | nobody sees an effect before its cause | broadcasts, replicated writes |
-//! | [`HappenedBefore`] | timestamps say what may have caused what | logical clocks |
+//! | [`HappenedBefore`] | timestamps reflect causality | logical clocks |
 //! | [`Linearizable`] | operations seem to take effect at one instant | services and clients |
 //! | [`LinearizableRequests`] | the same, and a retried request takes effect at most once | clients that retry |
-//! | [`linearize`] | the same, of a whole [`History`] after the fact | records of real systems |
+//! | [`linearize`] | the same, for a complete [`History`] | records of real systems |
 //! | [`Isolated`] | transactions are serializable, or have a weaker [`Isolation`] | databases |
-//! | [`serialize`] | the same, of a whole history after the fact | records of real databases |
+//! | [`serialize`] | the same, for a complete history | records of real databases |
 //!
-//! [`Linearizable`] and [`linearize`] hold against a [`Specification`] of the object: a [`Register`],
-//! a [`CasRegister`], a [`VersionedRegister`], a [`KeyValue`] store, a [`Document`] that grows, a [`Lock`], a
-//! [`FencedLock`], a [`Mutex`], a [`Counter`], a [`Sum`], a [`Queue`], an [`UnorderedQueue`], a [`Set`],
-//! a [`Bank`], one of them for each key ([`Keyed`]), or your own.
+//! [`Linearizable`] and [`linearize`] check against a sequential [`Specification`]: a [`Register`], a [`CasRegister`], a [`VersionedRegister`], a [`KeyValue`] store, an appendable [`Document`], a [`Lock`], a [`FencedLock`], a [`Mutex`], a [`Counter`], a [`Sum`], a [`Queue`], an [`UnorderedQueue`], a [`Set`], a [`Bank`], one of these per key ([`Keyed`]), or your own.
 //!
 //! ```
 //! use splitbrain_invariants::{Agreement, Held, Monotonic};
 //!
-//! /// What an election may not do.
+//! /// The safety properties of elections.
 //! #[derive(Default)]
 //! struct Elections {
 //!     leaders: Agreement<u64, &'static str>,
@@ -56,20 +53,19 @@
 //! # Ok::<(), splitbrain_invariants::Broken>(())
 //! ```
 //!
-//! # Writing another one
+//! # Writing your own monitor
 //!
-//! A model checker stores a monitor with every state it explores, and a simulator updates one at
-//! every event. That asks four things of it:
+//! A model checker stores a monitor with every state, and a simulator updates it at every event. A
+//! monitor should therefore be:
 //!
-//! - **Canonical.** Two histories that can no longer be told apart give equal monitors. Keep what
-//!   the future can still contradict, in one fixed order; forget how it came about. A monitor that
-//!   counts what nobody asks for makes many states of one.
-//! - **Small and dense.** Its state is cloned, compared and hashed far more often than searched: a
-//!   sorted vector, no tree.
-//! - **Derived.** `Clone`, `Eq`, `Ord`, `Hash` and `Debug` are derived, so that no field is left
-//!   out of any of them. [`Value`] is the bound for what it remembers.
-//! - **It can fail.** Its answer names the values that break it, and its tests have bad histories
-//!   beside the good ones.
+//! - **Canonical.** Histories that no future event can distinguish give equal monitors. Keep only
+//!   what a later event can contradict, in a fixed order. Any other detail multiplies the number of
+//!   states.
+//! - **Compact.** It is cloned, compared and hashed far more often than searched, so prefer a
+//!   sorted vector to a tree.
+//! - **Derived.** Derive `Clone`, `Eq`, `Ord`, `Hash` and `Debug`, so that no field is left out.
+//!   Use [`Value`] as the bound for its contents.
+//! - **Able to fail.** Its errors name the offending values, and its tests include bad histories.
 //!
 //! ```
 //! use splitbrain_invariants::{broken, Held, Value};
@@ -98,8 +94,8 @@
 //! # Ok::<(), splitbrain_invariants::Broken>(())
 //! ```
 //!
-//! A condition on a single moment needs no monitor: a function that returns [`Held`] will do, as
-//! [`prefix_order`] does.
+//! A condition on a single state needs no monitor. A function that returns [`Held`] is enough; see
+//! [`prefix_order`].
 
 #![warn(missing_docs)]
 

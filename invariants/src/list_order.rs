@@ -1,21 +1,19 @@
-//! List order: all that is ever shown of a list agrees with one order of its elements.
+//! List order: all observed versions of a list agree with one order of its elements.
 
 use crate::{Held, Value, broken};
 
-/// All lists that are ever shown agree with one total order of all elements.
+/// Checks that all observed lists agree with one total order of the elements.
 ///
-/// *Definition.* There is a total order of the elements such that wherever and whenever a list is
-/// shown, its elements stand in that order, each once. Lists may differ in which elements they
-/// have, and an element may go and come back. Elements are told apart by their values, so that
-/// each is inserted only once.
+/// *Definition.* There is a total order such that every observed list has its elements in that
+/// order, each once. Lists may contain different elements, and an element may disappear and
+/// reappear. Elements are identified by value, so each value may be inserted only once.
 ///
 /// *Source.* The list order of the strong list specification: Attiya et al., *Specification and
 /// Complexity of Collaborative Text Editing* (2016), as quoted by Kleppmann et al., *Interleaving
 /// Anomalies in Collaborative Text Editors* (2019).
 ///
-/// *State.* Which element stands before which, by what was shown and by what follows from that.
-/// Where and when it was shown leaves no trace. Nothing is forgotten: an element that is gone still
-/// orders those on its two sides.
+/// *State.* The transitive closure of the observed order. Nothing is dropped, because a deleted
+/// element still orders its former neighbours.
 ///
 /// ```
 /// use splitbrain_invariants::ListOrder;
@@ -29,7 +27,7 @@ use crate::{Held, Value, broken};
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ListOrder<T> {
-    /// Each element with one that stands somewhere behind it; in order, and transitive.
+    /// The pairs (earlier, later), sorted and transitively closed.
     pairs: Vec<(T, T)>,
 }
 
@@ -40,19 +38,19 @@ impl<T> Default for ListOrder<T> {
 }
 
 impl<T> ListOrder<T> {
-    /// Nothing was shown yet.
+    /// Creates a monitor that has seen no lists.
     pub const fn new() -> Self {
         ListOrder { pairs: Vec::new() }
     }
 }
 
 impl<T: Value> ListOrder<T> {
-    /// A list is shown somewhere.
+    /// Records an observed list.
     ///
     /// # Errors
     ///
-    /// It has an element twice, or two elements in another order than the lists before it: "'b'
-    /// stands before 'a', and by what was shown 'a' before 'b'".
+    /// Fails if the list repeats an element or contradicts the order of earlier lists: "'b' stands
+    /// before 'a', and by what was shown 'a' before 'b'".
     pub fn show(&mut self, list: &[T]) -> Held {
         let pairs = || {
             let behind = |at: usize| list[at + 1..].iter().map(move |later| (&list[at], later));
@@ -69,7 +67,7 @@ impl<T: Value> ListOrder<T> {
                 ));
             }
         }
-        // What stood before the one stands before the other, and before all that is behind it.
+        // Maintain the transitive closure.
         for (one, other) in pairs() {
             if self.is_before(one, other) {
                 continue;

@@ -1,9 +1,9 @@
-//! Monotonic: what is observed of a key never decreases.
+//! Monotonicity: the value of a key never decreases.
 
 use crate::table::Table;
 use crate::{Held, Value, broken};
 
-/// What is observed of a key never decreases.
+/// Checks that the observed value of each key never decreases.
 ///
 /// *Definition.* In a history of pairs (key, value), the values of one key form a non-decreasing
 /// sequence; with [`observe_strictly`](Monotonic::observe_strictly) an increasing one.
@@ -40,14 +40,14 @@ impl<K, V> Default for Monotonic<K, V> {
 }
 
 impl<K, V> Monotonic<K, V> {
-    /// Nothing was observed yet, so anything may come first.
+    /// Creates a monitor with no observations.
     pub const fn new() -> Self {
         Monotonic { last: Table::new() }
     }
 }
 
 impl<K: Value, V: Value> Monotonic<K, V> {
-    /// The key now has this value, which is not below its last one.
+    /// Records `value` for `key`, and checks that it is at least the previous value.
     ///
     /// # Errors
     ///
@@ -56,7 +56,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
         self.observe_when(key, value, |last, value| last <= value, "")
     }
 
-    /// The key now has this value, which is above its last one.
+    /// Records `value` for `key`, and checks that it is greater than the previous value.
     ///
     /// # Errors
     ///
@@ -65,12 +65,12 @@ impl<K: Value, V: Value> Monotonic<K, V> {
         self.observe_when(key, value, |last, value| last < value, ", not above it")
     }
 
-    /// The last value observed of this key.
+    /// Returns the last value observed for `key`.
     pub fn last(&self, key: &K) -> Option<&V> {
         self.last.get(key)
     }
 
-    /// The key starts afresh, as a node does that lost its disk: anything may come next.
+    /// Resets `key` so that any value may follow, for example after a node loses its disk.
     pub fn forget(&mut self, key: &K) {
         self.last.remove(key);
     }

@@ -3,7 +3,7 @@
 use crate::table::Table;
 use crate::{Held, Value, broken};
 
-/// A resource has at most one holder at a time.
+/// Checks that each resource has at most one holder at a time.
 ///
 /// *Definition.* Between a holder's entering a resource and its leaving it, no other holder enters;
 /// and only the holder leaves.
@@ -12,11 +12,11 @@ use crate::{Held, Value, broken};
 /// messages, Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System* (1978),
 /// condition I of the mutual exclusion problem.
 ///
-/// A holder that enters what it already holds changes nothing. One that crashes or whose lease ran
-/// out leaves without a word: [`release_all`](MutualExclusion::release_all).
+/// Re-entering a held resource has no effect. When a holder crashes or its lease expires, call
+/// [`release_all`](MutualExclusion::release_all).
 ///
-/// *State.* Who holds what now, in the resources' order. A free resource leaves no trace. An entry
-/// or departure that breaks the condition is not remembered.
+/// *State.* The current holder of each held resource, sorted by resource. An event that violates
+/// the condition is not recorded.
 ///
 /// ```
 /// use splitbrain_invariants::MutualExclusion;
@@ -41,19 +41,19 @@ impl<R, H> Default for MutualExclusion<R, H> {
 }
 
 impl<R, H> MutualExclusion<R, H> {
-    /// Every resource is free.
+    /// Creates a monitor in which every resource is free.
     pub const fn new() -> Self {
         MutualExclusion { held: Table::new() }
     }
 }
 
 impl<R: Value, H: Value> MutualExclusion<R, H> {
-    /// The holder enters the resource, which is free or its own.
+    /// Records that `holder` acquires `resource`.
     ///
     /// # Errors
     ///
-    /// Another one holds it: "c2 enters printer while c1 holds it". With `()` for the resource,
-    /// where there is only one, "c2 enters while c1 is inside".
+    /// Fails if another holder has it: "c2 enters printer while c1 holds it". If the resource is
+    /// `()`, the message is "c2 enters while c1 is inside".
     pub fn enter(&mut self, resource: R, holder: H) -> Held {
         match self.held.insert_new(resource, holder) {
             Some((_, inside, holder)) if size_of::<R>() == 0 && *inside != holder => {
@@ -66,11 +66,12 @@ impl<R: Value, H: Value> MutualExclusion<R, H> {
         }
     }
 
-    /// The holder leaves the resource it holds.
+    /// Records that `holder` releases `resource`.
     ///
     /// # Errors
     ///
-    /// It does not hold it: "c2 leaves printer, which c1 holds", or "…, which nobody holds".
+    /// Fails if `holder` does not hold it: "c2 leaves printer, which c1 holds", or "…, which nobody
+    /// holds".
     pub fn leave(&mut self, resource: R, holder: H) -> Held {
         match self.held.get(&resource) {
             Some(inside) if *inside == holder => {
@@ -84,12 +85,12 @@ impl<R: Value, H: Value> MutualExclusion<R, H> {
         }
     }
 
-    /// The holder holds nothing any more, whatever it held.
+    /// Releases every resource that `holder` holds.
     pub fn release_all(&mut self, holder: &H) {
         self.held.retain(|_, inside| inside != holder);
     }
 
-    /// Who holds the resource now.
+    /// Returns the current holder of `resource`.
     pub fn holder(&self, resource: &R) -> Option<&H> {
         self.held.get(resource)
     }

@@ -1,9 +1,9 @@
-//! Prefix order: of two replicas' histories, one is the beginning of the other.
+//! Prefix order: of two replicas' histories, one is a prefix of the other.
 
 use crate::{Held, broken};
 use std::fmt::Debug;
 
-/// Whether `short` is how `long` begins. A history is a prefix of itself.
+/// Returns whether `short` is a prefix of `long`. A history is a prefix of itself.
 ///
 /// ```
 /// use splitbrain_invariants::is_prefix;
@@ -15,7 +15,7 @@ pub fn is_prefix<T: PartialEq>(short: &[T], long: &[T]) -> bool {
     long.starts_with(short)
 }
 
-/// How many entries two histories have in common from the start.
+/// Returns the length of the longest common prefix of two histories.
 ///
 /// ```
 /// use splitbrain_invariants::common_prefix;
@@ -26,10 +26,10 @@ pub fn common_prefix<T: PartialEq>(one: &[T], other: &[T]) -> usize {
     one.iter().zip(other).take_while(|(a, b)| a == b).count()
 }
 
-/// Along a chain, each replica's history is a prefix of the one before it.
+/// Checks that each replica's history in a chain is a prefix of its predecessor's.
 ///
-/// *Definition.* `histories[i + 1]` is a prefix of `histories[i]`, for every i: what the tail has,
-/// everyone has; the head has all there is.
+/// *Definition.* `histories[i + 1]` is a prefix of `histories[i]` for every `i`. The head comes
+/// first.
 ///
 /// *Source.* van Renesse and Schneider, *Chain Replication for Supporting High Throughput and
 /// Availability* (2004), §3 (the Update Propagation Invariant).
@@ -45,8 +45,8 @@ pub fn common_prefix<T: PartialEq>(one: &[T], other: &[T]) -> usize {
 ///
 /// # Errors
 ///
-/// A history is longer than the one before it, or differs from it: the first such pair in the
-/// chain and the first position where they part. Histories and positions count from 0.
+/// Reports the first history that is not a prefix of its predecessor, and the position where they
+/// diverge. Histories and positions count from 0.
 pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
     for (at, pair) in histories.windows(2).enumerate() {
         let (before, after) = (pair[0], pair[1]);
@@ -69,7 +69,7 @@ pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
     Ok(())
 }
 
-/// Of any two histories, one is a prefix of the other, whichever is the longer.
+/// Checks that, of any two histories, one is a prefix of the other.
 ///
 /// *Definition.* For all i and j, `histories[i]` is a prefix of `histories[j]` or the reverse.
 ///
@@ -91,7 +91,7 @@ pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
 ///
 /// # Errors
 ///
-/// Two histories part: the first history that parts from the longest, and where.
+/// Reports the first history that diverges from the longest, and the position.
 pub fn compatible<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
     let longest = (0..histories.len()).max_by_key(|&at| histories[at].len());
     let Some(longest) = longest else { return Ok(()) };

@@ -2,17 +2,17 @@
 
 use std::cmp::Ordering;
 
-/// Puts the values in order.
+/// Sorts `values`.
 ///
-/// The standard library compiles a sort anew for each type, and each of them is more code than a whole
-/// monitor. Here that sort sees positions alone.
+/// The standard sort is monomorphised for each type, and each copy is larger than a whole monitor.
+/// This sorts indices instead, so it is compiled once.
 pub(crate) fn sort<T: Ord>(values: &mut [T]) {
     if values.is_sorted() {
         return;
     }
     let mut order = positions(values.len(), &|one, other| values[one].cmp(&values[other]));
     for at in 0..values.len() {
-        // What stood there first may have changed places since.
+        // The wanted element may already have been swapped elsewhere.
         let mut from = order[at];
         while from < at {
             from = order[from];
@@ -22,7 +22,7 @@ pub(crate) fn sort<T: Ord>(values: &mut [T]) {
     }
 }
 
-/// The positions in the order of what stands there.
+/// Returns the indices `0..len`, sorted by `compare`.
 #[inline(never)]
 fn positions(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let mut positions: Vec<usize> = (0..len).collect();

@@ -35,9 +35,8 @@ impl<K, V> Table<K, V> {
 }
 
 impl<K: Ord, V> Table<K, V> {
-    /// Where the key is, or where it belongs. Keys mostly grow (terms, indices, tokens), and what is
-    /// looked for was mostly put in of late: the search begins at the end, in steps twice as long
-    /// each time, so that it takes no longer the longer the table is.
+    /// Returns the index of `key`, or its insertion point. Keys mostly grow (terms, indices,
+    /// tokens) and lookups are mostly recent, so this gallops backward from the end.
     fn place(&self, key: &K) -> Result<usize, usize> {
         let (mut end, mut step) = (self.entries.len(), 1);
         let begin = loop {
@@ -59,7 +58,8 @@ impl<K: Ord, V> Table<K, V> {
         self.place(key).ok().map(|at| &self.entries[at].1)
     }
 
-    /// The value already there and the one that found it taken, or nothing if there was room.
+    /// Inserts a new key and returns `None`. If the key exists, returns it with the stored and the
+    /// rejected value.
     pub(crate) fn insert_new(&mut self, key: K, value: V) -> Option<(&K, &mut V, V)> {
         match self.place(&key) {
             Ok(at) => {

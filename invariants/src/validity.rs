@@ -3,14 +3,14 @@
 use crate::table::Table;
 use crate::{Held, Value, broken};
 
-/// Only what was proposed is decided.
+/// Checks that only proposed values are decided.
 ///
 /// *Definition.* Every decided value was proposed before.
 ///
 /// *Source.* Lamport, *Paxos Made Simple* (2001), §2.1 ("only a value that has been proposed may be
 /// chosen"); for replicated services, that nothing is applied which no client asked for.
 ///
-/// *State.* The proposed values, in their order, each once. Decisions leave no trace.
+/// *State.* The sorted set of proposed values. Decisions are not recorded.
 ///
 /// ```
 /// use splitbrain_invariants::Validity;
@@ -34,28 +34,28 @@ impl<V> Default for Validity<V> {
 }
 
 impl<V> Validity<V> {
-    /// Nothing was proposed yet, so nothing may be decided.
+    /// Creates a monitor with no proposals.
     pub const fn new() -> Self {
         Validity { proposed: Table::new() }
     }
 
-    /// The proposed values, in their order.
+    /// Returns the proposed values, sorted.
     pub fn proposed(&self) -> impl DoubleEndedIterator<Item = &V> + ExactSizeIterator {
         self.proposed.keys()
     }
 }
 
 impl<V: Value> Validity<V> {
-    /// Somebody proposes the value. It may be proposed again.
+    /// Records a proposal. A value may be proposed more than once.
     pub fn propose(&mut self, value: V) {
         self.proposed.insert_new(value, ());
     }
 
-    /// The value is decided, and was proposed.
+    /// Checks that the decided `value` was proposed.
     ///
     /// # Errors
     ///
-    /// Nobody proposed it: "green was decided, but only blue was proposed".
+    /// Fails if it was not: "green was decided, but only blue was proposed".
     pub fn decide(&self, value: &V) -> Held {
         if self.proposed.get(value).is_some() {
             return Ok(());

@@ -1,26 +1,26 @@
-//! What is wrong with a history of transactions, in words.
+//! Descriptions of isolation anomalies.
 
 use std::fmt::{self, Display};
 
-/// A kind of anomaly. Those with a G are Adya's; the variants for sessions and real time are Elle's.
+/// A kind of anomaly. The G names are Adya's; the variants for sessions and real time are Elle's.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Phenomenon {
-    /// A value was read that nobody wrote.
+    /// A read returns a value that no transaction wrote.
     GarbageRead,
-    /// A list has a value twice.
+    /// A list contains a value twice.
     DuplicateAppend,
-    /// A list has the appends of a transaction in part, apart, or in another order.
+    /// A transaction's appends appear in a list only in part, not adjacent, or out of order.
     TornAppends,
-    /// Of two reads of a list, neither is how the other begins.
+    /// Neither of two reads of a list is a prefix of the other.
     IncompatibleOrder,
     /// A transaction misses its own write.
     Internal,
     /// A cycle of `ww` dependencies.
     G0,
-    /// A read of what an aborted transaction wrote.
+    /// A read of a value that an aborted transaction wrote.
     G1a,
-    /// A read of a write that its transaction went on to change.
+    /// A read of a value that its writer later overwrote in the same transaction.
     G1b,
     /// A cycle of `ww` and `wr` dependencies.
     G1c,
@@ -63,12 +63,12 @@ pub enum Phenomenon {
 }
 
 impl Phenomenon {
-    /// Its short name: `G1a`, `lost-update`.
+    /// Returns the short name, such as `G1a` or `lost-update`.
     pub fn name(self) -> &'static str {
         self.called().0
     }
 
-    /// What it is called in a sentence: `aborted read (G1a)`.
+    /// Returns the name as it appears in a sentence, such as `aborted read (G1a)`.
     pub fn words(self) -> &'static str {
         self.called().1
     }
@@ -122,48 +122,52 @@ impl Phenomenon {
     }
 }
 
-/// Why one transaction has to come before another.
+/// A dependency that orders one transaction before another.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// The earlier one, by its place in the history.
+    /// The index of the earlier transaction in the history.
     pub from: usize,
-    /// The later one.
+    /// The index of the later transaction.
     pub to: usize,
-    /// `ww`: the later one wrote a later version. `wr`: it read what the earlier one wrote. `rw`, an
-    /// anti-dependency: the earlier one read a version, and the later one wrote a later version.
-    /// `process`: the later one came later in the same session. `realtime`: it began after the earlier
-    /// one had completed.
+    /// The kind of dependency:
+    ///
+    /// - `ww`: `to` wrote a later version than `from`.
+    /// - `wr`: `to` read what `from` wrote.
+    /// - `rw` (anti-dependency): `from` read a version, and `to` wrote a later one.
+    /// - `process`: `to` came later in the same session.
+    /// - `realtime`: `to` began after `from` had completed.
     pub kind: &'static str,
-    /// Whether no read shows the order of these versions, and the other order leads to a cycle, too.
+    /// Whether the order of the versions was inferred: no read shows it, and the opposite order
+    /// also leads to a cycle.
     pub inferred: bool,
-    /// The same as a sentence, with the key and the values.
+    /// A description of the dependency, with the key and the values.
     pub reason: String,
 }
 
-/// What shows that a history lacks an isolation.
+/// Evidence that a history violates an isolation level.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Anomaly {
-    /// Its kind.
+    /// The kind of anomaly.
     pub phenomenon: Phenomenon,
-    /// Those that show it, by their places in the history.
+    /// The indices in the history of the transactions involved.
     pub transactions: Vec<usize>,
-    /// What they did; of a cycle, their names in its order.
+    /// What the transactions did or, for a cycle, their names in cycle order.
     pub reason: String,
-    /// The cycle, if it is one.
+    /// The dependencies of the cycle. Empty if the anomaly is not a cycle.
     pub cycle: Vec<Dependency>,
 }
 
 impl Anomaly {
-    /// One that is no cycle.
+    /// Creates an anomaly that is not a cycle.
     pub(super) fn of(phenomenon: Phenomenon, among: &[usize], reason: String) -> Anomaly {
         let mut transactions = among.to_vec();
         transactions.dedup();
         Anomaly { phenomenon, transactions, reason, cycle: Vec::new() }
     }
 
-    /// That cycle, of transactions that are called so.
+    /// Classifies a cycle. `name` gives the name of a transaction.
     pub(super) fn round(cycle: Vec<Dependency>, name: &dyn Fn(usize) -> String) -> Anomaly {
         let count = |kind| cycle.iter().filter(|it| it.kind == kind).count();
         let is_anti = |at: usize| cycle[at % cycle.len()].kind == "rw";
@@ -193,7 +197,7 @@ impl Anomaly {
     }
 }
 
-/// All of it in one sentence.
+/// Formats the whole anomaly as one sentence.
 impl Display for Anomaly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.phenomenon.words(), self.reason)?;

@@ -1,5 +1,5 @@
-//! The dependencies between transactions, as a graph whose cycles are those that a level forbids, and
-//! an order of its nodes that all edges agree with.
+//! The dependency graph of a history, with a topological order of its nodes. The graph is built so
+//! that its cycles are exactly those that the level forbids.
 //!
 //! - Levels up to read atomic have no `rw` edges. Read atomic adds the `ww` edges that atomic
 //!   visibility requires.
@@ -16,16 +16,16 @@ use super::versions::{Versions, Visible};
 use super::{Anomaly, Dependency, Fate, Halt, Isolation, Phenomenon, Poll, Timing, poll};
 use crate::sorted::sort;
 
-/// Why one node comes before another, by the numbers of versions.
+/// The reason for an edge. The numbers identify versions.
 #[derive(Clone, Copy)]
 enum Cause {
-    /// No dependency of its own: from a snapshot to its commit, or to the end of a chain or a completion.
+    /// An auxiliary edge: from a snapshot to its commit, or to a chain's end or a completion node.
     None,
     Overwritten(usize, usize),
     Read(usize),
-    /// The first was read, and the second is later.
+    /// The first version was read, and the second is a later one.
     Missed(usize, usize),
-    /// By its index in `Graph::visible`.
+    /// An index into `Graph::visible`.
     Visible(usize),
     Session,
     RealTime,
@@ -36,43 +36,44 @@ pub(super) struct Edge {
     from: usize,
     to: usize,
     cause: Cause,
-    /// The choice of the search that has put it there.
+    /// The choice of the search that added this edge.
     pub(super) choice: Option<usize>,
 }
 
-/// Versions of a key of which each is known to be right behind the one before.
+/// A run of versions of one key, each known to directly follow the previous one.
 #[derive(Clone, Copy)]
 pub(super) struct Chain {
     first: usize,
     last: usize,
-    /// A node behind all who read the last. With it, one edge puts them all before another chain.
+    /// A node after all readers of the last version, so that a single edge orders them all before
+    /// another chain.
     end: Option<usize>,
 }
 
 pub(super) struct Graph<'a, N> {
     versions: &'a Versions<'a, N>,
-    /// Nodes for each transaction. The ends of chains and the completions are numbered after these.
+    /// The number of nodes per transaction. Chain ends and completions are numbered after these.
     width: usize,
     visible: Vec<Visible>,
     edges: Vec<Edge>,
-    /// By node: the edges that leave it, and those that come to it.
+    /// The outgoing and incoming edges of each node.
     leaving: Vec<Vec<usize>>,
     coming: Vec<Vec<usize>>,
-    /// The nodes in order, and the place of each.
+    /// The topological order, and each node's position in it.
     order: Vec<usize>,
     place: Vec<usize>,
-    /// By node: the edge by which the walk under way has come there.
+    /// The edge through which the current walk reached each node.
     reached: Vec<Option<usize>>,
-    /// Of each key that has several chains behind its first: these. Their order is open.
+    /// The chains whose order is undetermined: for each key with more than two, all but the first.
     pub(super) open: Vec<Vec<Chain>>,
-    /// The nodes that have changed places since somebody has taken this list.
+    /// The nodes that have moved in the order since this list was last taken.
     pub(super) moved: Vec<usize>,
-    /// How many edges walks have looked at.
+    /// The number of edges that walks have visited.
     pub(super) steps: u64,
 }
 
 impl<'a, N: Debug> Graph<'a, N> {
-    /// The dependencies that the reads show, or a short cycle among them.
+    /// Builds the graph of the dependencies that the reads show, or returns a short cycle in it.
     pub(super) fn of(
         versions: &'a Versions<'a, N>,
         level: Isolation,
@@ -189,7 +190,7 @@ impl<'a, N: Debug> Graph<'a, N> {
         self.nodes() - 1
     }
 
-    /// Adds the dependencies within the chain that begins there.
+    /// Adds the dependencies within the chain that starts at `first`.
     fn chain(&mut self, first: usize, anti: bool, ends: bool) -> Chain {
         let versions = self.versions;
         let mut version = first;
@@ -240,7 +241,7 @@ impl<'a, N: Debug> Graph<'a, N> {
         self.edges.len() - 1
     }
 
-    /// The edges that say that one chain comes before another.
+    /// Returns the edges that order chain `one` before chain `other`.
     pub(super) fn between(&self, one: Chain, other: Chain) -> [Option<Edge>; 2] {
         let later = self.versions.writer(other.first).expect("the empty version follows none");
         let edge = |from, to, cause| Edge { from, to, cause, choice: None };
@@ -252,21 +253,21 @@ impl<'a, N: Debug> Graph<'a, N> {
         [overwritten, one.end.map(missed)]
     }
 
-    /// Whether the order has one chain before the other.
+    /// Returns whether the current order has `one` before `other`.
     pub(super) fn has_before(&self, one: Chain, other: Chain) -> bool {
         let mut edges = self.between(one, other).into_iter().flatten();
         edges.all(|edge| self.place[edge.from] < self.place[edge.to])
     }
 
-    /// The nodes whose places decide that, of a chain that is not the first of its key: the snapshot and
-    /// the commit of its first writer, the commit of its last, and its end.
+    /// Returns the nodes that determine the position of `chain`, which must not be the first of its
+    /// key: the snapshot and commit of its first writer, the commit of its last, and its end.
     pub(super) fn bounds(&self, chain: Chain) -> [usize; 4] {
         let writer = |version| self.versions.writer(version).expect("it is not the empty one");
         let (first, last) = (writer(chain.first), self.commit(writer(chain.last)));
         [self.snapshot(first), self.commit(first), last, chain.end.unwrap_or(last)]
     }
 
-    /// Twice the middle of the stretch of the order in which the key has the versions of that chain.
+    /// Returns twice the midpoint of the range that `chain` occupies in the order.
     pub(super) fn middle(&self, chain: Chain) -> usize {
         let [_, first, last, end] = self.bounds(chain).map(|node| self.place[node]);
         first + last.max(end)
@@ -276,8 +277,8 @@ impl<'a, N: Debug> Graph<'a, N> {
         self.leaving.len()
     }
 
-    /// Orders the nodes as the history has them, each behind all that must come before it. Returns
-    /// edges that close cycles; every cycle has one of them.
+    /// Sorts the nodes topologically, staying close to history order. Returns the back edges; every
+    /// cycle contains one.
     fn arrange(&mut self) -> Vec<usize> {
         let (mut begun, mut place) = (vec![false; self.nodes()], vec![None; self.nodes()]);
         let (mut closing, mut path, mut placed) = (Vec::new(), Vec::new(), 0);
@@ -300,7 +301,7 @@ impl<'a, N: Debug> Graph<'a, N> {
                 }
             }
         }
-        // A node that is no transaction comes right after its last predecessor.
+        // An auxiliary node comes right after its last predecessor.
         for end in self.width * self.versions.committed.len()..self.nodes() {
             let readers = self.coming[end].iter().map(|edge| place[self.edges[*edge].from]);
             place[end] = readers.max().flatten();
@@ -315,7 +316,8 @@ impl<'a, N: Debug> Graph<'a, N> {
         closing
     }
 
-    /// The shortest cycle through one of these edges that a few passes over the graph find.
+    /// Returns the shortest cycle through one of the `closing` edges that a few passes over the
+    /// graph can find.
     fn short_cycle(&mut self, closing: &[usize]) -> Vec<Edge> {
         let enough = 10 * self.edges.len() as u64 + 10_000;
         let mut best: Vec<Edge> = Vec::new();
@@ -333,9 +335,9 @@ impl<'a, N: Debug> Graph<'a, N> {
         best
     }
 
-    /// Walks breadth first, at most so many edges far: on from where an edge ends, or back from where it
-    /// begins; if `within`, only among the nodes that stand between the two. Returns the nodes that it
-    /// reached, or the path that the edge would make a cycle.
+    /// Searches breadth first to a depth of `most` edges, forward from the target of `closing` or
+    /// backward from its source. With `within`, visits only nodes between the two in the order.
+    /// Returns the nodes reached, or the path that forms a cycle with `closing`.
     fn walk(
         &mut self,
         closing: Edge,
@@ -373,13 +375,13 @@ impl<'a, N: Debug> Graph<'a, N> {
         if path.is_empty() { Ok(nodes) } else { Err(path) }
     }
 
-    /// A path that the edge would make a cycle.
+    /// Returns a path that would form a cycle with `edge`, if there is one.
     pub(super) fn closed_by(&mut self, edge: Edge) -> Option<Vec<Edge>> {
         self.walk(edge, true, usize::MAX, true).err()
     }
 
-    /// Adds an edge and mends the order, or returns the cycle that it would close. Only nodes between its
-    /// two ends move.
+    /// Adds an edge and repairs the order, or returns the cycle that the edge would close. Only
+    /// nodes between its endpoints move.
     pub(super) fn add(&mut self, edge: Edge) -> Result<usize, Vec<Edge>> {
         if self.place[edge.from] > self.place[edge.to] {
             let closed = |mut path: Vec<Edge>| {
@@ -404,20 +406,20 @@ impl<'a, N: Debug> Graph<'a, N> {
         Ok(self.insert(edge))
     }
 
-    /// Takes an edge out. The order stays right.
+    /// Removes an edge. The order remains valid.
     pub(super) fn remove(&mut self, edge: usize) {
         self.leaving[self.edges[edge].from].retain(|other| *other != edge);
         self.coming[self.edges[edge].to].retain(|other| *other != edge);
     }
 
-    /// The committed transactions in the order of their commits.
+    /// Returns the committed transactions in commit order.
     pub(super) fn commits(&self) -> Vec<usize> {
         let commits = self.order.iter().filter(|node| (*node + 1) % self.width == 0);
         let transactions = commits.map(|node| node / self.width);
         transactions.filter(|at| self.versions.committed.get(*at) == Some(&true)).collect()
     }
 
-    /// A cycle in words, from the first of its transactions on.
+    /// Describes a cycle, starting from its earliest transaction.
     pub(super) fn anomaly(&self, cycle: &[Edge]) -> Anomaly {
         let versions = self.versions;
         let mut edges: Vec<&Edge> =

@@ -23,40 +23,44 @@ use graph::Graph;
 pub use level::Isolation;
 use versions::Versions;
 
-/// One operation of a transaction. A key is a register or a list, and is empty at first. No value is
-/// written to a key twice, so that a read shows whose write it saw.
+/// One operation of a transaction.
+///
+/// A key is either a register or a list, and is initially empty. No value may be written to a key
+/// twice, so that each read identifies the write that it saw.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Access<K, V> {
-    /// It read that value of a register, or found the key empty.
+    /// A read of a register. `None` means that the key was empty.
     Read(K, Option<V>),
-    /// It wrote a register.
+    /// A write of a register.
     Write(K, V),
-    /// It read all of a list.
+    /// A read of a whole list.
     ReadList(K, Vec<V>),
-    /// It put a value at the end of a list.
+    /// An append to a list.
     Append(K, V),
 }
 
-/// What became of a transaction, as far as its client knows.
+/// The outcome of a transaction, as known to its client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[doc(alias = "Outcome")]
 pub enum Fate {
-    /// It took effect.
+    /// The transaction took effect.
     Committed,
-    /// It had no effect. What it read does not count.
+    /// The transaction had no effect. Its reads are ignored.
     Aborted,
-    /// Nobody knows. It has committed if one that committed read its writes. What it read does not count.
+    /// The outcome is unknown. The transaction counts as committed if a committed transaction read
+    /// its writes. Its own reads are ignored.
     Unknown,
 }
 
 /// A transaction as its client saw it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Transaction<N, K, V> {
-    /// What reasons call it.
+    /// The name used in error messages.
     pub name: N,
-    /// What became of it.
+    /// The outcome.
     pub fate: Fate,
-    /// What it did, in order.
+    /// The operations, in program order.
     pub accesses: Vec<Access<K, V>>,
 }
 
@@ -74,32 +78,34 @@ pub struct Timing {
     pub ended: Option<usize>,
 }
 
-/// What [`serialize`] has found.
+/// The result of [`serialize`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Serialization {
-    /// The history has the isolation.
+    /// The history satisfies the isolation level.
     Holds {
-        /// The transactions that committed, by their places in the history, in an order of commits
-        /// that explains every read.
+        /// The indices of the committed transactions, in a commit order that explains every read.
         order: Vec<usize>,
     },
-    /// It has not, whatever the order of the writes.
+    /// The history violates the level under every order of the writes.
     Violated(Anomaly),
-    /// The search was ended. No single read is wrong, and the dependencies that the reads show form
-    /// no forbidden cycle. Whether the other writes can be ordered without one is not known.
+    /// The search was stopped. No single read is wrong, and the dependencies that the reads show
+    /// form no forbidden cycle, but it is unknown whether the remaining writes can be ordered
+    /// without one.
     Open {
-        /// How many keys have writes whose order the reads do not show.
+        /// The number of keys with writes whose order the reads do not show.
         keys: usize,
     },
 }
 
-/// Why a history cannot be judged: it does not show whose write a read saw.
+/// An error for a history that cannot be checked, usually because a read does not identify the
+/// write that it saw.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[doc(alias = "InvalidHistory")]
 pub struct Unfit {
-    /// The places in the history of two transactions that do not go together, or twice that of one.
+    /// The indices of the two conflicting transactions. Both are the same if only one is involved.
     pub transactions: [usize; 2],
-    /// What they did.
+    /// A description of the problem.
     pub reason: String,
 }
 
@@ -111,13 +117,16 @@ impl Display for Unfit {
 
 impl Error for Unfit {}
 
-/// Whether a whole history of transactions has that isolation.
+/// Checks a complete history of transactions against an isolation level.
 ///
-/// The reads show dependencies between the transactions (Adya, *Weak Consistency*, 1999; Kingsbury and
-/// Alvaro, *Elle*, 2020), in about linear time. A forbidden cycle among them is the reason. Where
-/// there is none, the writes whose order no read shows are put into one. That is NP-complete, and quick
-/// where the history is about in the order of its commits. `may_go_on` is told now and then how many
-/// steps this search has taken, and may end it. Levels up to read atomic need no search.
+/// The check first derives dependencies from the reads, in roughly linear time (Adya, *Weak
+/// Consistency*, 1999; Kingsbury and Alvaro, *Elle*, 2020), and reports any forbidden cycle among
+/// them. If there is none, it searches for an order of the writes that the reads leave unordered.
+/// That problem is NP-complete, but the search is fast if the history is roughly in commit order.
+/// Levels up to read atomic need no search.
+///
+/// The search calls `may_go_on` periodically with the number of steps taken, and stops if it
+/// returns `false`.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
@@ -138,8 +147,10 @@ impl Error for Unfit {}
 /// ```
 ///
 /// # Errors
-/// Two writes that may have committed put the same value into one key, or a key is both a register
-/// and a list. The level considers sessions or real time, which takes an [`IsolationChecker`].
+/// Fails if two writes that may have committed put the same value into one key, or if a key is used
+/// as both a register and a list. Also fails if the level considers sessions or real time: use
+/// [`IsolationChecker`] for those.
+#[doc(alias = "check_isolation")]
 pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
     history: &[Transaction<N, K, V>],
     level: Isolation,
@@ -256,12 +267,12 @@ fn poll(may_go_on: Poll<'_>) -> Result<(), Halt> {
     if may_go_on(None) { Ok(()) } else { Err(Halt::Stopped) }
 }
 
-/// A history with numbers for its keys, and for the values of each key. Names keep their type, so that
-/// what works on it is compiled where it is used, and optimised as that is.
+/// A history whose keys and values are replaced by numbers. It stays generic over names so that the
+/// checker is compiled in the calling crate, at that crate's optimisation level.
 struct Numbered<'a, N> {
     transactions: Vec<Transaction<&'a N, usize, usize>>,
     keys: Vec<&'a dyn Debug>,
-    /// Each with the number of its key.
+    /// Each value, with the number of its key.
     values: Vec<(usize, &'a dyn Debug)>,
 }
 
@@ -306,12 +317,13 @@ impl<'a, N> Numbered<'a, N> {
     }
 }
 
-/// The transactions that clients tell of have an [`Isolation`].
+/// Checks that the transactions reported by clients satisfy an [`Isolation`] level.
 ///
-/// Tell it of a transaction as [`Fate::Unknown`] before anybody can read its writes, and again when its
-/// client knows more. It keeps them all and judges them anew, as [`serialize`] does, for a later read
-/// can close a cycle through any. So it suits searches and runs of some dozen transactions. It knows no
-/// timings, so a level that considers sessions or real time is reported as broken.
+/// Report each transaction as [`Fate::Unknown`] before its writes can be read, and again when its
+/// client learns the outcome. A later read can close a cycle through any transaction, so the
+/// monitor keeps them all and reruns [`serialize`] on each outcome. This suits exploration, and
+/// simulations of a few dozen transactions. The monitor has no timings, so a level that considers
+/// sessions or real time is reported as violated.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
@@ -333,17 +345,19 @@ impl<'a, N> Numbered<'a, N> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Isolated<N, K, V> {
     level: Isolation,
-    /// In the order of their names.
+    /// Sorted by name.
     transactions: Vec<Transaction<N, K, V>>,
 }
 
 impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
-    /// Nothing has happened yet.
+    /// Creates a monitor for `level` with an empty history.
     pub const fn new(level: Isolation) -> Self {
         Isolated { level, transactions: Vec::new() }
     }
 
-    /// What is known of a transaction, in place of what was told under its name before.
+    /// Records a transaction, replacing any earlier record with the same name, and checks the
+    /// history.
+    #[doc(alias = "record")]
     pub fn tell(&mut self, mut transaction: Transaction<N, K, V>) -> Held {
         let fate = transaction.fate;
         if fate != Fate::Committed {
@@ -353,7 +367,7 @@ impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
             Ok(at) => self.transactions[at] = transaction,
             Err(at) => self.transactions.insert(at, transaction),
         }
-        // It may yet turn out as suits the others.
+        // An unknown outcome cannot cause a violation yet.
         if fate == Fate::Unknown {
             return Ok(());
         }

@@ -1,11 +1,11 @@
-//! The search for an order of the writes that no read has put in order.
+//! The search for an order of the writes that the reads leave unordered.
 //!
-//! The graph keeps its nodes in an order. Where that has the chains of each key one behind the other, it
-//! explains the history. Where two chains overlap, the search adds the edges that put one first. It infers
-//! which, if the other order closes a cycle, and guesses only when nothing is left to infer. If both orders
-//! close a cycle, it turns round the latest guess that these rest on, and keeps all guesses that have nothing
-//! to do with it (dynamic backtracking). So trouble in one part of a long history stays there. Cycles that
-//! rest on no guess refute the history.
+//! The graph maintains a topological order. If no two chains of a key overlap in that order, it
+//! explains the history. Where two chains overlap, the search adds the edges that put one first. It
+//! infers the direction if the opposite one closes a cycle, and guesses only when nothing is left
+//! to infer. If both directions close a cycle, it reverses the latest guess that the cycles depend
+//! on and keeps all unrelated guesses (dynamic backtracking), so a conflict in one part of a long
+//! history stays local. A cycle that depends on no guess refutes the history.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -13,16 +13,16 @@ use std::fmt::Debug;
 use super::graph::{Chain, Edge, Graph};
 use super::{Anomaly, Serialization};
 
-/// By their numbers among the choices: a later one has a higher number.
+/// A set of guesses, as indices into the choices. Later guesses have higher indices.
 type Guesses = BTreeSet<usize>;
 
-/// That one chain comes before another.
+/// A decision that one chain precedes another.
 struct Choice {
     chains: (Chain, Chain),
-    /// The guesses under which the other order leads to a cycle. A guess has itself alone.
+    /// The guesses under which the opposite order leads to a cycle. A guess depends only on itself.
     rests_on: Guesses,
-    /// Of a guess: the choices that rest on it, itself among them. None once it is taken back.
-    bears: Vec<usize>,
+    /// For a guess, the choices that depend on it, including itself. Empty once it is retracted.
+    dependents: Vec<usize>,
     edges: Vec<usize>,
 }
 
@@ -32,17 +32,17 @@ struct Search<'a, 'b, N> {
     may_go_on: &'b mut dyn FnMut(u64) -> bool,
 }
 
-/// The open chains of each key in a line, as the order has them at the moment.
+/// The unordered chains of each key, sorted by their current position in the graph's order.
 #[derive(Default)]
 struct Lines {
-    /// Each with its key, and with its middle when it was put in line.
+    /// Each chain, with its key and its midpoint at the time of insertion.
     chains: Vec<(Chain, usize, usize)>,
-    /// Key, middle and number of each. In this order the fewest nodes have to move.
+    /// The key, midpoint and index of each chain. Sorting by midpoint moves the fewest nodes.
     lines: BTreeSet<[usize; 3]>,
-    /// Middle, key and number of those that may overlap with the next in their line.
+    /// The midpoint, key and index of each chain that may overlap its successor.
     waiting: BTreeSet<[usize; 3]>,
-    /// The same of those that do, and whose order only a guess can settle.
-    put_off: BTreeSet<[usize; 3]>,
+    /// Likewise for chains that do overlap, and that only a guess can order.
+    deferred: BTreeSet<[usize; 3]>,
 }
 
 impl Lines {
@@ -53,13 +53,13 @@ impl Lines {
         self.wake_the_one_before(number);
     }
 
-    /// A chain may have changed its place.
+    /// Updates a chain whose position may have changed.
     fn shift(&mut self, number: usize, graph: &Graph<'_, impl Debug>) {
         let (chain, key, middle) = self.chains[number];
         self.wake_the_one_before(number);
         self.lines.remove(&[key, middle, number]);
         self.waiting.remove(&[middle, key, number]);
-        self.put_off.remove(&[middle, key, number]);
+        self.deferred.remove(&[middle, key, number]);
         self.chains[number].2 = graph.middle(chain);
         self.enter(number);
     }
@@ -72,15 +72,16 @@ impl Lines {
         }
     }
 
-    /// The earliest two neighbours that overlap, and whether they were put off before. Those come last.
+    /// Returns the earliest pair of overlapping neighbours, and whether it was deferred. Deferred
+    /// pairs come last.
     fn overlap(&mut self, graph: &Graph<'_, impl Debug>) -> Option<(Chain, Chain, bool)> {
-        for (queue, was_put_off) in [(&mut self.waiting, false), (&mut self.put_off, true)] {
+        for (queue, was_deferred) in [(&mut self.waiting, false), (&mut self.deferred, true)] {
             while let Some(&[middle, key, number]) = queue.first() {
                 let one = self.chains[number].0;
                 let next = self.lines.range([key, middle, number + 1]..[key + 1, 0, 0]).next();
                 let next = next.map(|[.., next]| self.chains[*next].0);
                 if let Some(next) = next.filter(|next| !graph.has_before(one, *next)) {
-                    return Some((one, next, was_put_off));
+                    return Some((one, next, was_deferred));
                 }
                 queue.pop_first();
             }
@@ -89,13 +90,13 @@ impl Lines {
     }
 }
 
-/// Orders the open chains of a graph without a cycle, or shows that they have no such order.
+/// Orders the unordered chains of an acyclic graph, or shows that no valid order exists.
 pub(super) fn order_writes(
     graph: Graph<'_, impl Debug>,
     may_go_on: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Serialization, Anomaly> {
     let mut lines = Lines::default();
-    // By node: the chains that move with it.
+    // For each node, the chains that move with it.
     let mut bounded = vec![Vec::new(); graph.nodes()];
     for (key, chains) in graph.open.iter().enumerate() {
         for &chain in chains {
@@ -110,13 +111,13 @@ pub(super) fn order_writes(
         }
     }
     let mut search = Search { graph, choices: Vec::new(), may_go_on };
-    while let Some((one, next, was_put_off)) = lines.overlap(&search.graph) {
+    while let Some((one, next, was_deferred)) = lines.overlap(&search.graph) {
         let inferred = search.infer(next, one).or_else(|| search.infer(one, next));
         let goes_on = match inferred {
             Some((chains, guesses)) => search.settle(chains, Some(guesses))?,
-            None if was_put_off => search.settle((one, next), None)?,
+            None if was_deferred => search.settle((one, next), None)?,
             None => {
-                lines.put_off.extend(lines.waiting.pop_first());
+                lines.deferred.extend(lines.waiting.pop_first());
                 (search.may_go_on)(search.graph.steps)
             }
         };
@@ -131,7 +132,8 @@ pub(super) fn order_writes(
 }
 
 impl<N: Debug> Search<'_, '_, N> {
-    /// That one chain comes before the other, if the other order closes a cycle, and under which guesses.
+    /// Infers that `one` precedes `other` if the opposite order closes a cycle. Also returns the
+    /// guesses that the inference depends on.
     fn infer(&mut self, one: Chain, other: Chain) -> Option<((Chain, Chain), Guesses)> {
         let mut edges = self.graph.between(other, one).into_iter().flatten();
         let path = edges.find_map(|edge| self.graph.closed_by(edge))?;
@@ -147,9 +149,8 @@ impl<N: Debug> Search<'_, '_, N> {
         guesses
     }
 
-    /// Makes a choice, inferred under these guesses or else a guess, and turns guesses round until there is
-    /// no cycle.
-    /// Says whether it could go on to the end.
+    /// Makes a choice, which is inferred from `rests_on` or else is a guess, and reverses guesses
+    /// until there is no cycle. Returns `false` if it was stopped.
     fn settle(
         &mut self,
         chains: (Chain, Chain),
@@ -160,16 +161,16 @@ impl<N: Debug> Search<'_, '_, N> {
             if !(self.may_go_on)(self.graph.steps) {
                 return Ok(false);
             }
-            if rests_on.iter().flatten().any(|guess| self.choices[*guess].bears.is_empty()) {
+            if rests_on.iter().flatten().any(|guess| self.choices[*guess].dependents.is_empty()) {
                 continue;
             }
             let Err(cycle) = self.choose(chains, rests_on.clone()) else { continue };
             let mut guesses = self.guesses_under(&cycle);
             let Some(latest) = guesses.pop_last() else { return Err(self.graph.anomaly(&cycle)) };
-            for choice in std::mem::take(&mut self.choices[latest].bears) {
+            for choice in std::mem::take(&mut self.choices[latest].dependents) {
                 self.take_back(choice);
             }
-            // What was inferred is not forgotten, or the search might go round for ever.
+            // Keep the inference, or the search might not terminate.
             if rests_on.is_some() {
                 due.push((chains, rests_on));
             }
@@ -179,7 +180,7 @@ impl<N: Debug> Search<'_, '_, N> {
         Ok(true)
     }
 
-    /// Adds the edges of a choice, or none of them and returns the cycle that they would close.
+    /// Adds all edges of a choice, or adds none and returns the cycle that they would close.
     fn choose(
         &mut self,
         chains: (Chain, Chain),
@@ -187,14 +188,14 @@ impl<N: Debug> Search<'_, '_, N> {
     ) -> Result<(), Vec<Edge>> {
         let choice = self.choices.len();
         let rests_on = rests_on.unwrap_or_else(|| BTreeSet::from([choice]));
-        self.choices.push(Choice { chains, rests_on, bears: Vec::new(), edges: Vec::new() });
+        self.choices.push(Choice { chains, rests_on, dependents: Vec::new(), edges: Vec::new() });
         for mut edge in self.graph.between(chains.0, chains.1).into_iter().flatten() {
             edge.choice = Some(choice);
             let added = self.graph.add(edge).inspect_err(|_| self.take_back(choice))?;
             self.choices[choice].edges.push(added);
         }
         for guess in self.choices[choice].rests_on.clone() {
-            self.choices[guess].bears.push(choice);
+            self.choices[guess].dependents.push(choice);
         }
         Ok(())
     }

@@ -16,8 +16,8 @@ type Store = BTreeMap<char, Vec<u32>>;
 
 const LEVELS: [Isolation; 3] = [ReadCommitted, SnapshotIsolation, Serializable];
 
-/// Transactions between bars, named from 1. `wx1` writes 1 to x, `rx1` reads it, `ax1` appends, and
-/// `lx12` reads the list `[1 2]`. Behind `!` it has aborted, and behind `?` nobody knows.
+/// Parses transactions separated by bars and named from 1. `wx1` writes 1 to x, `rx1` reads it,
+/// `ax1` appends, and `lx12` reads the list `[1 2]`. `!` marks an abort, `?` an unknown outcome.
 fn history(text: &str) -> Vec<One> {
     let access = |word: &str| {
         let key = word.chars().nth(1)?;
@@ -157,63 +157,63 @@ fn a_monitor_takes_the_last_word_on_each_transaction_and_forgets_the_order() {
     assert!(aborted.unwrap_err().reason().starts_with("aborted read"));
 }
 
-/// Numbers that are the same in each run.
-struct Dice(u64);
+/// A deterministic random number generator.
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (self.0 >> 33) as usize % bound
     }
 }
 
-/// How a database is run, and how carelessly it works.
+/// The parameters of a simulated, faulty database.
 #[derive(Clone, Copy)]
 struct Trial {
     transactions: usize,
     keys: usize,
     /// How many of the keys are lists.
     lists: usize,
-    /// A snapshot is up to so many commits old.
+    /// The maximum age of a snapshot, in commits.
     lag: usize,
-    /// One read in so many has a snapshot of its own, and one in so many is damaged.
+    /// One read in `slips` uses its own snapshot, and one in `slips` is corrupted.
     slips: usize,
-    /// A transaction is listed up to so many places from where it committed.
+    /// The maximum distance between a transaction's position and its commit.
     disorder: usize,
 }
 
-fn recorded(trial: Trial, dice: &mut Dice) -> Vec<One> {
+fn recorded(trial: Trial, rng: &mut Rng) -> Vec<One> {
     let (mut states, mut history, mut value) = (vec![Store::new()], Vec::new(), 0);
     for name in 0..trial.transactions {
-        let old = |dice: &mut Dice| states.len() - 1 - dice.below(states.len().min(trial.lag + 1));
-        let (snapshot, mut accesses) = (old(dice), Vec::new());
-        for _ in 0..=dice.below(4) {
-            let number = dice.below(trial.keys);
+        let old = |rng: &mut Rng| states.len() - 1 - rng.below(states.len().min(trial.lag + 1));
+        let (snapshot, mut accesses) = (old(rng), Vec::new());
+        for _ in 0..=rng.below(4) {
+            let number = rng.below(trial.keys);
             let (key, is_list) = (char::from(b'a' + number as u8), number < trial.lists);
-            let state = if dice.below(trial.slips) == 0 { old(dice) } else { snapshot };
+            let state = if rng.below(trial.slips) == 0 { old(rng) } else { snapshot };
             let mut seen = after(&states[state], &accesses).remove(&key).unwrap_or_default();
-            if dice.below(trial.slips) == 0 {
-                let (at, other) = (dice.below(seen.len() + 1), dice.below(value as usize + 2));
-                match dice.below(2) {
+            if rng.below(trial.slips) == 0 {
+                let (at, other) = (rng.below(seen.len() + 1), rng.below(value as usize + 2));
+                match rng.below(2) {
                     0 => seen.insert(at, other as u32),
                     _ => seen.truncate(at),
                 }
             }
             value += 1;
-            accesses.push(match (dice.below(2), is_list) {
+            accesses.push(match (rng.below(2), is_list) {
                 (0, true) => Access::Append(key, value),
                 (0, false) => Access::Write(key, value),
                 (_, true) => Access::ReadList(key, seen),
                 (_, false) => Access::Read(key, seen.pop()),
             });
         }
-        let takes_effect = dice.below(8) > 0;
+        let takes_effect = rng.below(8) > 0;
         if takes_effect {
             states.push(after(&states[states.len() - 1], &accesses));
         }
         let known = if takes_effect { Fate::Committed } else { Fate::Aborted };
-        let fate = if dice.below(8) == 0 { Fate::Unknown } else { known };
-        history.push((name + dice.below(trial.disorder + 1), Transaction { name, fate, accesses }));
+        let fate = if rng.below(8) == 0 { Fate::Unknown } else { known };
+        history.push((name + rng.below(trial.disorder + 1), Transaction { name, fate, accesses }));
     }
     history.sort();
     history.into_iter().map(|(_, one)| one).collect()
@@ -241,7 +241,7 @@ fn compare(history: &[One], timings: &[Timing], level: Isolation) -> Option<Phen
     }
 }
 
-fn held_to_the_definition(history: &[One]) -> [Option<Phenomenon>; 3] {
+fn compare_classic_levels(history: &[One]) -> [Option<Phenomenon>; 3] {
     LEVELS.map(|level| compare(history, &[], level))
 }
 
@@ -251,18 +251,18 @@ fn cases(usual: usize) -> usize {
 
 #[test]
 fn verdicts_on_random_histories_are_those_of_the_definition() {
-    let (mut dice, mut found, mut held) = (Dice(1), BTreeSet::new(), [0; 4]);
+    let (mut rng, mut found, mut held) = (Rng(1), BTreeSet::new(), [0; 4]);
     for _ in 0..cases(3_000) {
-        let keys = 1 + dice.below(3);
+        let keys = 1 + rng.below(3);
         let trial = Trial {
-            transactions: 2 + dice.below(4),
+            transactions: 2 + rng.below(4),
             keys,
-            lists: dice.below(keys + 1),
-            lag: dice.below(4),
-            slips: 3 + dice.below(40),
+            lists: rng.below(keys + 1),
+            lag: rng.below(4),
+            slips: 3 + rng.below(40),
             disorder: 9,
         };
-        let verdicts = held_to_the_definition(&recorded(trial, &mut dice));
+        let verdicts = compare_classic_levels(&recorded(trial, &mut rng));
         // An anomaly that a weaker level forbids, too, has been found there.
         for (at, found) in verdicts.iter().enumerate() {
             let from = match found {
@@ -281,16 +281,16 @@ fn verdicts_on_random_histories_are_those_of_the_definition() {
 }
 
 /// Times near the order of the commits. A session is a sequence of transactions that do not overlap.
-fn timed(history: &[One], dice: &mut Dice) -> Vec<Timing> {
-    let (spread, mut free_from) = (1 + dice.below(12), Vec::new());
+fn timed(history: &[One], rng: &mut Rng) -> Vec<Timing> {
+    let (spread, mut free_from) = (1 + rng.below(12), Vec::new());
     let timing = |one: &One| {
-        let begun = 3 * one.name + dice.below(spread);
-        let ended = begun + dice.below(spread);
+        let begun = 3 * one.name + rng.below(spread);
+        let ended = begun + rng.below(spread);
         let idle = (0..free_from.len()).filter(|at| free_from[*at] < begun);
-        let session = idle.into_iter().find(|_| dice.below(2) == 0).unwrap_or(free_from.len());
+        let session = idle.into_iter().find(|_| rng.below(2) == 0).unwrap_or(free_from.len());
         free_from.resize(free_from.len().max(session + 1), 0);
         free_from[session] = ended;
-        let known = dice.below(10) > 0;
+        let known = rng.below(10) > 0;
         Timing {
             session: Some((session, begun)),
             begun: known.then_some(begun),
@@ -302,19 +302,19 @@ fn timed(history: &[One], dice: &mut Dice) -> Vec<Timing> {
 
 #[test]
 fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
-    let (mut dice, mut found, mut apart) = (Dice(5), BTreeSet::new(), BTreeSet::new());
+    let (mut rng, mut found, mut apart) = (Rng(5), BTreeSet::new(), BTreeSet::new());
     for _ in 0..cases(3_000) {
-        let keys = 1 + dice.below(3);
+        let keys = 1 + rng.below(3);
         let trial = Trial {
-            transactions: 2 + dice.below(4),
+            transactions: 2 + rng.below(4),
             keys,
-            lists: dice.below(keys + 1),
-            lag: dice.below(4),
-            slips: 3 + dice.below(40),
-            disorder: dice.below(6),
+            lists: rng.below(keys + 1),
+            lag: rng.below(4),
+            slips: 3 + rng.below(40),
+            disorder: rng.below(6),
         };
-        let history = recorded(trial, &mut dice);
-        let timings = timed(&history, &mut dice);
+        let history = recorded(trial, &mut rng);
+        let timings = timed(&history, &mut rng);
         let verdicts = Isolation::ALL.iter().map(|it| (*it, compare(&history, &timings, *it)));
         let verdicts: Vec<_> = verdicts.collect();
         for (holding, _) in verdicts.iter().filter(|(_, anomaly)| anomaly.is_none()) {
@@ -364,17 +364,17 @@ fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
 /// The history without an order, shuffled, and with up to two reads less.
 #[test]
 fn verdicts_that_take_a_search_are_those_of_the_definition() {
-    let (mut dice, mut refuted) = (Dice(2), 0);
+    let (mut rng, mut refuted) = (Rng(2), 0);
     for _ in 0..cases(30) {
         let mut all = history(NO_ORDER);
-        for _ in 0..dice.below(3) {
-            let reader = &mut all[4 + dice.below(4)].accesses;
+        for _ in 0..rng.below(3) {
+            let reader = &mut all[4 + rng.below(4)].accesses;
             reader.pop();
         }
         for at in 1..all.len() {
-            all.swap(at, dice.below(at + 1));
+            all.swap(at, rng.below(at + 1));
         }
-        refuted += usize::from(held_to_the_definition(&all)[2] == Some(Phenomenon::NoOrder));
+        refuted += usize::from(compare_classic_levels(&all)[2] == Some(Phenomenon::NoOrder));
     }
     assert!((1..cases(30)).contains(&refuted), "{refuted}");
 }
@@ -382,25 +382,25 @@ fn verdicts_that_take_a_search_are_those_of_the_definition() {
 /// A serial history stays one however it is listed, so a search that refutes it has lost an order.
 #[test]
 fn an_order_is_found_however_the_history_is_listed() {
-    let mut dice = Dice(3);
+    let mut rng = Rng(3);
     for _ in 0..cases(60) {
-        let (keys, slips) = (2 + dice.below(8), usize::MAX);
+        let (keys, slips) = (2 + rng.below(8), usize::MAX);
         let trial = Trial { transactions: 40, keys, lists: 0, lag: 0, slips, disorder: 400 };
-        assert_eq!(held_to_the_definition(&recorded(trial, &mut dice)), [None; 3]);
+        assert_eq!(compare_classic_levels(&recorded(trial, &mut rng)), [None; 3]);
     }
 }
 
 /// Ten clients write eight registers without reading them first.
 #[test]
 fn a_long_history_of_blind_writes_takes_few_steps() {
-    let (mut dice, mut store, mut all) = (Dice(4), [None; 8], Vec::new());
+    let (mut rng, mut store, mut all) = (Rng(4), [None; 8], Vec::new());
     for name in 0..1_000 {
-        let mut access = |at| match (dice.below(2), dice.below(store.len())) {
+        let mut access = |at| match (rng.below(2), rng.below(store.len())) {
             (0, key) => Access::Write(key, *store[key].insert((name, at))),
             (_, key) => Access::Read(key, store[key]),
         };
         let accesses = (0..4).map(&mut access).collect();
-        all.push((name + dice.below(10), Transaction { name, fate: Fate::Committed, accesses }));
+        all.push((name + rng.below(10), Transaction { name, fate: Fate::Committed, accesses }));
     }
     all.sort();
     let history: Vec<_> = all.into_iter().map(|(_, one)| one).collect();

@@ -1,7 +1,7 @@
-//! The versions of each key: who wrote them, who read them, and which is known to follow which.
+//! The versions of each key: their writers, their readers and their known order.
 //!
-//! A transaction makes one version of each key that it writes. That has the number of the last value
-//! that it wrote there. The empty versions with which keys begin are numbered behind the values.
+//! A transaction creates one version of each key that it writes, numbered like the last value that
+//! it wrote there. The initial empty versions are numbered after the values.
 
 mod weak;
 
@@ -16,9 +16,9 @@ pub(super) use weak::Visible;
 #[derive(Clone, Copy)]
 struct Write {
     transaction: usize,
-    /// What the transaction wrote to that key before.
+    /// The transaction's previous write to the key.
     before: Option<usize>,
-    /// The last that it wrote there.
+    /// The transaction's last write to the key.
     version: usize,
 }
 
@@ -28,16 +28,16 @@ pub(super) struct Versions<'a, N> {
     is_list: Vec<bool>,
     /// By value.
     writes: Vec<Option<Write>>,
-    /// By transaction: it says so, or one that says so has read its writes.
+    /// By transaction: whether it reported a commit, or one that did has read its writes.
     pub(super) committed: Vec<bool>,
     /// By version: who has read it.
     pub(super) readers: Vec<Vec<usize>>,
-    /// By version: the one right behind it, and whether it is right behind another.
+    /// By version: its direct successor, and whether it has a direct predecessor.
     pub(super) next: Vec<Option<usize>>,
     follows: Vec<bool>,
     /// By version: whether only its writer's read, and no list, puts it right after another.
     pub(super) is_update: Vec<bool>,
-    /// Who read which version of a key, and made which.
+    /// Each read-modify-write: the transaction, the version read and the version written.
     updates: Vec<(usize, usize, usize)>,
     /// The first transaction that read two versions of a key, and these.
     unrepeated: Option<(usize, usize, usize)>,
@@ -77,7 +77,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         Ok(all)
     }
 
-    /// A client may try again what has aborted, with the same values.
+    /// Records a write. A client may retry an aborted transaction with the same values.
     fn note(&mut self, value: usize, write: Write) -> Result<(), Unfit> {
         match self.writes[value].map(|other| other.transaction) {
             Some(_) if self.has_aborted(write.transaction) => {}
@@ -310,8 +310,8 @@ impl<'a, N: Debug> Versions<'a, N> {
         self.follows[next] = true;
     }
 
-    /// By key: the committed versions that are not known to be right behind another. The empty one
-    /// is the first.
+    /// Returns, by key, the committed versions with no known direct predecessor, the empty one
+    /// first.
     pub(super) fn heads(&self) -> Vec<Vec<usize>> {
         let keys = 0..self.history.keys.len();
         let mut heads: Vec<Vec<usize>> = keys.map(|key| vec![self.empty(key)]).collect();
@@ -324,7 +324,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         heads
     }
 
-    /// Who made a version; nobody made the empty ones.
+    /// Returns the writer of a version, or `None` for an empty one.
     pub(super) fn writer(&self, version: usize) -> Option<usize> {
         self.writes.get(version).copied().flatten().map(|write| write.transaction)
     }
@@ -363,7 +363,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         }
     }
 
-    /// How a key was read, by who saw that version.
+    /// Describes a read of `version`, such as `as 5`.
     pub(super) fn state(&self, version: usize) -> String {
         match self.writer(version) {
             None => "as empty".to_string(),
@@ -374,7 +374,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         }
     }
 
-    /// How a version was made: `T1 appended 5`.
+    /// Describes the write of `version`, such as `T1 appended 5`.
     pub(super) fn making(&self, version: usize) -> String {
         let writer = self.name(self.writer(version).expect("it is not the empty one"));
         let verb = if self.is_list[self.key_of(version)] { "appended" } else { "wrote" };

@@ -1,11 +1,11 @@
-//! Accounts that money moves between.
+//! A bank with transfers between accounts.
 
 use super::Specification;
 use crate::Value;
 use std::collections::BTreeMap;
 
-/// Accounts with balances. A transfer moves an amount from one to another, so that their total stays the
-/// same, and a read sees all of them at once. A balance may go below zero.
+/// Accounts with balances. A transfer preserves the total, and a read returns all balances
+/// atomically. A balance may be negative.
 ///
 /// *Source.* The bank that Jepsen tests databases with (`jepsen.tests.bank`).
 ///
@@ -23,42 +23,42 @@ pub struct Bank<A> {
 }
 
 impl<A: Value> Bank<A> {
-    /// Accounts that have this before the first transfer.
+    /// Creates a bank with the given initial balances.
     pub fn new(balances: impl IntoIterator<Item = (A, i64)>) -> Self {
         Bank { balances: balances.into_iter().collect() }
     }
 
-    /// What each account has.
+    /// Returns the balance of each account.
     pub const fn balances(&self) -> &BTreeMap<A, i64> {
         &self.balances
     }
 }
 
-/// What is asked of a [`Bank`].
+/// An operation on a [`Bank`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum BankOperation<A> {
-    /// What does each account have?
+    /// Returns all balances.
     Read,
-    /// Move so much.
+    /// Moves `amount` between two accounts.
     Transfer {
-        /// Who has so much less then.
+        /// The account to debit.
         from: A,
-        /// Who has so much more.
+        /// The account to credit.
         to: A,
-        /// How much.
+        /// The amount to move.
         amount: i64,
     },
 }
 
-/// What a [`Bank`] answers.
+/// The result of an operation on a [`Bank`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(bound(deserialize = "A: Ord + serde::Deserialize<'de>")))]
 pub enum BankOutput<A> {
-    /// To a read.
+    /// The balances that a read found.
     Balances(BTreeMap<A, i64>),
-    /// To a transfer.
+    /// A transfer completed.
     Transferred,
 }
 
@@ -66,7 +66,7 @@ impl<A: Value> Specification for Bank<A> {
     type Operation = BankOperation<A>;
     type Output = BankOutput<A>;
 
-    /// Beyond what 64 bits hold a balance wraps around.
+    /// Balances wrap around on overflow.
     fn apply(&mut self, operation: &Self::Operation) -> Self::Output {
         let BankOperation::Transfer { from, to, amount } = operation else {
             return BankOutput::Balances(self.balances.clone());

@@ -1,43 +1,41 @@
-//! Configurations: what may have happened so far, the search for what explains a response, and the
-//! order in which one configuration makes another dispensable.
+//! Configurations of the monitor, the search for those that explain a response, and the subsumption
+//! order that prunes them.
 
 use super::searchable::Searchable;
 use crate::interrupt::poll;
 use std::cell::Cell;
 
-/// What one waiting client's operation has come to.
+/// The status of one waiting client's operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Entry<R> {
-    /// It has not changed the state. It may have taken effect without doing so, with any of these
-    /// outputs: in order, each once, without the one the present state would give.
+    /// The operation has not changed the state. It may have taken effect without a change, with any
+    /// of these outputs (a sorted set that omits the output for the current state).
     Open(Vec<R>),
-    /// It has changed the state, and this is its output.
+    /// The operation changed the state and produced this output.
     Done(R),
 }
 
-/// One of the situations the object may be in.
+/// One possible state of the object and its pending operations.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Configuration<S, O, R> {
     pub(super) state: S,
     /// One for each waiting client, in the clients' order.
     pub(super) entries: Vec<Entry<R>>,
-    /// The abandoned operations that have not taken effect, in order, as often as they are there.
+    /// The abandoned operations that have not taken effect, as a sorted multiset.
     pub(super) orphans: Vec<O>,
 }
 
 /// The configurations of a specification.
 pub(super) type Of<S> = Configuration<S, <S as Searchable>::Operation, <S as Searchable>::Output>;
 
-/// What is known of the waiting clients' operations, and how much may be done to find out more.
+/// The waiting clients' operations and known responses, and the search budget.
 pub(super) struct Known<'a, S: Searchable> {
     context: &'a S::Context,
-    /// Nothing for those that are done in every configuration.
+    /// `None` for an operation that is done in every configuration.
     operations: Vec<Option<&'a S::Operation>>,
-    /// What they were answered *later*, where that has happened already. What contradicts it is left
-    /// out from the beginning.
+    /// Responses already known from later events. Contradicting configurations are never built.
     answers: Vec<Option<&'a S::Output>>,
-    /// How many configurations may still be made or compared. Where none is left, what comes out means
-    /// nothing.
+    /// How many configurations may still be built or compared. At zero, results are invalid.
     left: Cell<u64>,
 }
 
@@ -64,7 +62,7 @@ impl<'a, S: Searchable> Known<'a, S> {
         self.left.get()
     }
 
-    /// One more is made or compared, if it may be.
+    /// Spends one unit of budget, and returns whether any is left.
     fn spend(&self) -> bool {
         self.left.set(self.left.get().saturating_sub(1));
         self.left.get() > 0
@@ -79,7 +77,7 @@ impl<'a, S: Searchable> Known<'a, S> {
     }
 }
 
-/// An operation that can be taken to effect.
+/// An operation that can be linearized next.
 #[derive(Clone, Copy)]
 enum Choice {
     Client(usize),
@@ -144,8 +142,8 @@ pub(super) fn advance<S: Searchable>(
 }
 
 impl<S: Searchable> Of<S> {
-    /// What happens when the operation takes effect now and changes the state. Operations still
-    /// open could have taken effect just before, without changing it: their outputs are noted.
+    /// Linearizes an operation that changes the state. Records the outputs that open operations
+    /// would have had by taking effect just before it without changing the state.
     fn take(&self, choice: Choice, known: &Known<'_, S>) -> Option<Self> {
         let operation = match choice {
             Choice::Client(client) => known.operation(client),
@@ -182,9 +180,8 @@ impl<S: Searchable> Of<S> {
         Some(next)
     }
 
-    /// Whether later answers speak against this operation answering this now. They do, too, where an
-    /// equal operation is known to have been answered this: then that one takes effect here, for the two
-    /// can change places.
+    /// Returns whether later responses rule out `output` for this operation. They also do if an
+    /// equal operation is known to return it: the two are symmetric, so that one is used instead.
     fn is_contradicted(
         &self,
         choice: Choice,
@@ -204,14 +201,14 @@ impl<S: Searchable> Of<S> {
         })
     }
 
-    /// Whether this configuration, as it is, can do whatever the other can.
+    /// Returns whether this configuration subsumes `other` without further steps.
     #[inline]
     fn covers(&self, other: &Self, known: &Known<'_, S>) -> bool {
-        // Most are told apart by their states.
+        // Most configurations differ in their states.
         known.spend() && self.state == other.state && self.allows_all_of(other, known)
     }
 
-    /// Whether its operations may have come to all that they have come to in the other.
+    /// Returns whether every operation status in `other` is also possible here.
     #[inline(never)]
     fn allows_all_of(&self, other: &Self, known: &Known<'_, S>) -> bool {
         includes(&self.orphans, &other.orphans)
@@ -229,9 +226,9 @@ impl<S: Searchable> Of<S> {
             })
     }
 
-    /// Whether this configuration can do whatever the other can, perhaps by taking operations to
-    /// effect that the other one already took.
-    fn makes_dispensable(&self, other: &Self, known: &Known<'_, S>) -> bool {
+    /// Returns whether this configuration subsumes `other`, possibly after linearizing operations
+    /// that `other` has already linearized.
+    fn subsumes(&self, other: &Self, known: &Known<'_, S>) -> bool {
         if !includes(&self.orphans, &other.orphans) {
             return false;
         }
@@ -265,7 +262,7 @@ impl<S: Searchable> Of<S> {
         }
     }
 
-    /// The operations still open here that the other configuration has taken to effect, or lacks.
+    /// Returns the operations open here that `other` has linearized or lacks.
     fn steps_towards(&self, other: &Self) -> impl Iterator<Item = Choice> {
         let ahead = |&client: &usize| {
             matches!(
@@ -289,8 +286,8 @@ impl<S: Searchable> Of<S> {
         }
     }
 
-    /// Whether no two operations, both open with outputs to choose from, might have changed the
-    /// state and changed it back: then that both are done is no possibility of its own.
+    /// Returns whether the representation is unique. It may not be if two open operations with
+    /// recorded outputs could have changed the state and changed it back.
     fn is_cut_in_one_way(&self, known: &Known<'_, S>) -> bool {
         let writes = |&client: &usize| {
             matches!(&self.entries[client], Entry::Open(outputs) if !outputs.is_empty())
@@ -310,19 +307,16 @@ fn includes<T: Ord>(more: &[T], fewer: &[T]) -> bool {
     fewer.len() <= more.len() && fewer.iter().all(|item| rest.any(|other| other == item))
 }
 
-/// Brings the configurations into the form that depends only on what they can do, and not on how
-/// they were come by.
+/// Brings the configurations into a normal form that depends only on their possible futures.
 ///
-/// Sets of outputs make few configurations of many, but the same possibilities can be cut into such
-/// sets in several ways. So where more than one configuration is left, they are taken apart into
-/// single possibilities, the dispensable ones dropped, and the rest put together again in one fixed
-/// way.
+/// Output sets merge many configurations into one, but the same possibilities can be grouped in
+/// several ways. So if several configurations remain, they are split into single possibilities,
+/// pruned, and merged again in a fixed order.
 ///
-/// Being dispensable is a partial order: every step to effect leaves fewer operations open, so two
-/// different possibilities never make each other dispensable, and which of them remain does not
-/// depend on where one begins.
+/// Subsumption is a partial order: each linearization step leaves fewer operations open, so two
+/// distinct possibilities never subsume each other, and pruning order does not matter.
 fn normal_form<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
-    keep_indispensable(configurations, known);
+    drop_subsumed(configurations, known);
     if let [one] = configurations.as_slice()
         && one.is_cut_in_one_way(known)
     {
@@ -335,15 +329,15 @@ fn normal_form<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_,
             return known.left.set(0);
         }
     }
-    keep_indispensable(configurations, known);
+    drop_subsumed(configurations, known);
     for client in 0..clients {
         put_together(configurations, client);
     }
     S::sort(configurations);
 }
 
-/// Puts the configurations in order and keeps only those that no other makes dispensable.
-fn keep_indispensable<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
+/// Sorts the configurations and drops those that another subsumes.
+fn drop_subsumed<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
     if configurations.len() < 2 {
         return;
     }
@@ -354,7 +348,7 @@ fn keep_indispensable<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Kn
     for at in 0..configurations.len() {
         poll();
         let mut others = configurations[..kept].iter().chain(&configurations[at + 1..]);
-        if !others.any(|other| other.makes_dispensable(&configurations[at], known)) {
+        if !others.any(|other| other.subsumes(&configurations[at], known)) {
             configurations.swap(kept, at);
             kept += 1;
         }
@@ -362,7 +356,7 @@ fn keep_indispensable<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Kn
     configurations.truncate(kept);
 }
 
-/// Makes each of the outputs that the client's operation may have had a configuration of its own.
+/// Splits off one configuration for each possible output of the client's operation.
 fn take_apart<S: Clone, O: Clone, R: Clone>(
     configurations: &mut Vec<Configuration<S, O, R>>,
     client: usize,
@@ -377,8 +371,7 @@ fn take_apart<S: Clone, O: Clone, R: Clone>(
     }
 }
 
-/// Makes one configuration of those that differ only in the output the client's operation had,
-/// where it may also have had none.
+/// Merges configurations that differ only in the client's output into one where it is still open.
 fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
     let mut parts: Vec<_> = std::mem::take(configurations)
         .into_iter()
@@ -387,7 +380,7 @@ fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
             (configuration, entry)
         })
         .collect();
-    // Of equal rests, the open entry is first and the outputs follow in their order.
+    // Among otherwise equal configurations, the open entry sorts first, then the outputs.
     S::sort(&mut parts);
     let mut whole: Vec<(Of<S>, Entry<S::Output>)> = Vec::with_capacity(parts.len());
     for (rest, entry) in parts {
@@ -473,8 +466,8 @@ impl<'a, S: Searchable> Search<'a, S> {
         }
     }
 
-    /// Takes the client's operation to effect where the search stands. Whether that settles it:
-    /// nothing is gained by taking others to effect before it.
+    /// Linearizes the client's operation at node `next`. Returns `true` if there is no need to try
+    /// other operations before it.
     fn answer(&mut self, next: usize) -> bool {
         let here = &self.reached[next];
         let operation = self.known.operation(self.client);
@@ -492,7 +485,7 @@ impl<'a, S: Searchable> Search<'a, S> {
         fits && S::reads_only(operation, self.known.context)
     }
 
-    /// Takes each of the other operations to effect that may bear on the client's.
+    /// Tries each other operation that may affect the client's.
     fn go_on(&mut self, next: usize) {
         for choice in self.related_to_client(&self.reached[next]) {
             if let Some(step) = self.reached[next].take(choice, self.known)
@@ -503,7 +496,7 @@ impl<'a, S: Searchable> Search<'a, S> {
         }
     }
 
-    /// The open operations that are related to the client's, directly or by way of each other.
+    /// Returns the open operations that are transitively related to the client's.
     fn related_to_client(&self, here: &Of<S>) -> Vec<Choice> {
         let clients = (0..here.entries.len())
             .filter(|&client| client != self.client)

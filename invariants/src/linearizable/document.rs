@@ -1,18 +1,20 @@
-//! A value that grows.
+//! A value that supports appends.
 
 use super::{Does, Origins, Specification, Told};
 use crate::Value;
 
-/// What more of its kind can be appended to.
+/// A type whose values can be concatenated.
 pub trait Append: Value {
-    /// Puts the other behind this one.
+    /// Appends `more` to this value.
     fn append(&mut self, more: &Self);
 
-    /// What stands behind that beginning: nothing if the value does not begin so, or is no longer.
+    /// Returns the rest of this value after the prefix `beginning`, or `None` if that is not a
+    /// proper prefix.
     ///
-    /// With it, long histories of appends need no search ([`Specification::origins`]). `None` is always
-    /// right. Only values whose order is that of texts may say more: whatever begins with one follows on
-    /// it.
+    /// This lets long histories of appends be checked without a search
+    /// ([`Specification::origins`]). Returning `None` is always correct. Override it only if the
+    /// type is ordered lexicographically, so that the extensions of a value sort right after it.
+    #[doc(alias = "strip_prefix")]
     fn behind(&self, _beginning: &Self) -> Option<Self> {
         None
     }
@@ -40,7 +42,7 @@ impl<T: Value> Append for Vec<T> {
     }
 }
 
-/// A value that is written, appended to and deleted. To append to nothing is to write.
+/// A value that can be written, appended to and deleted. Appending to no value is a write.
 ///
 /// *Source.* The key-value store of MIT's course on distributed systems, as Porcupine checks it; the
 /// operations it has in common with a [`Register`](super::Register) and a
@@ -62,12 +64,12 @@ pub struct Document<V> {
 }
 
 impl<V> Document<V> {
-    /// One that holds this before anything happens.
+    /// Creates a document with the given initial value.
     pub const fn new(value: Option<V>) -> Self {
         Document { value }
     }
 
-    /// What it holds.
+    /// Returns the current value.
     pub const fn value(&self) -> Option<&V> {
         self.value.as_ref()
     }
@@ -79,36 +81,36 @@ impl<V> Default for Document<V> {
     }
 }
 
-/// What is asked of a [`Document`].
+/// An operation on a [`Document`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum DocumentOperation<V> {
-    /// What does it hold?
+    /// Returns the value.
     Read,
-    /// Hold this from now on.
+    /// Replaces the value.
     Write(V),
-    /// Hold this behind what is there.
+    /// Appends to the value.
     Append(V),
-    /// Hold nothing.
+    /// Removes the value.
     Delete,
-    /// Hold the new value, if you hold the expected one.
+    /// Replaces the value if it equals `expected`.
     CompareAndSwap {
-        /// What it must hold.
+        /// The value that the document must hold.
         expected: Option<V>,
-        /// What it holds then.
+        /// The value to write.
         new: V,
     },
 }
 
-/// What a [`Document`] answers.
+/// The result of an operation on a [`Document`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum DocumentOutput<V> {
-    /// To a read.
+    /// The value that a read found.
     Holds(Option<V>),
-    /// To a write, an append, a delete, and a compare-and-swap that wrote.
+    /// A write, append, delete or compare-and-swap succeeded.
     Done,
-    /// To a compare-and-swap that did not: what is there instead.
+    /// A compare-and-swap found this value instead of the expected one.
     Differs(Option<V>),
 }
 
@@ -142,7 +144,7 @@ impl<V: Append> Specification for Document<V> {
     }
 
     fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
-        // Some values do not say what they begin with.
+        // Not every type implements `Append::behind`.
         let grown = history.iter().find_map(|one| match one.operation {
             DocumentOperation::Append(piece) => Some(piece),
             _ => None,

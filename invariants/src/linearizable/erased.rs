@@ -361,7 +361,7 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
 #[cfg(test)]
 mod tests {
     use super::super::possible::Possible;
-    use super::super::tests::Draws;
+    use super::super::tests::Rng;
     use super::*;
     use crate::sorted::sort;
     use crate::{CasRegister, CasRegisterOperation, KeyValue, KeyValueOperation};
@@ -378,7 +378,7 @@ mod tests {
 
     /// Runs both searches at each event of random histories, and compares their results.
     fn compare<S: Specification>(initial: &S, operations: &[S::Operation]) {
-        let mut draws = Draws(7);
+        let mut rng = Rng(7);
         let (mut large, mut unexplained) = (0, 0);
         for _ in 0..60 {
             let mut possible = Possible::<S, usize>::new(initial.clone());
@@ -387,21 +387,21 @@ mod tests {
                 if possible.configurations.len() > 12 {
                     break;
                 }
-                let client = draws.below(4);
+                let client = rng.below(4);
                 let at = match possible.place(&client) {
                     Ok(at) => at,
                     Err(at) => {
-                        possible.invoke(at, client, draws.one_of(operations));
+                        possible.invoke(at, client, rng.one_of(operations));
                         continue;
                     }
                 };
                 // A plausible output: that of the client's operation, perhaps after another one.
-                let mut state = draws.one_of(&possible.configurations).state;
-                let mut output = state.apply(&draws.one_of(operations));
+                let mut state = rng.one_of(&possible.configurations).state;
+                let mut output = state.apply(&rng.one_of(operations));
                 if let Some(operation) = &possible.waiting[at].1 {
                     output = state.apply(operation);
                 }
-                let output = Some(&output).filter(|_| draws.below(8) > 0);
+                let output = Some(&output).filter(|_| rng.below(8) > 0);
                 let mut later = Later { answers: Vec::new(), most: u64::MAX };
                 let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
                 let before = &possible.configurations;

@@ -4,7 +4,7 @@ use super::{Origins, Product, Specification, Told};
 use crate::Value;
 use crate::table::Table;
 
-/// An object of one kind for each key, independent of each other.
+/// A map of independent objects of one type, one for each key.
 ///
 /// ```
 /// use splitbrain_invariants::{Keyed, Lock, LockOperation, LockOutput, Specification};
@@ -17,17 +17,17 @@ use crate::table::Table;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Keyed<K, S> {
     initial: S,
-    /// Those that are not as they were initially.
+    /// The objects that differ from `initial`.
     objects: Table<K, S>,
 }
 
 impl<K: Value, S: Specification> Keyed<K, S> {
-    /// Each object is in that state.
+    /// Creates a map in which every object starts as `initial`.
     pub const fn new(initial: S) -> Self {
         Keyed { initial, objects: Table::new() }
     }
 
-    /// The object of that key.
+    /// Returns the object for `key`.
     pub fn object(&self, key: &K) -> &S {
         self.objects.get(key).unwrap_or(&self.initial)
     }

@@ -52,11 +52,10 @@ pub use versioned_register::{
     VersionedRegister, VersionedRegisterOperation, VersionedRegisterOutput,
 };
 
-/// What an object does when its operations come one after the other: the meaning that concurrent
-/// histories are held to.
+/// The sequential specification of an object, against which concurrent histories are checked.
 ///
-/// The value that implements this trait is the object's state. Operations are total: where one
-/// has nothing to do, its output says so.
+/// The implementing value is the object's state. Operations are total: one that does not apply
+/// reports that in its output.
 ///
 /// ```
 /// use splitbrain_invariants::{Linearizable, Specification};
@@ -83,68 +82,68 @@ pub use versioned_register::{
 /// # Ok::<(), splitbrain_invariants::Broken>(())
 /// ```
 pub trait Specification: Value {
-    /// What is asked of the object.
+    /// An operation on the object.
     type Operation: Value;
-    /// What it answers.
+    /// The result of an operation.
     type Output: Value;
 
-    /// Does the operation and answers it. A pure function of the state and the operation.
+    /// Applies `operation` and returns its output. Must be a pure function of the state and the
+    /// operation.
     fn apply(&mut self, operation: &Self::Operation) -> Self::Output;
 
-    /// Whether the operation changes no state whatsoever. Those that nobody waits for any more are
-    /// forgotten, and an answer to one is looked for no further than need be.
+    /// Returns whether `operation` never changes the state. The monitor drops such operations when
+    /// they are abandoned, and ends their search early.
     ///
-    /// `false` is always right, `true` makes monitors smaller.
+    /// `false` is always correct; `true` makes monitors smaller.
     fn reads_only(_operation: &Self::Operation) -> bool {
         false
     }
 
-    /// Whether the operation, where it answers this, has changed no state: a read, or a conditional
-    /// write that was refused. Where a whole history is looked at, it is in nobody's way
-    /// ([`linearize`]).
+    /// Returns whether `operation` leaves the state unchanged whenever it returns this output, as a
+    /// read or a failed conditional write does. [`linearize`] places such operations without
+    /// branching.
     ///
-    /// `false` is always right, `true` makes searches smaller.
+    /// `false` is always correct; `true` makes searches smaller.
     fn observes(operation: &Self::Operation, _output: &Self::Output) -> bool {
         Self::reads_only(operation)
     }
 
-    /// Whether the order of the two operations can matter: to what either of them answers or to
-    /// the state after both. An answer to one is not looked for among the orders of operations
-    /// unrelated to it, directly or by way of others.
+    /// Returns whether the order of two operations can affect their outputs or the resulting state.
+    /// To explain a response, the search reorders only transitively related operations.
     ///
-    /// `true` is always right. It is symmetric.
+    /// `true` is always correct. The relation must be symmetric.
     fn related(_one: &Self::Operation, _other: &Self::Operation) -> bool {
         true
     }
 
-    /// Where the values come from that the answers of a history show, this being the object at first. Where
-    /// each says so by itself, as when no value is written twice, a history needs no search
-    /// ([`linearize`]).
+    /// Returns which writes produced each value that `history` reads, starting from this state. If
+    /// that is unambiguous, as when no value is written twice, [`linearize`] needs no search.
     ///
-    /// `None` is always right. The [`Register`], [`KeyValue`] and [`Document`] say it.
+    /// `None` is always correct. [`Register`], [`KeyValue`] and [`Document`] implement this method.
     fn origins(&self, _history: &[Told<'_, Self>]) -> Option<Origins> {
         None
     }
 }
 
-/// An object made of independent parts, one for each key: an operation is about one part, and what
-/// it does and answers depends on no other.
+/// An object made of independent parts, one for each key. Each operation reads and changes only one
+/// part.
 ///
-/// A history of such an object is linearizable if that of each part is, which is far less work to
-/// find out ([`linearize_parts`]).
+/// A history of such an object is linearizable if the history of each part is, which is much
+/// cheaper to check ([`linearize_parts`]).
 pub trait Product: Specification {
-    /// What tells the parts apart.
+    /// The key that identifies a part.
     type Key: Value;
 
-    /// The part that the operation is about.
+    /// Returns the key of the part that `operation` accesses.
     fn key(operation: &Self::Operation) -> Self::Key;
 }
 
-/// Every operation seems to take effect at one instant between its invocation and its response.
+/// Checks that every operation appears to take effect atomically between its invocation and its
+/// response.
 ///
 /// *Definition.* There is a sequence of the operations that the specification allows, with the
-/// outputs that were seen, in which every operation that ended before another began comes first. An
-/// operation without a response may be in the sequence, at any place after its invocation, or not.
+/// observed outputs, in which an operation that ended before another began comes first. An
+/// operation without a response may appear anywhere after its invocation, or be omitted.
 ///
 /// *Source.* Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*
 /// (1990), §2; the search for the sequence is Wing and Gong's, *Testing and Verifying Concurrent
@@ -152,51 +151,46 @@ pub trait Product: Specification {
 ///
 /// # Events
 ///
-/// [`invoke`](Linearizable::invoke), [`respond`](Linearizable::respond), and
-/// [`abandon`](Linearizable::abandon) for an operation nobody waits for any more, because its
-/// client timed out or crashed. It may still take effect at any later time, once, or never.
+/// Call [`invoke`](Linearizable::invoke) and [`respond`](Linearizable::respond) for each operation,
+/// or [`abandon`](Linearizable::abandon) if its client timed out or crashed. An abandoned operation
+/// may still take effect once, at any later time.
 ///
-/// A client has one operation at a time: if it invokes a second one, it has abandoned the first. A
-/// response to a client that waits for nothing is ignored: it is a second copy, or comes too late
-/// to matter. A late response to an operation *before* the one a client waits for is the model's
-/// to tell apart, by whatever names its requests; the monitor sees only clients.
+/// A client has one operation at a time: invoking a second abandons the first. A response to a
+/// client that is not waiting is ignored as duplicate or late. The monitor sees only clients, so
+/// the model must filter out late responses to a client's *earlier* operations, for example by
+/// request ID.
 ///
 /// **If clients retry, use [`LinearizableRequests`].** This monitor takes every `invoke` for a new
 /// operation, so it accepts a system that applies a retried request twice.
 ///
 /// # State
 ///
-/// The clients that wait, and every *configuration* the object may be in: the object's state, what
-/// each waiting client's operation has answered if it took effect already, and the abandoned
-/// operations that have not. Of all that would say the same, a small form is kept:
+/// The monitor stores the waiting clients and every possible *configuration*: the object's state,
+/// the outputs of waiting operations that have already taken effect, and the abandoned operations
+/// that have not. It keeps them in a compact normal form:
 ///
-/// - An operation takes effect just in time: when a response cannot be explained without it. Until
-///   then it is one configuration, not one for each moment it might have been.
-/// - An operation that takes effect without changing the state concerns its client only. Its
-///   possible outputs are a set, which is one configuration for all of them; outputs that the
-///   present state gives anyway are not listed. There is one fixed way to cut the possibilities
-///   into such sets.
-/// - Abandoned operations have lost their client: two equal ones are one, twice. Those that only
-///   read are gone.
-/// - A configuration is dropped where another can do whatever it can: by taking some of its
-///   operations to effect, the other reaches the same state, with the same operations or more still
-///   open, and the same outputs or more to choose from.
-/// - An operation that has taken effect in every configuration is forgotten; its outputs remain.
+/// - Operations are linearized just in time, when a response cannot be explained without them.
+/// - An operation that takes effect without changing the state affects only its client. Its
+///   possible outputs are stored as a set in one configuration, omitting the output for the current
+///   state. Possibilities are grouped into such sets in one fixed way.
+/// - Abandoned operations form a multiset without clients. Read-only ones are dropped.
+/// - A configuration is dropped if another subsumes it: by linearizing some operations, the other
+///   reaches the same state with at least the same open operations and possible outputs.
+/// - Once an operation has taken effect in every configuration, only its outputs are kept.
 ///
-/// So histories that end in the same situation are equal monitors. Tests hold the form against the
-/// minimal automaton: for a register and for a lock, with two clients and a third one to look,
-/// there is no smaller form. Where an equal operation is both abandoned and waited for, a few
-/// situations that nothing tells apart remain different monitors.
+/// Histories with the same possible futures therefore give equal monitors. Tests compare the form
+/// with the minimal automaton: it is minimal for a register and for a lock, with two clients and an
+/// observer. If equal operations are both abandoned and waited for, a few equivalent monitors
+/// remain distinct.
 ///
-/// The number of configurations is exponential in the operations open at the same time, in the
-/// worst case. Three or four clients are fine. Where there are too many, the monitor keeps what happens
-/// instead, and looks at each response for one order that explains all of it, as [`linearize`] does:
-/// answers that are known leave few orders. As soon as they leave few configurations, these are listed
-/// again. The verdict is the same at each response, and the search for it is never given up.
+/// In the worst case, the number of configurations is exponential in the number of concurrent
+/// operations. Three or four clients are fine. With too many configurations, the monitor buffers
+/// the events instead and, at each response, searches for one order that explains them, as
+/// [`linearize`] does. It lists configurations again once known responses leave few of them. The
+/// verdict is the same either way, and the search never gives up.
 ///
-/// An object made of independent parts, one for each key, may have a monitor for each part: that
-/// suffices (Herlihy and Wing, Theorem 1, locality) and is far smaller. A long history that is there as a
-/// whole is what [`linearize`] is for.
+/// For an object with independent keys, one monitor per key is sufficient (Herlihy and Wing,
+/// Theorem 1, locality) and much smaller. For a long, complete history, use [`linearize`].
 ///
 /// ```
 /// use splitbrain_invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
@@ -218,9 +212,9 @@ pub trait Product: Specification {
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Linearizable<S: Specification, C = u32> {
-    /// What the object may be, after what happened before `since`.
+    /// The possible configurations before the events in `since`.
     possible: Possible<S, C>,
-    /// Nothing, but where there are too many possibilities to list.
+    /// Buffered events. Empty unless there are too many configurations to list.
     since: Since<S, C>,
 }
 
@@ -231,18 +225,18 @@ impl<S: Specification + Default, C: Value> Default for Linearizable<S, C> {
 }
 
 impl<S: Specification, C: Value> Linearizable<S, C> {
-    /// The object is in its initial state and no client waits.
+    /// Creates a monitor for an object that starts as `initial`.
     pub fn new(initial: S) -> Self {
         Linearizable { possible: Possible::new(initial), since: Since::default() }
     }
 
-    /// How many configurations are listed: what this monitor multiplies a state space by, and what its
-    /// time is proportional to.
+    /// Returns the number of stored configurations. The monitor's running time and its effect on
+    /// the size of a state space grow with it.
     pub fn configurations(&self) -> usize {
         self.possible.configurations.len()
     }
 
-    /// Whether the client waits for a response.
+    /// Returns whether `client` is waiting for a response.
     pub fn waits(&self, client: &C) -> bool {
         self.since.waits(client).unwrap_or_else(|| self.possible.place(client).is_ok())
     }
@@ -258,7 +252,7 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
         }
     }
 
-    /// The client stops waiting. Its operation takes effect at some later time, or never.
+    /// Records that `client` stops waiting. Its operation may take effect later, or never.
     pub fn abandon(&mut self, client: &C) {
         if !self.waits(client) {
             return;
@@ -272,13 +266,13 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
         self.since.push(since::Event::Abandoned(client.clone()));
     }
 
-    /// The client's operation ends with this output.
+    /// Records that the operation of `client` returned `output`.
     ///
     /// # Errors
     ///
-    /// No sequence of the operations explains the output: "c1: Read → Holds(0) cannot be placed:
-    /// the only answer possible here is Holds(1)", with client, operation and outputs as their
-    /// `Debug` shows them. The monitor stays as it was.
+    /// Fails if no order of the operations explains the output: "c1: Read → Holds(0) cannot be
+    /// placed: the only answer possible here is Holds(1)". Values are formatted with `Debug`. The
+    /// monitor is left unchanged.
     pub fn respond(&mut self, client: C, output: S::Output) -> Held {
         if !self.waits(&client) {
             return Ok(());
@@ -306,14 +300,14 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     }
 }
 
-/// More configurations than that are not made or compared for one event. A few clients never come near it,
-/// so that what is explored has monitors in their normal form.
+/// The maximum number of configurations built or compared for one event. A few clients stay far
+/// below it, so monitors remain in normal form during exploration.
 const MANY: u64 = 100_000;
 
-/// The same where it is tried again, with more answers known.
+/// The same limit for a retry, when more responses are known.
 const FEW: u64 = 2_000;
 
-/// That an answer has no place, and which ones would have.
+/// Describes a response that cannot be linearized, and the outputs that could.
 fn unexplained<C: Debug, O: Debug, R: Debug>(
     client: &C,
     operation: Option<&O>,

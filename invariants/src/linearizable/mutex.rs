@@ -2,11 +2,12 @@
 
 use super::{LockOutput, Specification};
 
-/// A lock that does not know who has it: nobody is granted it twice, and whoever releases it frees it.
+/// A non-reentrant lock without an owner: any client may release it.
 ///
-/// A [`Lock`](super::Lock) grants it again to the holder who has it, and to nobody else.
+/// In contrast, a [`Lock`](super::Lock) tracks its holder and grants that holder's repeated
+/// acquires.
 ///
-/// *Source.* The mutex that Jepsen's tests are held to (`knossos.model/mutex`).
+/// *Source.* The mutex model of Jepsen's tests (`knossos.model/mutex`).
 ///
 /// ```
 /// use splitbrain_invariants::{LockOutput, Mutex, MutexOperation, Specification};
@@ -23,19 +24,19 @@ pub struct Mutex {
 }
 
 impl Mutex {
-    /// Whether somebody has it.
+    /// Returns whether the mutex is held.
     pub const fn is_held(&self) -> bool {
         self.held
     }
 }
 
-/// What is asked of a [`Mutex`].
+/// An operation on a [`Mutex`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum MutexOperation {
-    /// It is held from now on, if it is free.
+    /// Acquires the mutex if it is free.
     Acquire,
-    /// It is free from now on, if it is held.
+    /// Releases the mutex if it is held.
     Release,
 }
 

@@ -1,4 +1,4 @@
-//! What the object may be, as far as its clients have been answered.
+//! The configurations that are consistent with the responses so far.
 
 use super::configuration::{Configuration, Entry, Failure, Known, Of, advance};
 use super::{Specification, erased};
@@ -15,10 +15,9 @@ pub(super) struct Possible<S: Specification, C> {
     pub(super) configurations: Vec<Of<S>>,
 }
 
-/// What is known of later answers, and how much may be done.
+/// The responses known from later events, and the search budget.
 pub(super) struct Later<'a, R> {
-    /// What the waiting clients will be answered, in their order, where it has happened already; empty
-    /// where nothing has.
+    /// The future response of each waiting client, if known. May be empty if none is.
     pub(super) answers: Vec<Option<&'a R>>,
     /// How many configurations may be made or compared.
     pub(super) most: u64,
@@ -32,7 +31,7 @@ impl<R> Later<'_, R> {
     }
 }
 
-/// What came of looking for an explanation.
+/// The result of a search for configurations that explain a response.
 pub(super) enum Explained<R> {
     Yes,
     /// These are the only answers possible.
@@ -59,13 +58,12 @@ impl<S: Specification, C: Value> Possible<S, C> {
         }
     }
 
-    /// A client stops waiting. Where that leaves too many possibilities, nothing changes, and the answer
-    /// is no.
+    /// Abandons a client's operation. Returns `false` and changes nothing if over budget.
     pub(super) fn abandon(&mut self, at: usize, later: &mut Later<'_, S::Output>) -> bool {
         self.end(at, None, later).is_ok()
     }
 
-    /// A client is answered. Where that is not explained, nothing changes.
+    /// Records a response. Changes nothing unless it is explained.
     pub(super) fn respond(
         &mut self,
         at: usize,

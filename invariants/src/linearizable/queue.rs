@@ -4,7 +4,7 @@ use super::Specification;
 use crate::Value;
 use std::collections::VecDeque;
 
-/// A queue: what was put in first comes out first.
+/// A FIFO queue.
 ///
 /// *Source.* Herlihy and Wing, *Linearizability* (1990), §1: the queue that their first histories
 /// are about.
@@ -25,7 +25,7 @@ pub struct Queue<V> {
 }
 
 impl<V> Queue<V> {
-    /// What is in it, the first to come out first.
+    /// Returns the elements, front first.
     pub fn waiting(&self) -> impl ExactSizeIterator<Item = &V> {
         self.waiting.iter()
     }
@@ -37,25 +37,25 @@ impl<V> Default for Queue<V> {
     }
 }
 
-/// What is asked of a [`Queue`].
+/// An operation on a [`Queue`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum QueueOperation<V> {
-    /// Take this in, behind all the others.
+    /// Adds a value at the back.
     Enqueue(V),
-    /// Give out the first.
+    /// Removes the value at the front.
     Dequeue,
 }
 
-/// What a [`Queue`] answers.
+/// The result of an operation on a [`Queue`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum QueueOutput<V> {
-    /// To an enqueue.
+    /// An enqueue completed.
     Enqueued,
-    /// To a dequeue: the first, which is no longer in it.
+    /// A dequeue removed this value.
     Dequeued(V),
-    /// To a dequeue: there is none.
+    /// A dequeue found the queue empty.
     Empty,
 }
 

@@ -1,31 +1,31 @@
-//! An object that goes on from the middle of a history.
+//! An adapter that resumes a specification from the middle of a history.
 
 use super::Specification;
 
-/// An object, and what of its past is decided only now.
+/// An object's state, and the decisions made so far about its past.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Object<S> {
     pub(super) state: S,
-    /// The clients whose operations took effect before without a trace, in order, as far as that has been
-    /// decided.
+    /// The sorted clients whose operations are known to have taken effect earlier without changing
+    /// the state.
     pub(super) past: Vec<usize>,
 }
 
-/// What is asked of it.
+/// An operation on a resumed object.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Asked<S: Specification> {
     New(S::Operation),
     /// What took effect before, and answered this.
     Past(S::Output),
-    /// What that client asked, and what it answered if it took effect before, without a trace.
+    /// A client's operation, and its output if it took effect earlier without changing the state.
     PerhapsPast(usize, S::Operation, S::Output),
-    /// It did.
+    /// Decides that the client's `PerhapsPast` operation did take effect earlier.
     WasPast(usize),
 }
 
 impl<S: Specification> Specification for Object<S> {
     type Operation = Asked<S>;
-    /// Nothing where nobody was answered.
+    /// `None` for `WasPast`.
     type Output = Option<S::Output>;
 
     fn apply(&mut self, asked: &Asked<S>) -> Option<S::Output> {

@@ -1,4 +1,4 @@
-//! Values that are in or out.
+//! A set of values.
 
 use super::Specification;
 use crate::Value;
@@ -21,7 +21,7 @@ pub struct Set<V> {
 }
 
 impl<V> Set<V> {
-    /// What is in it.
+    /// Returns the members.
     pub const fn members(&self) -> &BTreeSet<V> {
         &self.members
     }
@@ -33,26 +33,26 @@ impl<V> Default for Set<V> {
     }
 }
 
-/// What is asked of a [`Set`].
+/// An operation on a [`Set`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum SetOperation<V> {
-    /// Take this in, unless it is there.
+    /// Inserts a value.
     Add(V),
-    /// Put this out, if it is there.
+    /// Removes a value, if present.
     Remove(V),
-    /// What is in it?
+    /// Returns all members.
     Read,
 }
 
-/// What a [`Set`] answers.
+/// The result of an operation on a [`Set`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(bound(deserialize = "V: Ord + serde::Deserialize<'de>")))]
 pub enum SetOutput<V> {
-    /// To an add or a remove.
+    /// An add or a remove completed.
     Done,
-    /// To a read.
+    /// The members that a read found.
     Members(BTreeSet<V>),
 }
 

@@ -1,5 +1,5 @@
-//! What has happened since the possibilities became too many to list: clients that wait at the same time
-//! have many orders, until they are answered.
+//! Events buffered since the configurations became too many to list. Concurrent operations have
+//! many possible orders until their responses arrive.
 
 use super::configuration::{Entry, Of};
 use super::offline::{History, Placement, Unplaceable, linearize};
@@ -21,28 +21,27 @@ pub(super) enum Event<C, O, R> {
 
 type EventOf<S, C> = Event<C, <S as Specification>::Operation, <S as Specification>::Output>;
 
-/// Events in their order, which no configuration knows of yet.
+/// Events that have not been applied to the configurations yet.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Since<S: Specification, C> {
     events: Vec<EventOf<S, C>>,
-    /// Where there are many.
+    /// Present when many events are buffered.
     glimpse: Option<Box<Glimpse<S, C>>>,
 }
 
-/// A few of the possibilities behind the first events. What they explain is explained; what they do not,
-/// the others may.
+/// A subset of the configurations after a prefix of the events. It can prove that the events are
+/// linearizable, but cannot refute it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Glimpse<S: Specification, C> {
     possible: Possible<S, C>,
-    /// Behind how many events.
+    /// The length of that prefix.
     behind: usize,
 }
 
 /// How many configurations a glimpse has at most.
 const GLIMPSED: usize = 8;
 
-/// So many events are kept in front of a glimpse: most of those who waited behind it have been answered by
-/// then.
+/// The number of events left after a glimpse, enough to include most of its pending responses.
 const AHEAD: usize = 64;
 
 impl<S: Specification, C> Default for Since<S, C> {
@@ -60,12 +59,12 @@ impl<S: Specification, C: Value> Since<S, C> {
         self.events.push(event);
     }
 
-    /// The last event has not happened.
+    /// Removes the last event.
     pub(super) fn take_back(&mut self) {
         self.events.pop();
     }
 
-    /// Whether the client waits; nothing if nothing has happened to it.
+    /// Returns whether `client` is waiting, or `None` if it has no buffered events.
     pub(super) fn waits(&self, client: &C) -> Option<bool> {
         self.events.iter().rev().find_map(|event| match event {
             Event::Invoked(other, _) => (other == client).then_some(true),
@@ -83,8 +82,8 @@ impl<S: Specification, C: Value> Since<S, C> {
         if glimpsed { Ok(()) } else { explained(possible, &self.events) }
     }
 
-    /// Works the first events into the possibilities, as long as none of them makes or compares more than
-    /// so many configurations. It is tried again where twice as much has happened.
+    /// Applies leading events to `possible` while each costs at most `most` configurations. Retries
+    /// each time the number of events has doubled.
     pub(super) fn work_into(&mut self, possible: &mut Possible<S, C>, most: u64) {
         let events = self.events.len();
         if events > 1 && events.is_power_of_two() {
@@ -104,8 +103,8 @@ impl<S: Specification, C: Value> Since<S, C> {
     }
 }
 
-/// What clients are answered in some events: those that wait before them, and those that ask in them, by
-/// the numbers of the events.
+/// The responses in a sequence of events: by client for earlier invocations, and by event index for
+/// invocations in the sequence.
 struct Answers<'a, C, R> {
     of_waiting: Table<&'a C, &'a R>,
     of_events: Vec<Option<&'a R>>,
@@ -126,9 +125,8 @@ impl<'a, C: Ord, R> Answers<'a, C, R> {
     }
 }
 
-/// Works events into the possibilities, the first so many of them at most, and says how many that were. What
-/// clients are answered in the later ones rules most possibilities out; of the others no more than `width`
-/// are kept.
+/// Applies at most `until` events to `possible`, and returns how many were applied. Later responses
+/// rule out most configurations; at most `width` of the rest are kept.
 fn work_into<S: Specification, C: Value>(
     possible: &mut Possible<S, C>,
     (events, until): (&[EventOf<S, C>], usize),
@@ -165,11 +163,11 @@ fn work_into<S: Specification, C: Value>(
 type Told<'a, S, C> =
     (&'a C, Option<&'a <S as Specification>::Operation>, &'a <S as Specification>::Output);
 
-/// The end of an answer without a place, what it is, and what it could have been.
+/// The time of a response that cannot be linearized, the response, and the possible outputs.
 type Misplaced<'a, S, C> = (usize, Told<'a, S, C>, Vec<<S as Specification>::Output>);
 
 /// A history, and what its answered operations are to the clients, by their numbers.
-type Retold<'a, S, C> =
+type Converted<'a, S, C> =
     (History<Asked<S>, Option<<S as Specification>::Output>>, Vec<(usize, Told<'a, S, C>)>);
 
 /// Whether some order explains these events, from one of the configurations.
@@ -180,7 +178,7 @@ fn explained<S: Specification, C: Value>(
     let answers = Answers::of(events);
     let mut furthest: Option<Misplaced<'_, S, C>> = None;
     for configuration in &possible.configurations {
-        let (history, told) = retold(possible, configuration, events, &answers);
+        let (history, told) = to_history(possible, configuration, events, &answers);
         let initial = Object { state: configuration.state.clone(), past: Vec::new() };
         let found = linearize(&initial, &history, &mut |_| {
             poll();
@@ -205,14 +203,14 @@ fn explained<S: Specification, C: Value>(
     broken(unexplained(client, operation, output, &possible))
 }
 
-/// The events as a history that begins where that configuration stands, and what its operations that
-/// are answered are to the clients.
-fn retold<'a, S: Specification, C: Value>(
+/// Converts the events to a history that starts at `configuration`, and maps its completed
+/// operations back to clients.
+fn to_history<'a, S: Specification, C: Value>(
     possible: &'a Possible<S, C>,
     configuration: &Of<S>,
     events: &'a [EventOf<S, C>],
     answers: &Answers<'a, C, S::Output>,
-) -> Retold<'a, S, C> {
+) -> Converted<'a, S, C> {
     let mut history = History::new();
     let mut told = Vec::new();
     let mut open: Table<&C, (usize, Option<&S::Operation>)> = Table::new();

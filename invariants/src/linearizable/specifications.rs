@@ -21,29 +21,29 @@ pub struct Register<V> {
 }
 
 impl<V> Register<V> {
-    /// A register that holds this value before the first write.
+    /// Creates a register with the given initial value.
     pub const fn new(value: V) -> Self {
         Register { value }
     }
 }
 
-/// What is asked of a [`Register`].
+/// An operation on a [`Register`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum RegisterOperation<V> {
-    /// Which value does it hold?
+    /// Returns the value.
     Read,
-    /// Hold this value from now on.
+    /// Replaces the value.
     Write(V),
 }
 
-/// What a [`Register`] answers.
+/// The result of an operation on a [`Register`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum RegisterOutput<V> {
-    /// To a read: the value.
+    /// The value that a read found.
     Holds(V),
-    /// To a write.
+    /// A write completed.
     Written,
 }
 
@@ -105,7 +105,7 @@ pub struct KeyValue<K, V> {
 }
 
 impl<K, V> KeyValue<K, V> {
-    /// No key has a value.
+    /// Creates an empty store.
     pub const fn new() -> Self {
         KeyValue { values: Table::new() }
     }
@@ -117,27 +117,27 @@ impl<K, V> Default for KeyValue<K, V> {
     }
 }
 
-/// What is asked of a [`KeyValue`] store.
+/// An operation on a [`KeyValue`] store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum KeyValueOperation<K, V> {
-    /// Which value has the key?
+    /// Returns the value of a key.
     Get(K),
-    /// The key has this value from now on.
+    /// Sets the value of a key.
     Put(K, V),
-    /// The key has the new value from now on, if it has the expected one now.
+    /// Sets the value of a key if it equals `expected`.
     CompareAndSwap {
         /// The key to write.
         key: K,
-        /// The value it must have; `None`: it must have none.
+        /// The required current value, or `None` if the key must be absent.
         expected: Option<V>,
-        /// The value it gets.
+        /// The value to write.
         new: V,
     },
 }
 
 impl<K, V> KeyValueOperation<K, V> {
-    /// The key the operation is about.
+    /// Returns the key that the operation accesses.
     pub const fn key(&self) -> &K {
         match self {
             KeyValueOperation::Get(key)
@@ -147,17 +147,17 @@ impl<K, V> KeyValueOperation<K, V> {
     }
 }
 
-/// What a [`KeyValue`] store answers.
+/// The result of an operation on a [`KeyValue`] store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum KeyValueOutput<V> {
-    /// To a get: the value, if there is one.
+    /// The value that a get found, if any.
     Found(Option<V>),
-    /// To a put.
+    /// A put completed.
     Written,
-    /// To a compare-and-swap that wrote.
+    /// A compare-and-swap succeeded.
     Swapped,
-    /// To a compare-and-swap that did not: the value that was there instead.
+    /// A compare-and-swap found this value instead of the expected one.
     Differs(Option<V>),
 }
 
@@ -229,11 +229,10 @@ impl<K: Value, V: Value> Product for KeyValue<K, V> {
     }
 }
 
-/// A lock that one holder has at a time.
+/// A lock with at most one holder.
 ///
-/// Acquiring what one already holds is granted again, so that a request may be repeated. A client
-/// that waits until the lock is free simply has its response late: `Granted` has a place only
-/// where the lock is free. A lease that runs out is a release the environment asks for.
+/// An acquire by the current holder is granted again, so requests can be retried. Model a blocking
+/// acquire as a late `Granted` response, and the expiry of a lease as a release by the environment.
 ///
 /// *Source.* Burrows, *The Chubby Lock Service* (2006), §2.4.
 ///
@@ -257,27 +256,27 @@ impl<H> Default for Lock<H> {
     }
 }
 
-/// What is asked of a [`Lock`] or a [`FencedLock`].
+/// An operation on a [`Lock`] or a [`FencedLock`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum LockOperation<H> {
-    /// The lock is this holder's from now on, if it is free.
+    /// Acquires the lock for this holder, if it is free.
     Acquire(H),
-    /// The lock is free from now on, if it is this holder's.
+    /// Releases the lock, if this holder has it.
     Release(H),
 }
 
-/// What a [`Lock`] answers.
+/// The result of an operation on a [`Lock`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum LockOutput {
-    /// To an acquire: it is the holder's.
+    /// An acquire succeeded.
     Granted,
-    /// To an acquire: it is another one's.
+    /// An acquire failed because another holder has the lock.
     Refused,
-    /// To a release: it was the holder's.
+    /// A release succeeded.
     Released,
-    /// To a release: it was not.
+    /// A release failed because the caller does not hold the lock.
     NotHeld,
 }
 
@@ -336,20 +335,20 @@ impl<H> Default for FencedLock<H> {
     }
 }
 
-/// What a [`FencedLock`] answers.
+/// The result of an operation on a [`FencedLock`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum FencedLockOutput {
-    /// To an acquire: it is the holder's, under this token.
+    /// An acquire succeeded.
     Granted {
-        /// How many times the lock has found a new holder, this one included.
+        /// The fencing token: the number of grants to a new holder, including this one.
         token: u64,
     },
-    /// To an acquire: it is another one's.
+    /// An acquire failed because another holder has the lock.
     Refused,
-    /// To a release: it was the holder's.
+    /// A release succeeded.
     Released,
-    /// To a release: it was not.
+    /// A release failed because the caller does not hold the lock.
     NotHeld,
 }
 
@@ -375,7 +374,7 @@ impl<H: Value> Specification for FencedLock<H> {
     }
 }
 
-/// A number that goes up by one. Both operations answer with the count after them.
+/// A counter that increments by one. Both operations return the resulting count.
 ///
 /// *Source.* Fetch-and-increment, as in Herlihy, *Wait-Free Synchronization* (1991), §3.
 ///
@@ -391,13 +390,13 @@ pub struct Counter {
     count: u64,
 }
 
-/// What is asked of a [`Counter`].
+/// An operation on a [`Counter`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum CounterOperation {
-    /// Count one more.
+    /// Adds one.
     Increment,
-    /// How many are there?
+    /// Returns the count.
     Read,
 }
 

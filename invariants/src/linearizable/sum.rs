@@ -2,7 +2,7 @@
 
 use super::Specification;
 
-/// A number that anything may be added to, from 0. Every operation answers with the number after it.
+/// An integer that supports addition, 0 by default. Every operation returns the resulting total.
 ///
 /// *Source.* Fetch-and-add, as in Herlihy, *Wait-Free Synchronization* (1991), §3. A
 /// [`Counter`](super::Counter) is one that 1 is added to.
@@ -21,24 +21,24 @@ pub struct Sum {
 }
 
 impl Sum {
-    /// A number that is this one before anything is added.
+    /// Creates a sum with the given initial total.
     pub const fn new(total: i64) -> Self {
         Sum { total }
     }
 
-    /// What it is now.
+    /// Returns the current total.
     pub const fn total(&self) -> i64 {
         self.total
     }
 }
 
-/// What is asked of a [`Sum`].
+/// An operation on a [`Sum`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum SumOperation {
-    /// Be so much more.
+    /// Adds this amount.
     Add(i64),
-    /// How much is it?
+    /// Returns the total.
     Read,
 }
 
@@ -46,7 +46,7 @@ impl Specification for Sum {
     type Operation = SumOperation;
     type Output = i64;
 
-    /// Beyond what 64 bits hold it wraps around.
+    /// The total wraps around on overflow.
     fn apply(&mut self, operation: &SumOperation) -> i64 {
         if let SumOperation::Add(more) = operation {
             self.total = self.total.wrapping_add(*more);

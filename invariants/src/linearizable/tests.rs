@@ -118,9 +118,9 @@ mod definition {
 }
 
 /// A linear congruential generator (Knuth, *Seminumerical Algorithms*, §3.3.4, MMIX's constants).
-pub(super) struct Draws(pub(super) u64);
+pub(super) struct Rng(pub(super) u64);
 
-impl Draws {
+impl Rng {
     pub(super) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
         ((self.0 >> 33) as usize) % bound
@@ -137,30 +137,30 @@ enum Client<S: Specification> {
     Answered(S::Output),
 }
 
-/// A history of a real atomic object with a few clients, whose operations take effect at a drawn
-/// moment between invocation and response, or after they were abandoned.
-fn drawn_history<S: Specification>(
+/// Returns a history of an atomic object. Each operation takes effect at a random instant before
+/// its response, or after it was abandoned.
+fn random_history<S: Specification>(
     initial: &S,
     operations: &[S::Operation],
     clients: u32,
     length: usize,
-    draws: &mut Draws,
+    rng: &mut Rng,
 ) -> Vec<Event<S>> {
     let mut object = initial.clone();
     let mut orphans = Vec::new();
     let mut states: Vec<Client<S>> = (0..clients).map(|_| Client::Idle).collect();
     let mut history = Vec::new();
     while history.len() < length {
-        if !orphans.is_empty() && draws.below(4) == 0 {
-            let at = draws.below(orphans.len());
+        if !orphans.is_empty() && rng.below(4) == 0 {
+            let at = rng.below(orphans.len());
             object.apply(&orphans.swap_remove(at));
         }
-        let client = draws.below(clients as usize);
+        let client = rng.below(clients as usize);
         let name = client as u32;
-        let gives_up = draws.below(6) == 0;
+        let gives_up = rng.below(6) == 0;
         states[client] = match std::mem::replace(&mut states[client], Client::Idle) {
             Client::Idle => {
-                let operation = draws.one_of(operations);
+                let operation = rng.one_of(operations);
                 history.push(Invoke(name, operation.clone()));
                 Client::Asked(operation)
             }
@@ -187,33 +187,33 @@ fn drawn_history<S: Specification>(
 fn mutated<S: Specification>(
     mut history: Vec<Event<S>>,
     outputs: &[S::Output],
-    draws: &mut Draws,
+    rng: &mut Rng,
 ) -> Vec<Event<S>> {
     let responses: Vec<usize> =
         (0..history.len()).filter(|&at| matches!(history[at], Respond(..))).collect();
     if responses.is_empty() {
         return history;
     }
-    if let Respond(_, output) = &mut history[responses[draws.below(responses.len())]] {
-        *output = draws.one_of(outputs);
+    if let Respond(_, output) = &mut history[responses[rng.below(responses.len())]] {
+        *output = rng.one_of(outputs);
     }
     history
 }
 
-/// Follows drawn histories with monitor and definition; both must give up at the same event.
+/// Checks that the monitor and the definition reject random histories at the same event.
 fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: &[S::Output]) {
     // As in an engine: small searches run on the values, and large ones on numbers.
     install_search();
-    let mut draws = Draws(operations.len() as u64);
+    let mut rng = Rng(operations.len() as u64);
     let (mut good, mut bad) = (0, 0);
     // `.ci/run` asks for more.
     let rounds = if std::env::var_os("THOROUGH").is_some() { 3000 } else { 600 };
     for round in 0..rounds {
         let clients = 2 + (round % 3) as u32;
-        let mut history = drawn_history(initial, operations, clients, 14, &mut draws);
+        let mut history = random_history(initial, operations, clients, 14, &mut rng);
         assert!(definition::linearizable(initial, &history), "{history:?}");
         if round % 2 == 1 {
-            history = mutated(history, outputs, &mut draws);
+            history = mutated(history, outputs, &mut rng);
         }
         let mut monitor = Linearizable::new(initial.clone());
         let broken_at = history.iter().position(|event| follow(&mut monitor, event).is_err());
@@ -493,7 +493,7 @@ fn counters_of_many_abandoned_increments_stay_small() {
 #[test]
 fn sixteen_clients_that_are_answered_in_any_order_are_followed() {
     use CounterOperation::{Increment, Read};
-    let mut draws = Draws(1);
+    let mut rng = Rng(1);
     let mut monitor: Linearizable<Counter> = Linearizable::default();
     let mut count = 0;
     for _ in 0..100 {
@@ -502,11 +502,11 @@ fn sixteen_clients_that_are_answered_in_any_order_are_followed() {
         let mut answers = Vec::new();
         while !waiting.is_empty() {
             count += 1;
-            answers.push((waiting.swap_remove(draws.below(waiting.len())), count));
+            answers.push((waiting.swap_remove(rng.below(waiting.len())), count));
         }
         // One of them is never answered.
         while answers.len() > 1 {
-            let (client, answer) = answers.swap_remove(draws.below(answers.len()));
+            let (client, answer) = answers.swap_remove(rng.below(answers.len()));
             assert_eq!(monitor.respond(client, answer), Ok(()));
         }
         monitor.abandon(&answers[0].0);

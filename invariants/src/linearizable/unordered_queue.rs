@@ -1,14 +1,14 @@
-//! In, and out in any order.
+//! A queue without an order.
 
 use super::Specification;
 use crate::Value;
 
-/// A queue that gives out what is in it in any order, each once.
+/// A queue that returns each element once, in any order.
 ///
-/// Which one comes out is the queue's choice. So the operation names the one that came, and the answer
-/// says whether it can have.
+/// Specifications are deterministic, so a dequeue names the element that was returned, and the
+/// output says whether that was possible.
 ///
-/// *Source.* The unordered queue that Jepsen's tests are held to (`knossos.model`).
+/// *Source.* The unordered queue model of Jepsen's tests (`knossos.model`).
 ///
 /// ```
 /// use splitbrain_invariants::{Specification, UnorderedQueue, UnorderedQueueOperation as Asked};
@@ -24,15 +24,14 @@ use crate::Value;
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct UnorderedQueue<V> {
-    /// In their order, as often as they are there.
+    /// A sorted multiset.
     waiting: Vec<V>,
-    /// How many of them have come out, and nobody knows which. Fewer than there are, or none: whoever
-    /// finds out which takes them from the rest.
+    /// How many unidentified elements have been dequeued. Zero, or less than `waiting.len()`.
     gone: usize,
 }
 
 impl<V> UnorderedQueue<V> {
-    /// What may be in it.
+    /// Returns the elements that may still be in the queue.
     pub fn waiting(&self) -> &[V] {
         &self.waiting
     }
@@ -44,31 +43,31 @@ impl<V> Default for UnorderedQueue<V> {
     }
 }
 
-/// What is asked of an [`UnorderedQueue`].
+/// An operation on an [`UnorderedQueue`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum UnorderedQueueOperation<V> {
-    /// Take this in.
+    /// Adds a value.
     Enqueue(V),
-    /// Give out one, and it is this one.
+    /// A dequeue that returned this value.
     Dequeue(V),
-    /// Give out one, and nobody ever hears which: for a dequeue of unknown outcome.
+    /// A dequeue of unknown outcome, which removes an unidentified value.
     DequeueAny,
-    /// Give out one, and there is none.
+    /// A dequeue that found the queue empty.
     FindEmpty,
 }
 
-/// What an [`UnorderedQueue`] answers.
+/// The result of an operation on an [`UnorderedQueue`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum UnorderedQueueOutput<V> {
-    /// To an enqueue.
+    /// An enqueue completed.
     Enqueued,
-    /// It was in it, and no longer is.
+    /// The value was present and has been removed.
     Dequeued(V),
-    /// There are others in it.
+    /// The queue was not empty, and no named value was removed.
     Others,
-    /// There is none in it.
+    /// The queue was empty.
     Empty,
 }
 

@@ -3,8 +3,7 @@
 use super::Specification;
 use crate::Value;
 
-/// A register that says with each answer which version it is about: 0 before the first write, and one
-/// more with every write.
+/// A register whose outputs include a version: 0 initially, incremented by each write.
 ///
 /// *Source.* The versions of a key in etcd, as Jepsen's tests of etcd check them (`VersionedRegister`).
 ///
@@ -28,17 +27,17 @@ pub struct VersionedRegister<V> {
 }
 
 impl<V> VersionedRegister<V> {
-    /// One that holds this as version 0.
+    /// Creates a register that holds `value` at version 0.
     pub const fn new(value: Option<V>) -> Self {
         VersionedRegister { version: 0, value }
     }
 
-    /// How many writes there were.
+    /// Returns the number of writes so far.
     pub const fn version(&self) -> u64 {
         self.version
     }
 
-    /// What it holds.
+    /// Returns the current value.
     pub const fn value(&self) -> Option<&V> {
         self.value.as_ref()
     }
@@ -50,44 +49,44 @@ impl<V> Default for VersionedRegister<V> {
     }
 }
 
-/// What is asked of a [`VersionedRegister`].
+/// An operation on a [`VersionedRegister`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum VersionedRegisterOperation<V> {
-    /// What does it hold, and which version is that?
+    /// Returns the value and its version.
     Read,
-    /// Hold this from now on.
+    /// Replaces the value.
     Write(V),
-    /// Hold the new value, if you hold the expected one.
+    /// Replaces the value if it equals `expected`.
     CompareAndSwap {
-        /// What it must hold.
+        /// The value that the register must hold.
         expected: Option<V>,
-        /// What it holds then.
+        /// The value to write.
         new: V,
     },
 }
 
-/// What a [`VersionedRegister`] answers.
+/// The result of an operation on a [`VersionedRegister`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum VersionedRegisterOutput<V> {
-    /// To a read.
+    /// The result of a read.
     Holds {
-        /// How many writes there were.
+        /// The current version.
         version: u64,
-        /// What the last of them wrote.
+        /// The current value.
         value: Option<V>,
     },
-    /// To a write, and to a compare-and-swap that wrote.
+    /// A write or a compare-and-swap succeeded.
     Written {
-        /// How many writes there were, this one included.
+        /// The version that it created.
         version: u64,
     },
-    /// To a compare-and-swap that did not.
+    /// A compare-and-swap failed.
     Differs {
-        /// How many writes there were.
+        /// The current version.
         version: u64,
-        /// What is there instead.
+        /// The value found instead of the expected one.
         value: Option<V>,
     },
 }

@@ -1,15 +1,16 @@
-//! The order of a history whose values say where they come from ([`Origins`]): it is found without a search.
+//! Linearization without a search, for histories whose values identify their writes ([`Origins`]).
 //!
-//! A value that is written, all that is appended to it and read, and these reads make a *block*: in an order
-//! that explains the history they stand together, for anything else that writes or appends would show. Within
-//! a block the values say the order. An operation whose value nobody read is a block of its own.
+//! A write, the appends to its value and the reads of these values form a *block*. A block is
+//! contiguous in any linearization, because another write or append in between would be visible.
+//! The values determine the order within a block. A write that is never read is its own block.
 //!
-//! - A block *lasts* if one of its operations ended before another one began. Then it takes effect at least
-//!   from its first end to its last beginning, and no other block can do so in between.
-//! - All operations of any other block are open from its last beginning to its first end. It can take effect
-//!   at any one moment of that time, and needs one at which no block lasts.
+//! - A block *lasts* if one of its operations ended before another began. It then covers at least
+//!   the time from its first response to its last invocation, and no other block can take effect
+//!   during that time.
+//! - In any other block, all operations are open from the last invocation to the first response. It
+//!   can take effect at any instant of that interval that no lasting block covers.
 //!
-//! Where that is so, the blocks in the order of their times explain the history, and else nothing does.
+//! The history is linearizable exactly if these conditions hold, with the blocks in time order.
 
 use super::super::Specification;
 use super::history::{History, Outcome, Recorded};
@@ -17,7 +18,7 @@ use super::origins::{Origins, Told};
 use super::{Placement, Unplaceable};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What came of a history, if its values say where they come from.
+/// Checks a history without a search, or returns `None` if its values are ambiguous.
 pub(super) fn by_origins<S: Specification>(
     initial: &S,
     history: &History<S::Operation, S::Output>,
@@ -31,7 +32,7 @@ pub(super) fn by_origins<S: Specification>(
     let told: Vec<Told<'_, S>> = told.collect();
     let origins = initial.origins(&told)?;
     let times = history.operations().iter();
-    // Before all of them is a moment for what was there at first.
+    // Time 0 is reserved for the initial value.
     let times = times.map(|one| (one.invoked + 1, one.ended().map_or(usize::MAX, |at| at + 1)));
     let blocks = Blocks { origins, times: times.collect() };
     if let Some(order) = blocks.order(usize::MAX)? {
@@ -55,13 +56,13 @@ pub(super) fn by_origins<S: Specification>(
     Some(Placement::Impossible(Unplaceable { operation, placed, situations }))
 }
 
-/// So many combinations are tried of operations that may have made the same values.
+/// The maximum number of combinations to try when several operations may have produced a value.
 const MOST: usize = 200;
 
-/// Which operation is taken where several may have made a value. All combinations have their turn.
+/// Enumerates the combinations of choices among operations that may have produced a value.
 #[derive(Default)]
 struct Picks {
-    /// Which one, and of how many.
+    /// Each choice, with its number of alternatives.
     taken: Vec<(usize, usize)>,
     next: usize,
 }
@@ -94,7 +95,7 @@ struct Blocks {
     times: Vec<(usize, usize)>,
 }
 
-/// Operations that stand together, in their order.
+/// A contiguous sequence of operations in the linearization.
 #[derive(Default)]
 struct Block {
     operations: Vec<usize>,
@@ -109,8 +110,8 @@ impl Block {
 }
 
 impl Blocks {
-    /// An order that explains what was seen before that time, or that there is none; nothing where there are
-    /// too many combinations to tell.
+    /// Returns an order that explains the history before `until`, `Some(None)` if there is none, or
+    /// `None` if there are too many combinations to try.
     fn order(&self, until: usize) -> Option<Option<Vec<usize>>> {
         let mut picks = Picks::default();
         for _ in 0..MOST {
@@ -129,7 +130,7 @@ impl Blocks {
         if lasting.windows(2).any(|two| two[1].first_end < two[0].last_beginning) {
             return None;
         }
-        // When each takes effect, in halves: behind one that lasts is before whatever comes next.
+        // Times are doubled, so that a block fits between a lasting block and the next event.
         let mut moments: Vec<(usize, Vec<usize>)> =
             Vec::with_capacity(lasting.len() + others.len());
         for block in &mut others {
@@ -157,7 +158,7 @@ impl Blocks {
         order.iter().rposition(|one| self.times[*one].1 < begun).map_or(0, |before| before + 1)
     }
 
-    /// What stands together of all that was seen before that time; nothing if the values contradict each
+    /// Returns the blocks of the history before `until`, or `None` if the values contradict each
     /// other or the times.
     fn blocks(&self, until: usize, picks: &mut Picks) -> Option<Vec<Block>> {
         let links = &self.origins.links;
@@ -167,7 +168,7 @@ impl Blocks {
                 shown_by.entry(link?).or_default().push(number);
             }
         }
-        // Each value that was there has one behind it.
+        // Each observed value has at most one successor.
         let mut next: BTreeMap<usize, usize> = BTreeMap::new();
         let (mut needed, mut first) = (BTreeSet::new(), Vec::new());
         for &link in shown_by.keys() {
@@ -199,7 +200,7 @@ impl Blocks {
         Some(blocks)
     }
 
-    /// What makes these values, one behind the other, and who reads them.
+    /// Builds the block of the writers and readers of a chain of values.
     fn block(
         &self,
         chain: &[usize],
@@ -207,7 +208,7 @@ impl Blocks {
         used: &mut BTreeSet<usize>,
         picks: &mut Picks,
     ) -> Option<Block> {
-        // When each value was there at the latest: it, or what came behind it, had been read.
+        // The latest time by which each value existed: it or an extension of it had been read.
         let mut there = vec![usize::MAX; chain.len()];
         let mut earliest = usize::MAX;
         for (at, link) in chain.iter().enumerate().rev() {
@@ -241,7 +242,7 @@ impl Blocks {
         Some(block)
     }
 
-    /// Puts these behind all that is in the block, in any order among themselves.
+    /// Appends mutually unordered operations to the block.
     fn add(&self, block: &mut Block, operations: &[usize]) -> Option<()> {
         let mut last_beginning = block.last_beginning;
         for &number in operations {

@@ -1,33 +1,33 @@
-//! Histories as they are recorded: who asked what, when, and what came of it.
+//! Recorded histories of operations.
 
 use super::super::Specification;
 use crate::{Held, broken};
 use std::fmt::Debug;
 
-/// What became of an operation.
+/// The outcome of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome<R> {
-    /// It ended with this output.
+    /// The operation completed with a known output.
     Answered {
-        /// The event that is its end.
+        /// The index of its completion event.
         at: usize,
-        /// What it answered.
+        /// The output.
         output: R,
     },
-    /// It ended; what it answered was not looked at, or is not compared.
+    /// The operation completed, but its output is unknown or is not compared.
     Ended {
-        /// The event that is its end.
+        /// The index of its completion event.
         at: usize,
     },
-    /// Nobody knows: its client timed out or crashed, or the record ends before it did. It may take
-    /// effect at any time after its invocation, once, or never.
+    /// The client timed out or crashed, or the history ended first. The operation may take effect
+    /// once at any time after its invocation, or never.
     Unknown,
-    /// It had no effect and never will have one.
+    /// The operation had no effect and never will.
     NeverHappened,
 }
 
 impl<R> Outcome<R> {
-    /// What it answered, if that is known.
+    /// Returns the output, if it is known.
     pub const fn output(&self) -> Option<&R> {
         match self {
             Outcome::Answered { output, .. } => Some(output),
@@ -35,7 +35,7 @@ impl<R> Outcome<R> {
         }
     }
 
-    /// The event that is its end, if it has one.
+    /// Returns the index of the completion event, if there is one.
     pub const fn ended(&self) -> Option<usize> {
         match self {
             Outcome::Answered { at, .. } | Outcome::Ended { at } => Some(*at),
@@ -47,27 +47,27 @@ impl<R> Outcome<R> {
 /// One operation of a [`History`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Recorded<O, R> {
-    /// Who asked for it.
+    /// The process that invoked the operation.
     pub process: u64,
-    /// What was asked.
+    /// The operation.
     pub operation: O,
-    /// The event that is its beginning.
+    /// The index of its invocation event.
     pub invoked: usize,
-    /// What became of it.
+    /// Its outcome.
     pub outcome: Outcome<R>,
 }
 
 impl<O, R> Recorded<O, R> {
-    /// The event that is its end, if it has one.
+    /// Returns the index of the completion event, if there is one.
     pub const fn ended(&self) -> Option<usize> {
         self.outcome.ended()
     }
 }
 
-/// Operations with their beginnings and ends, in the order in which these were seen.
+/// A sequence of invocations and completions, in the order in which they were observed.
 ///
-/// It is recorded event by event. An operation has a number, from 0 in the order of invocations, by
-/// which its end is told; one that is told nothing more of has an unknown outcome.
+/// Operations are numbered from 0 in order of invocation, and are completed by number. An operation
+/// that is never completed has an unknown outcome.
 ///
 /// ```
 /// use splitbrain_invariants::{History, RegisterOperation, RegisterOutput};
@@ -93,50 +93,50 @@ impl<O, R> Default for History<O, R> {
 }
 
 impl<O, R> History<O, R> {
-    /// Nothing has happened.
+    /// Creates an empty history.
     pub const fn new() -> Self {
         History { operations: Vec::new(), events: 0 }
     }
 
-    /// The operations, in the order of their invocations.
+    /// Returns the operations in order of invocation.
     pub fn operations(&self) -> &[Recorded<O, R>] {
         &self.operations
     }
 
-    /// How many beginnings and ends there are.
+    /// Returns the number of invocation and completion events.
     pub const fn events(&self) -> usize {
         self.events
     }
 
-    /// A process asks for an operation. Returns the operation's number.
+    /// Records that `process` invokes `operation`, and returns the operation's number.
     pub fn invoke(&mut self, process: u64, operation: O) -> usize {
         let invoked = self.event();
         self.operations.push(Recorded { process, operation, invoked, outcome: Outcome::Unknown });
         self.operations.len() - 1
     }
 
-    /// The operation ends with this output.
+    /// Records that operation `number` completed with `output`.
     ///
     /// # Panics
-    /// When there is no operation of that number, or it has an end.
+    /// Panics if the operation does not exist or already has an outcome.
     pub fn answer(&mut self, number: usize, output: R) {
         let at = self.event();
         self.settle(number, Outcome::Answered { at, output });
     }
 
-    /// The operation ends, with an output that is not known.
+    /// Records that operation `number` completed with an unknown output.
     ///
     /// # Panics
-    /// When there is no operation of that number, or it has an end.
+    /// Panics if the operation does not exist or already has an outcome.
     pub fn end(&mut self, number: usize) {
         let at = self.event();
         self.settle(number, Outcome::Ended { at });
     }
 
-    /// The operation has had no effect and never will.
+    /// Records that operation `number` had no effect and never will.
     ///
     /// # Panics
-    /// When there is no operation of that number, or it has an end.
+    /// Panics if the operation does not exist or already has an outcome.
     pub fn never_happened(&mut self, number: usize) {
         self.settle(number, Outcome::NeverHappened);
     }
@@ -165,16 +165,16 @@ impl<O: Clone, R: Clone> History<O, R> {
 }
 
 impl<O, R: PartialEq + Debug> History<O, R> {
-    /// Whether this order of operations, given by their numbers, explains the history: every
-    /// operation that ended is in it, none that never happened, none twice; none comes behind one
-    /// that began after its end; and the object answers in that order what was seen. This is the
-    /// definition of linearizability, without the search.
+    /// Checks that `order`, a list of operation numbers, is a linearization of the history.
+    ///
+    /// It must contain every completed operation, none that never happened, and none twice. It must
+    /// respect real-time order, and applying it to `initial` must give the observed outputs.
     ///
     /// # Errors
-    /// What is wrong with the order, with the number of the operation.
+    /// Returns the first problem with the order, and the number of the operation.
     ///
     /// # Panics
-    /// When the order has a number that no operation has.
+    /// Panics if `order` contains an unknown operation number.
     pub fn is_explained_by<S>(&self, initial: &S, order: &[usize]) -> Held
     where
         S: Specification<Operation = O, Output = R>,
@@ -182,15 +182,15 @@ impl<O, R: PartialEq + Debug> History<O, R> {
         self.is_explained_until(self.events, initial, order)
     }
 
-    /// Whether this order explains what was seen before that event: as
-    /// [`is_explained_by`](History::is_explained_by), but what ended later need not be in it, and
-    /// what began later cannot be. What ended later is in it only with the answer it had then.
+    /// Like [`is_explained_by`](History::is_explained_by), for the prefix of the history before
+    /// `event`. Operations invoked later must not appear. Those that completed later may appear,
+    /// but only with their recorded outputs.
     ///
     /// # Errors
-    /// What is wrong with the order, with the number of the operation.
+    /// Returns the first problem with the order, and the number of the operation.
     ///
     /// # Panics
-    /// When the order has a number that no operation has.
+    /// Panics if `order` contains an unknown operation number.
     pub fn is_explained_until<S>(&self, event: usize, initial: &S, order: &[usize]) -> Held
     where
         S: Specification<Operation = O, Output = R>,

@@ -1,4 +1,4 @@
-//! Linearizability of a whole history, after the fact: thousands of operations at a time.
+//! Offline linearizability checking of complete histories with thousands of operations.
 
 mod blocks;
 mod history;
@@ -23,74 +23,72 @@ pub(super) use origins::Does;
 pub use history::{History, Outcome, Recorded};
 pub use origins::{Origins, Told};
 
-/// The first operation of a history that no order of operations explains.
+/// The first operation of a history that cannot be linearized.
 ///
-/// Everything before its end can be explained; with its end nothing can. What the operations that
-/// were open at that moment answered later is taken into account: where two answers rule each other
-/// out, it is the first of them that has no place.
+/// The history is linearizable up to this operation's response, but not including it. Later
+/// responses of concurrent operations are taken into account, so if two responses conflict, the
+/// first is reported.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unplaceable<S: Specification> {
-    /// Its number in the history.
+    /// The operation's number in the history.
     pub operation: usize,
-    /// The numbers of operations, in an order that explains everything seen before its end
-    /// ([`History::is_explained_until`]). No order explains more.
+    /// A linearization of the history before that response, as operation numbers
+    /// ([`History::is_explained_until`]). No order explains a longer prefix.
     pub placed: Vec<usize>,
-    /// Every state that the object may have been in when the operation took effect, each once, with
-    /// what the operation would have answered there. No answer is the one that was seen. Where these are too
-    /// many to look for, they are those that the order in `placed` leads to.
+    /// Each state in which the operation could have taken effect, with the output that it would
+    /// have had there. None is the observed output. If there are too many to enumerate, only the
+    /// states along `placed` are listed.
     pub situations: Vec<(S, S::Output)>,
 }
 
-/// What a search for an order of the operations has come to.
+/// The result of a search for a linearization.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Placement<S: Specification> {
-    /// The history is linearizable: these operations, by their numbers and in this order, explain
-    /// it. Those of unknown outcome that are not among them need not have happened.
+    /// The history is linearizable.
     Found {
-        /// The order ([`History::is_explained_by`]).
+        /// The operation numbers in linearization order ([`History::is_explained_by`]). Operations
+        /// of unknown outcome may be omitted.
         order: Vec<usize>,
     },
     /// The history is not linearizable.
     Impossible(Unplaceable<S>),
-    /// The search was ended early, and nothing is known.
+    /// The search was stopped without a result.
     GaveUp {
-        /// The number of the furthest operation to whose end everything was explained, or nearly:
-        /// the search was about to explain it.
+        /// The number of the furthest operation whose response the search reached.
         reached: usize,
     },
 }
 
-/// A history that was looked at, and how much work that was.
+/// The result and cost of checking a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Linearization<S: Specification> {
-    /// The answer.
+    /// The result.
     pub placement: Placement<S>,
-    /// How many configurations were visited: a state of the object and what has taken effect.
+    /// The number of configurations visited. A configuration is a state of the object and the
+    /// operations that have taken effect.
     pub states: u64,
 }
 
 /// One of the independent parts of a history ([`linearize_parts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Part<S: Product> {
-    /// The key that its operations are about.
+    /// The key that the part's operations access.
     pub key: S::Key,
     /// The numbers of its operations in the whole history.
     pub operations: Vec<usize>,
-    /// The answer. Its numbers are those of the whole history.
+    /// The result, with operations numbered as in the whole history.
     pub linearization: Linearization<S>,
 }
 
-/// Whether a history is linearizable: whether every operation seems to take effect at one instant
-/// between its beginning and its end.
+/// Checks a complete history for linearizability.
 ///
-/// The definition is that of [`Linearizable`](super::Linearizable), the monitor that follows a
-/// history event by event and keeps everything that may have happened. This looks for *one* order
-/// that explains the whole history, and goes back only where it has to: thousands of operations of a
-/// few processes take milliseconds.
+/// The definition is the same as for [`Linearizable`](super::Linearizable). That monitor tracks
+/// every possible configuration; this function searches for *one* valid order and backtracks only
+/// when necessary. Thousands of operations by a few processes take milliseconds.
 ///
-/// `may_go_on` is asked at each step with the number of configurations visited so far. If it says
-/// no, the search gives up. Finding an order is NP-complete, so a limit is a good thing to have:
-/// each configuration takes some hundred bytes.
+/// `may_go_on` is called at each step with the number of configurations visited, and stops the
+/// search by returning `false`. Set a limit: the problem is NP-complete, and each configuration
+/// takes a few hundred bytes.
 ///
 /// *Source.* Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*
 /// (1990), §2. The search is Wing and Gong's, *Testing and Verifying Concurrent Objects* (1993), with
@@ -99,23 +97,23 @@ pub struct Part<S: Product> {
 ///
 /// # The search
 ///
-/// Responses are explained in the order in which they were seen. Before each, operations that are
-/// open may take effect, the fewest first, until the answered one has. If nothing explains a
-/// response, the search returns to the one before. A configuration is a state of the object, the
-/// open operations that have taken effect, and how many of each kind of unknown outcome have; those
-/// visited are compared by value, never by a hash. Four things keep them few, and lose nothing:
+/// Responses are explained in order. Before each, the search linearizes open operations, fewest
+/// first, until the responding one has taken effect. If that fails, it backtracks to the previous
+/// response. A configuration consists of the object's state, the open operations that have taken
+/// effect, and a count for each distinct operation of unknown outcome. Configurations are compared
+/// by value, not by hash. Four sound reductions limit their number:
 ///
 /// - An operation that only [observes](Specification::observes) the state takes effect as soon as
-///   its answer is right.
-/// - Of equal operations with equal answers the one that ends first takes effect first. Of equal
-///   ones with unknown outcome the earliest do, and only if the state changes by it.
-/// - A configuration that has used up more operations of unknown outcome than another, and is
-///   otherwise equal, is not looked at: it can do no more.
-/// - Operations that are not [related](Specification::related) to the answered one wait.
+///   its output matches.
+/// - Among equal operations with equal outputs, the first to complete takes effect first. Among
+///   equal ones of unknown outcome, the earliest does, and only if it changes the state.
+/// - A configuration is skipped if an otherwise equal one has used fewer operations of unknown
+///   outcome.
+/// - Operations not [related](Specification::related) to the responding one are deferred.
 ///
-/// If the search takes long, and the values show which operations wrote them ([`Specification::origins`]), the
-/// history is decided without it: that of registers whose writes, and of lists whose appends are told apart, in time
-/// that grows little faster than its length.
+/// If the search takes long and the values identify their writes ([`Specification::origins`]), the
+/// history is decided without it, in nearly linear time. This applies to registers with distinct
+/// writes and to lists with distinct appends.
 ///
 /// ```
 /// use splitbrain_invariants::{
@@ -161,8 +159,7 @@ pub fn linearize<S: Specification>(
     found
 }
 
-/// So many configurations are visited before a history is looked at in another way. The search of an easy one
-/// takes less than that and a few for each operation.
+/// The number of configurations, plus a few per operation, after which `by_origins` is tried.
 const EASY: u64 = 10_000;
 
 fn search<S: Specification>(
@@ -191,13 +188,13 @@ fn search<S: Specification>(
     Linearization { placement, states }
 }
 
-/// Whether a history of an object made of independent parts is linearizable: it is if that of each
-/// part is. The parts are in the order of their keys.
+/// Checks each independent part of a history for linearizability, and returns the results in key
+/// order. The history is linearizable if every part is.
 ///
-/// Each part is searched by itself, from the state that `initial` says for its key. They take turns, which
-/// become longer, so that one that is hard keeps none of the others from being decided. A turn begins anew, and
-/// what the one before had visited no longer counts: `may_go_on` is asked with the number of configurations
-/// visited in the latest turns of all parts, the most that it has been.
+/// Each part starts from the state that `initial` returns for its key. The parts are searched in
+/// rounds with growing budgets, so that a hard part does not block the others. Each round restarts
+/// a part's search. `may_go_on` receives the peak total of configurations visited in the latest
+/// round of each part.
 ///
 /// *Source.* Herlihy and Wing (1990), Theorem 1 (locality); Horn and Kroening, *Faster
 /// Linearizability Checking via P-Compositionality* (2015), with one operation's key as the
@@ -230,9 +227,8 @@ pub fn linearize_parts<S: Product>(
     in_turns(initial, history, false, may_go_on)
 }
 
-/// Whether a history of an object made of independent parts is linearizable, as [`linearize_parts`], but no more
-/// than that: as soon as one part is not, the turn comes to its end, and what was not decided in it is
-/// [given up](Placement::GaveUp).
+/// Like [`linearize_parts`], but stops after the first round that finds a violation. Parts that are
+/// still undecided are reported as [`Placement::GaveUp`].
 pub fn linearize_together<S: Product>(
     initial: impl Fn(&S::Key) -> S,
     history: &History<S::Operation, S::Output>,
@@ -241,11 +237,10 @@ pub fn linearize_together<S: Product>(
     in_turns(initial, history, true, may_go_on)
 }
 
-/// The configurations that each part may visit in its first turn. A later turn begins anew, for what was visited
-/// takes memory; it has four times as many. All that a part threw away is thus less than a third of what it may visit
-/// in its latest turn.
+/// The budget of configurations per part in the first round. Each later round restarts, to free
+/// memory, with four times the budget, so the discarded work is under a third of the latest budget.
 ///
-/// Unit tests are not optimised, and wait for a shorter one.
+/// Unit tests are unoptimised and use a smaller budget.
 const TURN: u64 = if cfg!(test) { 20_000 } else { 100_000 };
 
 fn in_turns<S: Product>(
@@ -265,14 +260,14 @@ fn in_turns<S: Product>(
     let mut parts: Vec<Part<S>> = parts.collect();
     let mut waiting: Vec<usize> = (0..parts.len()).collect();
     let (mut turn, mut ended) = (TURN, false);
-    // How many configurations count, and the most that there were: what is asked never goes back.
+    // The current total and its peak. The count passed to `may_go_on` never decreases.
     let (mut kept, mut highest) = (0, 0);
     while !waiting.is_empty() && !ended {
-        // Who is alone keeps nobody waiting.
+        // The last remaining part needs no budget.
         let most = if waiting.len() == 1 { u64::MAX } else { turn };
         waiting.retain(|&at| {
             let part = &mut parts[at];
-            // One part is the whole.
+            // Avoid a copy if there is only one part.
             let own = match part.operations.len() == history.operations().len() {
                 true => Cow::Borrowed(history),
                 false => Cow::Owned(history.only(&part.operations)),
@@ -283,7 +278,7 @@ fn in_turns<S: Product>(
                 ended = ended || !may_go_on(highest);
                 !ended && states < most
             });
-            // A turn that was cut short knows less than the one before.
+            // Keep the previous result if this round was stopped earlier.
             let gave_up = matches!(found.placement, Placement::GaveUp { .. });
             if !gave_up || found.states >= part.linearization.states {
                 found.placement.renumber(&part.operations);
@@ -301,7 +296,7 @@ fn in_turns<S: Product>(
 }
 
 impl<S: Specification> Placement<S> {
-    /// Gives each operation the number that stands in its place.
+    /// Maps each operation number through `numbers`.
     fn renumber(&mut self, numbers: &[usize]) {
         let all = |order: &mut Vec<usize>| order.iter_mut().for_each(|one| *one = numbers[*one]);
         match self {

@@ -1,11 +1,11 @@
-//! States, operations and outputs as numbers. Each value is kept once and compared by value once, and
-//! the search, which sees numbers alone, is compiled once for all objects.
+//! Interning of states, operations and outputs. The search sees only numbers, so it is compiled
+//! once for all specifications.
 
 use super::super::Specification;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-/// Where a value is found again: the numbers of those that have its hash.
+/// The numbers of the values with each hash.
 #[derive(Default)]
 struct Index(BTreeSet<(u64, u32)>);
 
@@ -23,7 +23,7 @@ impl Index {
     }
 }
 
-/// Values that have numbers, in the order in which they were met.
+/// Values, numbered in order of first occurrence.
 struct Numbered<T> {
     values: Vec<T>,
     index: Index,
@@ -117,11 +117,10 @@ impl<S: Specification> Values for Numbers<S> {
     }
 }
 
-/// What operations do to states, each asked for once.
+/// A cache of the effects of operations on states.
 pub(super) struct Effects<'a> {
     pub(super) values: &'a mut dyn Values,
-    /// For each state those of the operations asked for there, in the operations' order: few for
-    /// each, and looked up far more often than added to.
+    /// For each state, a short list sorted by operation. Lookups far outnumber insertions.
     known: Vec<Vec<(u32, Effect)>>,
 }
 

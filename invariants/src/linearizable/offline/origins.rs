@@ -1,65 +1,63 @@
-//! Where values come from: which operations wrote and appended what an answer shows, where each value says
-//! so by itself.
+//! Attribution of each value that was read to the writes and appends that produced it.
 
 use super::super::Specification;
 use super::history::Outcome;
 use crate::Value;
 use std::collections::BTreeMap;
 
-/// An operation of a history that may have happened.
+/// A borrowed view of an operation that may have taken effect.
+#[doc(alias = "OperationRef")]
 pub struct Told<'a, S: Specification> {
     /// Its number in the history.
     pub number: usize,
-    /// What was asked.
+    /// The operation.
     pub operation: &'a S::Operation,
-    /// The event that is its beginning.
+    /// The index of its invocation event.
     pub invoked: usize,
-    /// What became of it.
+    /// Its outcome.
     pub outcome: &'a Outcome<S::Output>,
 }
 
-/// What an operation has to do with the one value that an object holds.
+/// How an operation accesses the single value of an object.
 pub(in super::super) enum Does<'a, V> {
-    /// It answers this value, or that there is none.
+    /// Reads this value, or finds none.
     Shows(Option<&'a V>),
-    /// It changes nothing, and nobody knows what it answered.
+    /// A read with an unknown output.
     Nothing,
-    /// From now on the object holds this.
+    /// Replaces the value.
     Writes(Option<&'a V>),
-    /// It puts this behind what is there. Behind nothing, it is all there is.
+    /// Appends to the value, or sets it if there is none.
     Appends(&'a V),
 }
 
 /// A value that the object has at some time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Link {
-    /// The operations of which one made it: several where the same was appended more than once, and none
-    /// where it is there at first.
+    /// The operations that may have produced the value: several if the same piece was appended more
+    /// than once, and none for the initial value.
     pub(super) makers: Vec<usize>,
     /// The value that it was appended to.
     pub(super) behind: Option<usize>,
 }
 
-/// Which operations each answer of a history follows from: for each value that was read, who wrote it, and
-/// who appended to it, in which order ([`Specification::origins`]).
+/// For each value that a history reads, the write and the sequence of appends that produced it
+/// ([`Specification::origins`]).
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Origins {
     pub(super) links: Vec<Link>,
-    /// The operations that answered a value, by their numbers, and its link; none where nothing can have
-    /// made that value.
+    /// The number of each read, with the link of its value, or `None` if nothing can produce it.
     pub(super) shown: Vec<(usize, Option<usize>)>,
     /// The operations that change the value.
     pub(super) changes: Vec<usize>,
-    /// Those that say nothing.
+    /// The reads with unknown outputs.
     pub(super) silent: Vec<usize>,
 }
 
 impl Origins {
-    /// The origins in a history of an object that holds `initial` at first; nothing where some value that
+    /// Computes the origins for an object that starts as `initial`. Returns `None` if a value that
     /// was read may have been written more than once.
     ///
-    /// `behind` says what stands in a value behind another one that it begins with. The order of values
-    /// must be that of texts: whatever begins with one follows on it.
+    /// `behind` strips a proper prefix from a value. Values must be ordered lexicographically.
     pub(in super::super) fn of<'a, S: Specification, V: Value>(
         initial: Option<&'a V>,
         history: &[Told<'a, S>],
@@ -90,7 +88,7 @@ impl Origins {
             return None;
         }
         read.sort_unstable();
-        // The values that the present one begins with, each beginning with the one before.
+        // The stack of prefixes of the current value, shortest first.
         let mut within: Vec<(&V, usize)> = Vec::new();
         let mut chain = Chain::default();
         for (at, &(value, number)) in read.iter().enumerate() {
@@ -120,7 +118,7 @@ impl Origins {
     }
 }
 
-/// What makes a piece of a value.
+/// The operations that write or append one piece of a value.
 #[derive(Default)]
 struct Makers {
     name: usize,
@@ -133,7 +131,7 @@ struct Makers {
 
 /// The pieces that values are made of.
 struct Pieces<'a, V> {
-    /// What makes each; under `None`, what makes that there is no value.
+    /// The producers of each piece. The key `None` stands for the absent value.
     makers: BTreeMap<Option<&'a V>, Makers>,
     /// When the first write ended.
     first_written: usize,
@@ -153,17 +151,16 @@ impl<'a, V: Value> Pieces<'a, V> {
     }
 }
 
-/// The links that were found, each under what it is behind and the name of its piece.
+/// The links found, indexed by predecessor and piece.
 #[derive(Default)]
 struct Chain {
     links: Vec<Link>,
     known: BTreeMap<(Option<usize>, usize), usize>,
 }
 
-// Their answers are `None` where a value may have come about in several ways, and `Some(None)` where nothing
-// can have made it.
+// These methods return `None` for an ambiguous value, and `Some(None)` for an impossible one.
 impl Chain {
-    /// The link of a value of which `rest` is left behind that link.
+    /// Returns the link of the value that consists of `from` followed by `rest`.
     fn follow<V: Value>(
         &mut self,
         pieces: &Pieces<'_, V>,
@@ -191,7 +188,7 @@ impl Chain {
         }
     }
 
-    /// The link of a piece that nothing stands before.
+    /// Returns the link of a piece at the start of a value.
     fn begin<V: Value>(
         &mut self,
         pieces: &Pieces<'_, V>,
@@ -202,7 +199,7 @@ impl Chain {
         // What was appended while there was no value.
         let mut appends = Vec::new();
         if let Some(nothing) = pieces.makers.get(&None) {
-            // There is none before the first write, or behind one that took it away.
+            // The value is absent only before the first write or after a delete.
             let in_time =
                 |one: &&(usize, usize)| !nothing.writes.is_empty() || one.0 < pieces.first_written;
             appends.extend(makers.appends.iter().filter(in_time).copied());

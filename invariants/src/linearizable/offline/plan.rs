@@ -1,5 +1,5 @@
-//! What a search needs to know of a history: which operations ended, in which order, and which of
-//! them are open at the same time; and which may take effect at any later time.
+//! A history indexed for the search: the completed operations, their order and overlap, and the
+//! operations of unknown outcome.
 
 use super::super::Specification;
 use super::history::{History, Outcome};
@@ -21,8 +21,8 @@ pub(super) struct Finished {
     pub(super) slot: u32,
 }
 
-/// Equal operations of unknown outcome. It makes no difference which of them take effect, but that
-/// they were invoked: so the earliest do.
+/// Equal operations of unknown outcome. They are symmetric once invoked, so the earliest is used
+/// first.
 pub(super) struct Kind {
     pub(super) operation: u32,
     /// The events of their invocations, in order, and their numbers in the history.
@@ -36,7 +36,7 @@ impl Kind {
         u32::try_from(available).expect("fewer than four billion operations")
     }
 
-    /// The number in the history of the one that is taken to effect behind that many others.
+    /// Returns the history number of the member at index `behind`.
     pub(super) fn member(&self, behind: u32) -> usize {
         self.members[behind as usize].1
     }
@@ -52,8 +52,7 @@ pub(super) struct Plan {
     pub(super) kinds: Vec<Kind>,
     /// Which kind an operation is.
     kind_of: BTreeMap<u32, usize>,
-    /// For each slot the finished operations that have it, one after the other, and how many of them had
-    /// begun where it was looked at last.
+    /// For each slot, its completed operations in order, and how many had begun at the last lookup.
     slots: Vec<(Vec<usize>, usize)>,
 }
 
@@ -66,7 +65,7 @@ impl Plan {
         for (number, one) in history.operations().iter().enumerate() {
             let (expects, observes, ended) = match &one.outcome {
                 Outcome::NeverHappened => continue,
-                // Nobody can tell whether it has been done.
+                // It has no observable effect.
                 Outcome::Unknown if S::reads_only(&one.operation) => continue,
                 Outcome::Unknown => {
                     plan.add_unknown(numbers.operation(&one.operation), one.invoked, number);

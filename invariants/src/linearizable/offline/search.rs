@@ -5,7 +5,7 @@ use super::numbers::{Effects, Values};
 use super::plan::{Finished, Plan};
 use super::seen::{Configuration, Seen, Slots, Used};
 
-/// A configuration, and how it was come by.
+/// A configuration and the step that led to it.
 struct Node {
     configuration: Configuration,
     /// The node before, of the same response.
@@ -21,8 +21,7 @@ struct Node {
 enum Stage {
     /// The answered operation takes effect.
     Own,
-    /// One of the rivals does, this one or a later one, where the answered operation can take effect
-    /// right behind it.
+    /// A rival at this index or later takes effect, directly followed by the responding operation.
     Before(usize),
     /// Any of the rivals does.
     Any,
@@ -50,8 +49,8 @@ struct Frame {
     chosen: (usize, bool),
 }
 
-/// The order that explains the most so far. Where the search comes further, it changes only behind what
-/// still stands: else a long history would be written down again at each dead end.
+/// The order that explains the longest prefix so far. Only its changed suffix is rewritten, to
+/// avoid copying a long history at each dead end.
 #[derive(Default)]
 struct Best {
     /// How many responses it explains; the next one was the dead end.
@@ -59,13 +58,13 @@ struct Best {
     /// The numbers of the operations, and where those of each frame end.
     order: Vec<usize>,
     ends: Vec<usize>,
-    /// How many of the first frames have been left alone since.
+    /// The number of leading frames that have not changed since.
     standing: usize,
 }
 
 /// What one step of a frame leads to.
 enum Step {
-    /// The response is explained: this is how the next one finds things.
+    /// The response is explained, leaving this configuration for the next one.
     Explained(Configuration),
     /// There is more to try.
     Onward,
@@ -143,7 +142,7 @@ impl<'a> Search<'a> {
         self.nothing(response, best.order)
     }
 
-    /// Begins with a response, unless it was looked at from as good a configuration before.
+    /// Creates the frame for a response, unless a subsuming configuration was already visited.
     fn enter(&mut self, response: usize, configuration: Configuration) -> Option<Frame> {
         let open = self.plan.open_at(response);
         self.furthest = self.furthest.max(response);
@@ -159,8 +158,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// A node of that configuration, if it needs to be looked at. Whatever only observes the state
-    /// that it finds there takes effect at once: it stands in no way.
+    /// Returns a node for `configuration` unless it is subsumed. Operations that only observe its
+    /// state take effect immediately.
     fn look_at(
         &mut self,
         response: usize,
@@ -228,8 +227,8 @@ impl<'a> Search<'a> {
         frame.stage = Stage::Own;
     }
 
-    /// How the next response finds things, if the answered operation takes effect at that node, or
-    /// has taken effect before.
+    /// Returns the configuration for the next response, if the responding operation takes effect at
+    /// node `at` or has already done so.
     fn explained(&mut self, frame: &mut Frame, at: usize) -> Option<Configuration> {
         let own = &self.plan.finished[frame.open[0]];
         let mut configuration = frame.nodes[at].configuration.clone();
@@ -248,8 +247,8 @@ impl<'a> Search<'a> {
         Some(configuration)
     }
 
-    /// Looks for a rival, from that one on, behind which the answered operation has its place: most
-    /// often one is all that it takes.
+    /// Looks for a single rival, from index `from` on, after which the response is valid. One is
+    /// usually enough.
     fn before(&mut self, frame: &mut Frame, from: usize) -> Step {
         for rival in from..self.rivals(frame) {
             let Some((configuration, number)) = self.take(frame, rival) else { continue };
@@ -268,7 +267,7 @@ impl<'a> Search<'a> {
         Step::Onward
     }
 
-    /// A node behind the one looked at, if it needs to be looked at.
+    /// Returns a child of the current node, unless it is subsumed.
     fn behind(
         &mut self,
         frame: &Frame,
@@ -364,8 +363,7 @@ impl<'a> Search<'a> {
         Some((configuration, one.member(used)))
     }
 
-    /// What may matter to the response: operations that are related to the answered one, directly or
-    /// by way of others. Those that only observe are never in the way, and the rest can wait.
+    /// Returns the state-changing operations that are transitively related to the responding one.
     fn find_rivals(&self, frame: &Frame) -> Rivals {
         let finished = &self.plan.finished;
         let mut reached = vec![finished[frame.open[0]].operation];
@@ -414,7 +412,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The last of these frames is a dead end, and none was further.
+    /// Records the last frame as the furthest dead end so far.
     fn come_further(&self, best: &mut Best, frames: &[Frame]) {
         best.ends.truncate(best.standing);
         best.order.truncate(best.ends.last().copied().unwrap_or(0));

@@ -1,4 +1,4 @@
-//! Configurations: where a search stands before a response, and which of them need no second look.
+//! Configurations of the offline search, and the set of those already visited.
 
 use std::collections::BTreeMap;
 
@@ -44,13 +44,12 @@ impl Slots {
     }
 }
 
-/// How often operations of unknown outcome were taken to effect, by kind.
+/// The number of linearized operations of unknown outcome, by kind.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Used {
     /// In the kinds' order, none that is zero.
     taken: Vec<(u32, u32)>,
-    /// A bit for each kind that was taken, shared by every 64th: most sets that are not within each
-    /// other are seen not to be by these alone.
+    /// A bit per kind, modulo 64, which rejects most subset tests quickly.
     bits: u64,
 }
 
@@ -96,14 +95,13 @@ pub(super) struct Configuration {
 
 /// The configurations looked at, each before some response.
 ///
-/// One that has taken fewer operations of unknown outcome to effect than another, and is otherwise
-/// the same, can do whatever the other can. So of those only the ones with the fewest are kept.
+/// A configuration subsumes an otherwise equal one that has used more operations of unknown
+/// outcome, so only the minimal ones are kept.
 #[derive(Default)]
 pub(super) struct Seen(BTreeMap<(usize, u32, Slots), Vec<Used>>);
 
 impl Seen {
-    /// Whether the configuration has to be looked at before that response: no other one makes it
-    /// dispensable.
+    /// Adds a configuration, and returns `false` if a visited one subsumes it.
     pub(super) fn add(&mut self, response: usize, configuration: &Configuration) -> bool {
         let key = (response, configuration.state, configuration.done.clone());
         let least = self.0.entry(key).or_default();

@@ -1,7 +1,7 @@
 //! The search against the definition and against the monitor, on histories small enough to try
 //! every order; and on histories as long as it is made for.
 
-use super::super::tests::Draws;
+use super::super::tests::Rng;
 use super::super::*;
 use super::*;
 use proptest::collection::vec;
@@ -13,7 +13,7 @@ mod tables;
 
 type Of<S> = History<<S as Specification>::Operation, <S as Specification>::Output>;
 
-/// What happens to a process in a drawn history.
+/// What happens to a process in a random history.
 #[derive(Clone, Debug)]
 enum Turn {
     /// It is answered with this output, by its place among the outputs; if it is idle it asks.
@@ -87,7 +87,7 @@ fn explainable<S: Specification>(initial: &S, history: &Of<S>, until: usize) -> 
     extended(initial, history, until, &mut Vec::new())
 }
 
-/// Holds the search to the definition, and says whether the history is linearizable.
+/// Checks the search against the definition, and returns whether the history is linearizable.
 fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> bool {
     let found = linearize(initial, history, &mut |_| true);
     let expected = explainable(initial, history, history.events());
@@ -115,9 +115,8 @@ fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> boo
     holds
 }
 
-/// Holds the search to the monitor: both find something impossible, or neither does. The monitor
-/// does not know yet what open operations will answer, so it may find that later. What never
-/// happened is not told to it, and there are no ends without an answer.
+/// Checks that the search and the monitor agree. The monitor does not know future responses, so it
+/// may report a violation later. Failed operations are omitted, and every completion has an output.
 fn against_the_monitor<S: Specification>(initial: &S, history: &Of<S>) {
     /// What was asked, or which operation ends and with what answer.
     type Told<S> = Result<<S as Specification>::Operation, (usize, <S as Specification>::Output)>;
@@ -337,7 +336,7 @@ proptest! {
             prop_assert_eq!(whole.apply(one), apart[key].apply(operation));
             prop_assert_eq!(whole.object(&one.0), &apart[key]);
         }
-        // However it came about, it is the same value.
+        // The state does not depend on the order of the keys.
         let mut by_key = Keyed::new(initial);
         for key in 0..3 {
             for one in asked.iter().filter(|one| one.0 == key) {

@@ -62,7 +62,7 @@ fn automaton<S: Specification>(
     Automaton { monitors, edges }
 }
 
-/// The class of each monitor: two are in one class if no future history tells them apart (Moore,
+/// Partitions the monitors into classes that no future history distinguishes (Moore,
 /// *Gedanken-Experiments on Sequential Machines*, 1956).
 fn classes_of(edges: &[Vec<LeadsTo>]) -> Vec<usize> {
     let mut class = vec![0; edges.len()];
@@ -88,9 +88,8 @@ fn classes_of(edges: &[Vec<LeadsTo>]) -> Vec<usize> {
     }
 }
 
-/// How many monitors there are, how many of them with the last client free, and how many of those
-/// some future history tells apart. The last client is the witness: what all the others' pending
-/// operations leave in the object can only be seen by one who is free to look.
+/// Counts all monitors, those in which the last client is idle, and the equivalence classes of the
+/// latter. The last client is the observer of the others' pending operations.
 fn counts<S: Specification>(
     initial: S,
     operations: &[S::Operation],

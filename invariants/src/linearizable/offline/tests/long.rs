@@ -15,34 +15,34 @@ enum Doing<S: Specification> {
 pub(super) struct Simulated {
     pub(super) operations: usize,
     pub(super) processes: u64,
-    /// One operation in so many is given up on; none at 0.
+    /// One operation in `lost` is abandoned; none if 0.
     pub(super) lost: usize,
     pub(super) seed: u64,
 }
 
 impl Simulated {
-    /// A history of an object whose operations take effect at a drawn moment.
+    /// Returns a history in which each operation takes effect at a random instant.
     pub(super) fn history<S: Specification>(
         &self,
         initial: &S,
-        mut ask: impl FnMut(&mut Draws, usize) -> S::Operation,
+        mut ask: impl FnMut(&mut Rng, usize) -> S::Operation,
     ) -> Of<S> {
-        let mut draws = Draws(self.seed);
+        let mut rng = Rng(self.seed);
         let mut object = initial.clone();
         let mut history = History::new();
         let mut doing: Vec<Doing<S>> = (0..self.processes).map(|_| Doing::Nothing).collect();
         let mut orphans: Vec<S::Operation> = Vec::new();
         while history.operations().len() < self.operations {
-            if !orphans.is_empty() && draws.below(50) == 0 {
-                let late = draws.below(orphans.len());
+            if !orphans.is_empty() && rng.below(50) == 0 {
+                let late = rng.below(orphans.len());
                 object.apply(&orphans.swap_remove(late));
             }
-            let process = draws.below(doing.len());
-            let lost = self.lost > 0 && draws.below(2 * self.lost) == 0;
+            let process = rng.below(doing.len());
+            let lost = self.lost > 0 && rng.below(2 * self.lost) == 0;
             let before = std::mem::replace(&mut doing[process], Doing::Nothing);
             doing[process] = match before {
                 Doing::Nothing => {
-                    let operation = ask(&mut draws, history.operations().len());
+                    let operation = ask(&mut rng, history.operations().len());
                     let number = history.invoke(process as u64, operation.clone());
                     Doing::Waiting(number, operation)
                 }
@@ -98,11 +98,11 @@ pub(super) fn altered<S: Specification>(
     Some((copy, changed))
 }
 
-/// Asks for reads half the time, and else for writes of a value of so many.
-fn reads_and_writes(values: u64) -> impl FnMut(&mut Draws, usize) -> RegisterOperation<u64> {
-    move |draws, _| match draws.below(2) {
+/// Generates equally many reads and writes, of `values` distinct values.
+fn reads_and_writes(values: u64) -> impl FnMut(&mut Rng, usize) -> RegisterOperation<u64> {
+    move |rng, _| match rng.below(2) {
         0 => RegisterOperation::Read,
-        _ => RegisterOperation::Write(draws.below(values as usize) as u64),
+        _ => RegisterOperation::Write(rng.below(values as usize) as u64),
     }
 }
 
@@ -111,7 +111,7 @@ fn reads_and_writes(values: u64) -> impl FnMut(&mut Draws, usize) -> RegisterOpe
 fn both_ways<S: Product>(
     initial: &S,
     simulated: &Simulated,
-    ask: impl FnMut(&mut Draws, usize) -> S::Operation,
+    ask: impl FnMut(&mut Rng, usize) -> S::Operation,
     other: impl Fn(&S::Output) -> Option<S::Output>,
 ) -> (u64, u64) {
     let history = simulated.history(initial, ask);
@@ -158,7 +158,7 @@ fn ten_thousand_operations_of_a_register_hold_until_an_answer_is_altered() {
         let states = both_ways::<One>(
             &Keyed::new(Register::new(0)),
             &simulated,
-            |draws, at| ((), ask(draws, at)),
+            |rng, at| ((), ask(rng, at)),
             |output| match output {
                 RegisterOutput::Holds(value) => Some(RegisterOutput::Holds(value + 7_000_000)),
                 RegisterOutput::Written => None,
@@ -176,13 +176,13 @@ fn ten_thousand_operations_on_a_hundred_keys_hold_until_an_answer_is_altered() {
         let states = both_ways::<KeyValue<usize, usize>>(
             &KeyValue::new(),
             &simulated,
-            |draws, _| {
-                let key = draws.below(100);
-                match draws.below(4) {
+            |rng, _| {
+                let key = rng.below(100);
+                match rng.below(4) {
                     0 | 1 => Get(key),
-                    2 => Put(key, draws.below(5)),
+                    2 => Put(key, rng.below(5)),
                     _ => {
-                        CompareAndSwap { key, expected: Some(draws.below(5)), new: draws.below(5) }
+                        CompareAndSwap { key, expected: Some(rng.below(5)), new: rng.below(5) }
                     }
                 }
             },
@@ -201,9 +201,9 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
     let states = both_ways::<Keyed<(), Sum>>(
         &Keyed::new(Sum::default()),
         &simulated,
-        |draws, _| match draws.below(2) {
+        |rng, _| match rng.below(2) {
             0 => ((), SumOperation::Read),
-            _ => ((), SumOperation::Add(1 + draws.below(3) as i64)),
+            _ => ((), SumOperation::Add(1 + rng.below(3) as i64)),
         },
         |total| Some(total + 1_000_000),
     );
@@ -212,7 +212,7 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
         &Keyed::new(Queue::default()),
         &Simulated { lost: 0, ..simulated },
         // It is mostly short: which of two that were put in at once comes first shows soon.
-        |draws, at| match draws.below(3) {
+        |rng, at| match rng.below(3) {
             0 | 1 => ((), QueueOperation::Dequeue),
             _ => ((), QueueOperation::Enqueue(at)),
         },
@@ -225,7 +225,7 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
     let states = both_ways::<Keyed<u64, Lock<usize>>>(
         &Keyed::new(Lock::default()),
         &Simulated { operations: 3_000, processes: 5, lost: 0, seed: 1 },
-        |draws, _| match (draws.below(2), draws.below(5)) {
+        |rng, _| match (rng.below(2), rng.below(5)) {
             (0, holder) => (holder as u64 % 2, LockOperation::Acquire(holder)),
             (_, holder) => (holder as u64 % 2, LockOperation::Release(holder)),
         },
@@ -241,7 +241,7 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
 /// how many hold, how many states were visited, and a number that another order would change.
 fn answers<S: Specification>(
     initial: &S,
-    mut ask: impl FnMut(&mut Draws, usize) -> S::Operation,
+    mut ask: impl FnMut(&mut Rng, usize) -> S::Operation,
     other: impl Fn(&S::Output) -> Option<S::Output>,
 ) -> (usize, u64, u64) {
     let (mut holding, mut states, mut orders) = (0, 0, 0);
@@ -273,16 +273,16 @@ fn answers<S: Specification>(
 
 /// How fast the search is must change none of these.
 #[test]
-fn drawn_histories_have_their_verdicts_their_orders_and_their_counts_of_states() {
+fn random_histories_have_their_verdicts_their_orders_and_their_counts_of_states() {
     let register = answers(&Register::new(0), reads_and_writes(3), |output| match output {
         RegisterOutput::Holds(value) => Some(RegisterOutput::Holds((value + 1) % 3)),
         RegisterOutput::Written => None,
     });
     let queue = answers(
         &Queue::default(),
-        |draws, _| match draws.below(2) {
+        |rng, _| match rng.below(2) {
             0 => QueueOperation::Dequeue,
-            _ => QueueOperation::Enqueue(draws.below(3)),
+            _ => QueueOperation::Enqueue(rng.below(3)),
         },
         |output| match output {
             QueueOutput::Dequeued(value) => Some(QueueOutput::Dequeued((value + 1) % 3)),

@@ -13,7 +13,7 @@ struct Decided {
 }
 
 impl Decided {
-    /// Holds both ways to each other, where there are two.
+    /// Compares `by_origins`, where it applies, with the search.
     fn compare<S: Specification>(&mut self, initial: &S, history: &Of<S>) {
         let Some(found) = by_origins(initial, history) else { return };
         let searched = search(initial, history, &mut |_| true).placement;
@@ -48,21 +48,21 @@ impl Decided {
 }
 
 /// Thousands of short histories, in most of which answers were exchanged for others.
-fn drawn_ones<S: Specification>(
+fn random_ones<S: Specification>(
     initial: &S,
-    ask: impl Fn(&mut Draws, usize) -> S::Operation,
-    other: impl Fn(&mut Draws, &S::Output) -> Option<S::Output>,
+    ask: impl Fn(&mut Rng, usize) -> S::Operation,
+    other: impl Fn(&mut Rng, &S::Output) -> Option<S::Output>,
 ) -> Decided {
     let mut decided = Decided::default();
     for seed in 0..1_500 {
-        let mut draws = Draws(seed);
-        let (operations, processes) = (3 + draws.below(10), 2 + draws.below(4) as u64);
-        let simulated = Simulated { operations, processes, lost: draws.below(8), seed };
+        let mut rng = Rng(seed);
+        let (operations, processes) = (3 + rng.below(10), 2 + rng.below(4) as u64);
+        let simulated = Simulated { operations, processes, lost: rng.below(8), seed };
         let mut history = simulated.history(initial, &ask);
-        for _ in 0..draws.below(3) {
-            let from = draws.below(operations);
-            let drawn = draws.below(1_000) as u64;
-            let changed = altered::<S>(&history, from, |output| other(&mut Draws(drawn), output));
+        for _ in 0..rng.below(3) {
+            let from = rng.below(operations);
+            let drawn = rng.below(1_000) as u64;
+            let changed = altered::<S>(&history, from, |output| other(&mut Rng(drawn), output));
             history = changed.map_or(history, |(changed, _)| changed);
         }
         decided.compare(initial, &history);
@@ -79,17 +79,17 @@ fn letter(at: usize) -> String {
 fn what_values_say_is_what_a_search_finds() {
     use DocumentOperation::{Append, Delete, Read, Write};
     // One text of the first letters, of which each may be there or not, in two orders.
-    let text = |draws: &mut Draws| {
-        let letters = (0..5).filter(|_| draws.below(2) == 0).map(letter);
+    let text = |rng: &mut Rng| {
+        let letters = (0..5).filter(|_| rng.below(2) == 0).map(letter);
         let mut letters: Vec<String> = letters.collect();
-        if draws.below(3) == 0 {
+        if rng.below(3) == 0 {
             letters.reverse();
         }
         letters.concat()
     };
-    let other = |draws: &mut Draws, output: &DocumentOutput<String>| match output {
+    let other = |rng: &mut Rng, output: &DocumentOutput<String>| match output {
         DocumentOutput::Holds(_) => {
-            Some(DocumentOutput::Holds(Some(text(draws)).filter(|text| !text.is_empty())))
+            Some(DocumentOutput::Holds(Some(text(rng)).filter(|text| !text.is_empty())))
         }
         _ => None,
     };
@@ -101,14 +101,14 @@ fn what_values_say_is_what_a_search_finds() {
         (Some("z".to_string()), 2, 1, false),
         (Some("z".to_string()), 1, 0, true),
     ] {
-        let ask = |draws: &mut Draws, at: usize| match draws.below(8) {
+        let ask = |rng: &mut Rng, at: usize| match rng.below(8) {
             0..4 => Read,
             drawn if drawn < 4 + writes => Write(letter(at)),
             drawn if drawn < 4 + writes + deletes => Delete,
             _ if twice => Append(letter(at / 2)),
             _ => Append(letter(at)),
         };
-        let decided = drawn_ones(&Document::new(initial.clone()), ask, other);
+        let decided = random_ones(&Document::new(initial.clone()), ask, other);
         let enough = if twice || deletes > 0 { 75 } else { 250 };
         assert!(
             decided.holding > enough && decided.broken > enough,
@@ -117,27 +117,27 @@ fn what_values_say_is_what_a_search_finds() {
             decided.broken
         );
     }
-    let decided = drawn_ones(
+    let decided = random_ones(
         &Register::new(100),
-        |draws, at| match draws.below(2) {
+        |rng, at| match rng.below(2) {
             0 => RegisterOperation::Read,
             _ => RegisterOperation::Write(at),
         },
-        |draws, output| match output {
-            RegisterOutput::Holds(_) => Some(RegisterOutput::Holds(draws.below(8))),
+        |rng, output| match output {
+            RegisterOutput::Holds(_) => Some(RegisterOutput::Holds(rng.below(8))),
             RegisterOutput::Written => None,
         },
     );
     assert!(decided.holding > 250 && decided.broken > 250);
-    let decided = drawn_ones(
+    let decided = random_ones(
         &KeyValue::new(),
-        |draws, at| match draws.below(2) {
+        |rng, at| match rng.below(2) {
             0 => KeyValueOperation::Get(()),
             _ => KeyValueOperation::Put((), at),
         },
-        |draws, output| match output {
+        |rng, output| match output {
             KeyValueOutput::Found(_) => {
-                Some(KeyValueOutput::Found(Some(draws.below(8)).filter(|value| *value > 0)))
+                Some(KeyValueOutput::Found(Some(rng.below(8)).filter(|value| *value > 0)))
             }
             _ => None,
         },
@@ -152,9 +152,9 @@ fn fifty_clients_that_append_all_at_once_are_decided_in_a_few_visits_for_each_op
     let store: Store = Keyed::new(Document::default());
     for (operations, lost) in [(2_000, 0), (2_000, 30), (4_000, 0)] {
         let simulated = Simulated { operations, processes: 50, lost, seed: 1 };
-        let mut history = simulated.history(&store, |draws, at| {
-            let key = draws.below(10);
-            let asked = match draws.below(20) {
+        let mut history = simulated.history(&store, |rng, at| {
+            let key = rng.below(10);
+            let asked = match rng.below(20) {
                 0 => Write(format!("<{at}>")),
                 1..=10 => Append(format!("<{at}>")),
                 _ => Read,
