@@ -1,5 +1,7 @@
-//! Raft on three nodes that write logs, for `splitbrain follow raft FOLDER/*.jsonl --always all`.
-//! `cargo run -p splitbrain-drive --example logged -- FOLDER COMMANDS`
+//! Runs Raft on three nodes that write logs for trace validation.
+//!
+//! Run `cargo run -p splitbrain-drive --example logged -- FOLDER COMMANDS`, then `splitbrain
+//! check-log raft FOLDER/*.jsonl --always all`.
 
 use std::error::Error;
 use std::net::TcpListener;
@@ -20,20 +22,20 @@ fn main() -> Result<(), Box<dyn Error>> {
     let ports: Vec<_> =
         (0..3).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
     let addresses: Vec<_> = ports.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?;
-    let ((tell, answers), mut servers) = (channel(), Vec::new());
+    let ((sender, answers), mut servers) = (channel(), Vec::new());
     for (port, me) in ports.into_iter().zip((0..).map(NodeId)) {
-        let (tell, log) = (tell.clone(), Path::new(folder).join(format!("{me}.jsonl")));
+        let (sender, log) = (sender.clone(), Path::new(folder).join(format!("{me}.jsonl")));
         let driver = Driver::new(Raft::new(Total(0)), me, port, &addresses)?.log(log)?;
         servers.push(driver.start(move |event| {
             if let Event::Replied { serial, .. } = event {
-                // The client may have all it wants, and be gone.
-                let _ = tell.send(serial);
+                // The client may already have finished.
+                let _ = sender.send(serial);
             }
         })?);
     }
     for serial in (0..commands.parse()?).map(Serial) {
         let request = Request { client: ClientId(0), serial, command: Add { add: 1 } };
-        // Only a leader takes it.
+        // Only the leader accepts the request, so retry on all servers.
         loop {
             for server in &servers {
                 server.input(Input::Command(request.clone()));

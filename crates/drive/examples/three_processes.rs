@@ -1,5 +1,6 @@
-//! Raft, as it was checked, in three processes: they elect a leader, commit a command, and lose the
-//! leader. Another one takes over and still has the command.
+//! Runs the checked Raft model in three processes. They elect a leader and commit a command. The
+//! leader is then killed, and its successor still has the command.
+//!
 //! `cargo run -p splitbrain-drive --example three_processes`
 
 use std::error::Error;
@@ -20,11 +21,12 @@ type Outcome<T> = Result<T, Box<dyn Error>>;
 fn main() -> Outcome<()> {
     match std::env::args().collect::<Vec<_>>().as_slice() {
         [_, node, folder] => serve(node.parse()?, folder),
-        _ => tell(),
+        _ => run(),
     }
 }
 
-/// One server. It says where it listens, is told where all do, and then takes a command a line.
+/// Runs one server. It prints its address, reads all addresses, and then reads one command per
+/// line.
 fn serve(me: NodeId, folder: &str) -> Outcome<()> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     println!("{}", listener.local_addr()?);
@@ -40,19 +42,19 @@ fn serve(me: NodeId, folder: &str) -> Outcome<()> {
             _ => {}
         })?;
     for line in lines {
-        // A server that does not lead passes over it, and the client asks again.
+        // A server that is not the leader ignores the command, and the client retries.
         server.input(Input::Command(serde_json::from_str(&line?)?));
     }
     Ok(server.stop()?)
 }
 
-/// The servers that run, and what they say.
+/// The running servers and their output.
 struct Cluster {
     servers: Vec<(NodeId, Child, ChildStdin)>,
     said: Receiver<(NodeId, String)>,
 }
 
-fn tell() -> Outcome<()> {
+fn run() -> Outcome<()> {
     let folder = tempfile::tempdir()?;
     let mut cluster = Cluster::start(&folder.path().display().to_string())?;
 
@@ -70,7 +72,7 @@ fn tell() -> Outcome<()> {
     assert!(other != leader && total == 6, "the command that was committed is still there");
 
     for (_, mut process, commands) in cluster.servers {
-        // A server ends when there will be no more commands.
+        // A server exits when its stdin closes.
         drop(commands);
         process.wait()?;
     }
@@ -102,8 +104,8 @@ impl Cluster {
         Ok(Cluster { servers, said })
     }
 
-    /// Asks all servers to add a number, again and again until one answers: which one, and the total.
-    /// The serial number tells Raft that it is the same command.
+    /// Sends an `Add` to all servers until one replies, and returns that server and the total. Raft
+    /// deduplicates the retries by serial number.
     fn ask(&mut self, serial: u32, add: u32) -> Outcome<(NodeId, u32)> {
         let (client, command) = (ClientId(0), Add { add });
         let request = serde_json::to_string(&Request { client, serial: Serial(serial), command })?;
@@ -118,7 +120,7 @@ impl Cluster {
                             return Ok((node, total.parse()?));
                         }
                         Some(("leads", _)) => println!("{node} {line}"),
-                        // An answer that was given twice.
+                        // A duplicate reply.
                         _ => {}
                     },
                     Err(RecvTimeoutError::Timeout) => break,

@@ -1,4 +1,4 @@
-//! What a node remembers, in a file.
+//! Persistence of a node's state in a file.
 
 use std::io::{self, Error, ErrorKind};
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use splitbrain::{NodeId, Protocol};
 
 use crate::json::{decode, encode};
 
-/// A node, and how many there are.
+/// A node's ID and the size of its cluster.
 type Place = (NodeId, usize);
 
 /// Where a node's state is kept.
@@ -18,13 +18,13 @@ type Place = (NodeId, usize);
 pub(crate) struct File<P: Protocol> {
     path: PathBuf,
     place: Place,
-    /// What is in it, if it is there.
+    /// The contents of the file, if it exists.
     kept: Option<P::State>,
     text: fn(Place, &P::State) -> io::Result<String>,
 }
 
 impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
-    /// The file of the node at that place; it need not be there.
+    /// Opens the state file of the node at `place`. The file need not exist.
     pub(crate) fn open(path: PathBuf, place: Place) -> io::Result<File<P>> {
         let unfit =
             |what: String| Error::new(ErrorKind::InvalidData, format!("{} {what}", path.display()));
@@ -37,7 +37,7 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
                 })?;
                 if whose != place {
                     let ((node, of), (me, nodes)) = (whose, place);
-                    let what = format!("is of {node} of {of} nodes, and not of {me} of {nodes}");
+                    let what = format!("belongs to {node} of {of} nodes, not to {me} of {nodes}");
                     return Err(unfit(what));
                 }
                 Some(state)
@@ -50,12 +50,12 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
 }
 
 impl<P: Protocol> File<P> {
-    /// The state that was kept last, if there is one.
+    /// Returns the last saved state, if any.
     pub(crate) fn kept(&self) -> Option<&P::State> {
         self.kept.as_ref()
     }
 
-    /// Keeps this state. When this returns, it is on the disk.
+    /// Saves `state`. It is durable when this returns.
     pub(crate) fn keep(&mut self, state: &P::State) -> io::Result<()> {
         if self.kept() != Some(state) {
             let text = (self.text)(self.place, state)?;

@@ -1,8 +1,9 @@
-//! Runs a protocol for real: the handlers that splitbrain checks, on sockets, clocks and a disk.
+//! Runs a protocol on a real network: the handlers that splitbrain checks, with TCP sockets, real
+//! clocks and a disk.
 //!
-//! A [`Driver`] runs one node in a thread of its own. The program around it gives it inputs and hears
-//! its events. Here two nodes run in one program; they may as well be processes (see
-//! `examples/three_processes.rs`).
+//! A [`Driver`] runs one node on its own thread. The application sends it inputs and receives its
+//! events. This example runs two nodes in one process; the crate's `three_processes` example runs
+//! each in its own.
 //!
 //! ```
 //! use std::net::TcpListener;
@@ -11,7 +12,7 @@
 //! use splitbrain::{NodeId, Nothing, Outbox, Protocol};
 //! use splitbrain_drive::Driver;
 //!
-//! /// Whoever is given a word passes it on, and whoever is sent one tells it.
+//! /// Broadcasts each input, and emits each message that it receives.
 //! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 //! struct Relay;
 //!
@@ -34,46 +35,47 @@
 //! # fn main() -> std::io::Result<()> {
 //! let [first, second] = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
 //! let nodes = [first.local_addr()?, second.local_addr()?];
-//! let (tell, told) = channel();
+//! let (sender, events) = channel();
 //!
 //! let first = Driver::new(Relay, NodeId(0), first, &nodes)?.start(|_| {})?;
 //! let second = Driver::new(Relay, NodeId(1), second, &nodes)?.start(move |word| {
-//!     tell.send(word).expect("somebody listens");
+//!     sender.send(word).expect("the receiver is alive");
 //! })?;
 //! first.input("hello".to_string());
-//! assert_eq!(told.recv(), Ok("hello".to_string()));
+//! assert_eq!(events.recv(), Ok("hello".to_string()));
 //! first.stop()?;
 //! second.stop()
 //! # }
 //! ```
 //!
-//! # What it promises a protocol
+//! # Guarantees
 //!
-//! - **A message arrives at most once.** It is lost when its node is down or cannot be reached, when
-//!   a connection breaks, and when 1,024 others wait for the same node. It is also lost when its node
-//!   would [defer](Protocol::defers) it and defers 1,024 others already. Messages keep their order while
-//!   a connection lasts; over a new one they may overtake earlier ones. Check the protocol with
-//!   [unordered links](splitbrain::Links::Unordered), the usual ones.
-//! - **A timer** runs for a time drawn from the span it was set for, or longer when the node is busy.
-//! - **The clock** is the machine's, in ticks since 1970 ([`Driver::tick`]). It never goes back while
-//!   the node runs. How far the clocks of two machines are apart is for whoever runs them to bound, as
-//!   [`Clocks::apart`](splitbrain::Clocks::apart) assumes.
-//! - **Messages and states are read back as they were written**, including `Some(None)`, which plain JSON
-//!   loses. Each is deserialized once before it is sent or saved. If serde would change it, the node ends
-//!   with an error. Only what serialization leaves out is lost: fields with `#[serde(skip)]`, and the
-//!   difference between untagged variants that look the same.
-//! - **Choices** are drawn at random.
-//! - **The state** is on disk before anything that a handler said is heard, if the node has a file
-//!   ([`Driver::file`]). A node that finds its file [restarts](Protocol::restart) from it.
+//! - **A message arrives at most once.** It is lost if its destination is down or unreachable, if
+//!   the connection breaks, or if 1,024 messages are already queued for that node. It is also lost
+//!   if the node would [defer](Protocol::defers) it and has already deferred 1,024. Messages stay
+//!   in order within a connection, but may be reordered across a reconnect. Check the protocol with
+//!   [unordered links](splitbrain::Links::Unordered), the default.
+//! - **A timer** fires after a random delay within its range, or later if the node is busy.
+//! - **The clock** is the system clock, in ticks since 1970 ([`Driver::tick`]). It never goes
+//!   backward while the node runs. If the protocol assumes bounded skew
+//!   ([`Clocks::apart`](splitbrain::Clocks::apart)), the operator must ensure it.
+//! - **Messages and states are read back as they were written**, including `Some(None)`, which
+//!   plain JSON loses. Each is deserialized once before it is sent or saved. If serde would change
+//!   it, the node stops with an error. Only what serialization leaves out is lost: fields with
+//!   `#[serde(skip)]`, and the difference between untagged variants that look the same.
+//! - **Choices** are random.
+//! - **The state** is on disk before any message or event of the step is released, if the node has
+//!   a file ([`Driver::file`]). A node whose file exists [restarts](Protocol::restart) from it.
 //!
-//! # What it does not do
+//! # Limitations
 //!
-//! - **It neither authenticates nor encrypts.** Whoever can connect to a node's port can speak as any
-//!   node. So it takes loopback addresses only. To reach other machines, give it the near ends of
-//!   tunnels that do both, such as those of SSH or stunnel.
-//! - It has no members that come and go: the cluster is what [`Driver::new`] is given.
-//! - A file is written whole whenever the state changes. That suits states of up to a few megabytes.
-//! - A message is at most 64 MiB long, as JSON. A node that sends a longer one ends with an error.
+//! - **There is no authentication or encryption.** Anyone who can connect to a node's port can
+//!   impersonate any node, so only loopback addresses are accepted. To reach other machines, use
+//!   the local ends of secure tunnels, such as SSH or stunnel.
+//! - Membership is fixed by [`Driver::new`].
+//! - The whole file is rewritten whenever the state changes, which suits states of up to a few
+//!   megabytes.
+//! - A message may be at most 64 MiB as JSON. A node that sends a larger one stops with an error.
 
 #![warn(missing_docs)]
 
@@ -101,7 +103,7 @@ use crate::links::{WAITING, listen};
 use crate::log::Log;
 use crate::node::{Arrival, Node};
 
-/// One node of a cluster, before it runs.
+/// A builder that configures and starts one node of a cluster.
 #[derive(Debug)]
 pub struct Driver<P: Protocol> {
     protocol: P,
@@ -114,11 +116,12 @@ pub struct Driver<P: Protocol> {
 }
 
 impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
-    /// Node `me` of a cluster whose nodes listen at these addresses, in order; this one does so with
-    /// `listener`.
+    /// Creates a driver for node `me`, which accepts connections on `listener`. `nodes` lists the
+    /// addresses of all nodes, in order of their IDs.
     ///
     /// # Errors
-    /// An address is not a loopback address, or the listener does not listen at that of `me`.
+    /// Fails if an address is not a loopback address, or if `listener` is not bound to the address
+    /// of `me`.
     pub fn new(
         protocol: P,
         me: NodeId,
@@ -129,12 +132,12 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         if let Some(far) = nodes.iter().find(|node| !node.ip().is_loopback()) {
             return wrong(format!(
                 "{far} is not a loopback address, and messages are neither authenticated nor \
-                 encrypted: use a tunnel that does both, and give the address of its near end"
+                 encrypted: use a tunnel that does both, and give the address of its local end"
             ));
         }
         let here = listener.local_addr()?;
         if nodes.get(me.index()) != Some(&here) {
-            return wrong(format!("{me} listens at {here}, which is not its place in {nodes:?}"));
+            return wrong(format!("{me} listens at {here}, which is not its address in {nodes:?}"));
         }
         Ok(Driver {
             protocol,
@@ -147,22 +150,25 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         })
     }
 
-    /// Sets how long a tick of the node's clock is, as [`Clocks::tick`](splitbrain::Clocks::tick) does
-    /// for simulated runs. By default it is a second there, too.
+    /// Sets the length of a clock tick, as [`Clocks::tick`](splitbrain::Clocks::tick) does for
+    /// simulations. Both default to one second.
     pub fn tick(mut self, tick: Span) -> Driver<P> {
         self.tick = tick;
         self
     }
 
-    /// Keeps the node's state in a file, from which it restarts if the file is there. Without one, the
-    /// node starts with nothing each time: that suits only protocols that survive wiped disks.
+    /// Persists the node's state in a file, and restarts from that file if it exists. Without a
+    /// file, the node always starts fresh, which is safe only for protocols that tolerate disk
+    /// wipes.
     ///
-    /// Of a [`Disk`](splitbrain::Disk) in the state, everything written is kept, synced or not. No two
-    /// nodes that run may have the same file. It is replaced whole at each change, so that no power failure
-    /// leaves half of it; a file that is itself a mount point cannot be replaced, and ends the node with an error.
+    /// If the state contains a [`Disk`](splitbrain::Disk), unsynced writes are persisted too.
+    /// Running nodes must not share a file. The file is replaced atomically on each change, so a
+    /// power failure cannot leave it half written. A file that is itself a mount point cannot be
+    /// replaced, and stops the node with an error.
     ///
     /// # Errors
-    /// The file is there and cannot be read, or is that of another node or of a cluster of another size.
+    /// Fails if the file exists but cannot be read, or belongs to another node or to a cluster of
+    /// another size.
     pub fn file(mut self, path: impl Into<PathBuf>) -> io::Result<Driver<P>>
     where
         P::State: Serialize + DeserializeOwned,
@@ -171,11 +177,12 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         Ok(self)
     }
 
-    /// Adds a line of JSON to that file for all that reaches the node and all that it does. `splitbrain follow
-    /// MODEL FILES --always all` holds the logs of all nodes to the model ([`splitbrain::conformance`]).
+    /// Appends a line of JSON to `path` for each stimulus and action of the node.
+    /// `splitbrain check-log MODEL FILES --always all` checks the logs of all nodes against the
+    /// model ([`splitbrain::conformance`]).
     ///
-    /// A step is logged before the state is kept. The log is not synced: it outlasts its process, and no failure
-    /// of power.
+    /// Each step is logged before the state is saved. The log is not synced, so it survives a
+    /// process crash but not a power failure.
     ///
     /// # Errors
     /// The file cannot be opened.
@@ -187,11 +194,11 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         Ok(self)
     }
 
-    /// Runs the node until it is stopped. What it tells the outside goes to `events`, in the node's own
-    /// thread: the node waits until that returns.
+    /// Starts the node on a new thread. `events` is called on that thread for each emitted event,
+    /// and blocks the node until it returns.
     ///
     /// # Errors
-    /// The system gives it no thread.
+    /// Fails if the thread cannot be spawned.
     pub fn start(self, events: impl FnMut(P::Event) + Send + 'static) -> io::Result<Running<P>> {
         let (inbox, arrivals) = sync_channel(WAITING);
         let address = self.nodes[self.me.index()];
@@ -209,7 +216,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
     }
 }
 
-/// A node that runs. It stops when this is dropped.
+/// A handle to a running node. Dropping it stops the node.
 #[derive(Debug)]
 pub struct Running<P: Protocol> {
     inbox: SyncSender<Arrival<P>>,
@@ -219,36 +226,37 @@ pub struct Running<P: Protocol> {
 }
 
 impl<P: Protocol> Running<P> {
-    /// Asks something of the node. The node passes over what its protocol does not
-    /// [accept](Protocol::accepts), so whoever needs an answer asks again until an event brings it.
+    /// Sends an input to the node without blocking. The node ignores inputs that its protocol does
+    /// not [accept](Protocol::accepts), so retry until an event brings the response.
     ///
-    /// Returns whether the input reached the node. It does not when 1,024 messages and inputs wait, or
-    /// when the node has ended by an error, which [`stop`](Running::stop) then returns.
+    /// Returns `false` if 1,024 messages and inputs are already queued, or if the node has failed.
+    /// [`stop`](Running::stop) returns the error of a failed node.
     pub fn input(&self, input: P::Input) -> bool {
         self.inbox.try_send(Arrival::Input(input)).is_ok()
     }
 
-    /// What asks things of the node from elsewhere, such as a task. It does not keep the node running.
+    /// Returns a handle for sending inputs from other threads or tasks. It does not keep the node
+    /// running.
     pub fn inputs(&self) -> Inputs<P> {
         Inputs(self.inbox.clone())
     }
 
-    /// Stops the node, as a crash would: what it was sent and has not handled is lost.
+    /// Stops the node as a crash would: messages that it has not handled are lost.
     ///
     /// # Errors
-    /// The node had ended before: its file could not be written, a message could not be written as JSON,
-    /// or a handler or the receiver of events panicked.
+    /// Fails if the node had already failed: its file could not be written, a message could not be
+    /// serialized, or a handler or the event callback panicked.
     pub fn stop(mut self) -> io::Result<()> {
         self.end()
     }
 
     fn end(&mut self) -> io::Result<()> {
         let Some((node, listener)) = self.threads.take() else { return Ok(()) };
-        // Where nobody receives it, the node has ended already.
+        // The send fails only if the node has already stopped.
         let _ = self.inbox.send(Arrival::Stop);
         let ended = node.join().unwrap_or_else(|_| Err(Error::other("the node panicked")));
         self.stopped.store(true, Ordering::Relaxed);
-        // The listener looks up when somebody connects.
+        // Wake the listener so that it sees the flag.
         if TcpStream::connect(self.address).is_ok() {
             listener.join().expect("the listener does not panic");
         }
@@ -256,7 +264,7 @@ impl<P: Protocol> Running<P> {
     }
 }
 
-/// Asks things of a node that runs.
+/// A cloneable handle for sending inputs to a running node.
 #[derive(Debug)]
 pub struct Inputs<P: Protocol>(SyncSender<Arrival<P>>);
 
@@ -267,9 +275,9 @@ impl<P: Protocol> Clone for Inputs<P> {
 }
 
 impl<P: Protocol> Inputs<P> {
-    /// Asks something of the node, as [`Running::input`]; where 1,024 messages and inputs wait already, this waits, too.
+    /// Like [`Running::input`], but blocks while the node's queue is full.
     ///
-    /// Returns whether the input reached the node. It does not when the node has ended.
+    /// Returns `false` if the node has stopped.
     pub fn put(&self, input: P::Input) -> bool {
         self.0.send(Arrival::Input(input)).is_ok()
     }
@@ -277,7 +285,7 @@ impl<P: Protocol> Inputs<P> {
 
 impl<P: Protocol> Drop for Running<P> {
     fn drop(&mut self) {
-        // Who wants to know how it ended calls `stop`.
+        // Callers that need the result use `stop`.
         let _ = self.end();
     }
 }

@@ -15,14 +15,14 @@ use splitbrain::{NodeId, Protocol};
 use crate::json::{decode, encode};
 use crate::node::Arrival;
 
-/// How many messages wait for a node at most.
+/// The maximum number of messages queued for a node.
 pub(crate) const WAITING: usize = 1_024;
-/// How long a line may be, in bytes.
+/// The maximum length of a line, in bytes.
 const LONGEST: usize = 64 << 20;
-/// How long a connection may take to be made, and a line to be written.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The timeout for connecting and for writing a line.
+const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The line that brings a message.
+/// Encodes a message as a line.
 pub(crate) fn line<M>(from: NodeId, message: &M) -> io::Result<Vec<u8>>
 where
     M: Serialize + DeserializeOwned + PartialEq + Debug,
@@ -38,12 +38,12 @@ where
     }
 }
 
-/// Writes lines to a node, each at most once, until there will be no more.
+/// Writes each line to a node at most once, until the channel closes.
 pub(crate) fn deliver(to: SocketAddr, lines: &Receiver<Vec<u8>>) {
     let mut connection = None;
     for line in lines {
-        // A line that cannot be written is lost, as messages may be. If it was written in part, the
-        // reader drops it, for it has no end.
+        // A failed write loses the message. The reader discards a partial line, which has no
+        // newline.
         connection = connection.take().or_else(|| connect(to).ok()).and_then(|mut stream| {
             let written = stream.write_all(&line);
             written.is_ok().then_some(stream)
@@ -52,13 +52,13 @@ pub(crate) fn deliver(to: SocketAddr, lines: &Receiver<Vec<u8>>) {
 }
 
 fn connect(to: SocketAddr) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect_timeout(&to, PATIENCE)?;
-    stream.set_write_timeout(Some(PATIENCE))?;
+    let stream = TcpStream::connect_timeout(&to, TIMEOUT)?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
-/// Takes in what other nodes send, until it is stopped and somebody connects once more.
+/// Accepts connections until the first one after `stopped` is set.
 pub(crate) fn listen<P: Protocol<Message: DeserializeOwned>>(
     listener: &TcpListener,
     nodes: usize,
@@ -74,13 +74,13 @@ pub(crate) fn listen<P: Protocol<Message: DeserializeOwned>>(
                 let inbox = inbox.clone();
                 thread::spawn(move || read(stream, nodes, &inbox));
             }
-            // There are too many connections, for example: some may end.
-            Err(_) => thread::sleep(PATIENCE / 10),
+            // Back off: there may be too many open connections.
+            Err(_) => thread::sleep(TIMEOUT / 10),
         }
     }
 }
 
-/// Reads messages until the connection ends or brings something else.
+/// Reads messages until the connection closes or delivers an invalid line.
 fn read<P: Protocol<Message: DeserializeOwned>>(
     stream: TcpStream,
     nodes: usize,

@@ -1,4 +1,4 @@
-//! A node's log: the lines by which `splitbrain follow` holds it to its model.
+//! A node's log, which `splitbrain check-log` validates against the model.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Error, Write};
@@ -8,7 +8,7 @@ use splitbrain::conformance::{Response, Stimulus};
 use splitbrain::serde::Serialize;
 use splitbrain::{Effects, NodeId, Occurrence, Protocol, RawNode};
 
-/// The lines of a step, given its node, what reached that, its clock, and what it did.
+/// Formats a step, given its node, stimulus, clock and effects.
 type Lines<P> =
     fn(NodeId, &Occurrence<P>, u64, (&RawNode<P>, &Effects<P>), bool) -> io::Result<String>;
 
@@ -22,7 +22,7 @@ pub(crate) struct Log<P: Protocol> {
 }
 
 impl<P: Protocol> Log<P> {
-    /// The log in that file, to which lines are added.
+    /// Opens the log for appending.
     pub(crate) fn open(path: PathBuf) -> io::Result<Log<P>>
     where
         P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>,
@@ -33,7 +33,7 @@ impl<P: Protocol> Log<P> {
         Ok(Log { path, file, is_new: len == 0, lines })
     }
 
-    /// Writes all lines of a step at once, so that a process that is killed leaves no half of them.
+    /// Writes all lines of a step at once, so that a killed process leaves no partial step.
     pub(crate) fn write(
         &mut self,
         (me, clock): (NodeId, u64),

@@ -1,4 +1,4 @@
-//! The node itself: what arrives is handled, one thing at a time, and what the handlers said is done.
+//! The event loop of a node: it calls one handler at a time and performs its effects.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -16,12 +16,12 @@ use crate::file::File;
 use crate::links::{WAITING, deliver, line};
 use crate::log::Log;
 
-#[expect(clippy::disallowed_types, reason = "timers run for real here")]
+#[expect(clippy::disallowed_types, reason = "these are real timers")]
 type Moment = std::time::Instant;
 #[expect(clippy::disallowed_types, reason = "nodes have real clocks here")]
 type WallClock = std::time::SystemTime;
 
-/// A node without timers looks up this often, for nothing.
+/// The receive timeout of a node without timers.
 const IDLE: Duration = Duration::from_secs(3_600);
 
 /// What reaches a node.
@@ -37,7 +37,7 @@ pub(crate) struct Node<P: Protocol> {
     me: NodeId,
     raw: RawNode<P>,
     timers: BTreeMap<P::Timer, Moment>,
-    /// Messages that it defers, in the order in which they arrived.
+    /// Deferred messages, in arrival order.
     deferred: Vec<(NodeId, P::Message)>,
     clock: u64,
     tick: Span,
@@ -45,7 +45,7 @@ pub(crate) struct Node<P: Protocol> {
     log: Option<Log<P>>,
     /// Its own inbox, for what it sends to itself.
     inbox: SyncSender<Arrival<P>>,
-    /// What goes to each node; nothing goes to itself this way.
+    /// The outgoing queue for each node. The node's own is unused.
     lines: Vec<SyncSender<Vec<u8>>>,
 }
 
@@ -71,7 +71,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         Node { me, raw, timers, deferred, clock: 0, tick, file, log, inbox, lines }
     }
 
-    /// Runs until it is stopped, or cannot do what a handler said.
+    /// Runs until the node is stopped or an effect fails.
     pub(crate) fn run(
         mut self,
         arrivals: &Receiver<Arrival<P>>,
@@ -84,7 +84,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         });
         self.handle(begins, &mut events)?;
         loop {
-            // One timer, then one arrival: neither keeps the other waiting.
+            // Alternate between timers and arrivals, so that neither starves.
             if let Some(timer) = self.due() {
                 self.timers.remove(&timer);
                 self.handle(Occurrence::Timeout(timer), &mut events)?;
@@ -97,7 +97,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             let wait = next.map_or(IDLE, |at| at.saturating_duration_since(Moment::now()));
             let what = match arrivals.recv_timeout(wait) {
                 Ok(Arrival::Message(from, message)) if self.raw.defers(from, &message) => {
-                    // Where too much waits already, the message is lost.
+                    // Drop the message if the queue is full.
                     if self.deferred.len() < WAITING {
                         self.deferred.push((from, message));
                     }
@@ -112,20 +112,20 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         }
     }
 
-    /// The first message that it has deferred and does not defer any more.
+    /// Removes and returns the first deferred message that the node now accepts.
     fn not_deferred(&mut self) -> Option<(NodeId, P::Message)> {
         let mut deferred = self.deferred.iter();
         let place = deferred.position(|(from, message)| !self.raw.defers(*from, message))?;
         Some(self.deferred.remove(place))
     }
 
-    /// The timer that is due longest, if one is.
+    /// Returns the most overdue timer, if any.
     fn due(&self) -> Option<P::Timer> {
         let (timer, at) = self.timers.iter().min_by_key(|(_, at)| **at)?;
         (*at <= Moment::now()).then(|| timer.clone())
     }
 
-    /// Calls a handler with the clock set right, logs the step, and does what the handler said.
+    /// Updates the clock, calls a handler, logs the step and performs its effects.
     fn handle(&mut self, what: Occurrence<P>, events: &mut impl FnMut(P::Event)) -> io::Result<()> {
         let since = WallClock::now().duration_since(WallClock::UNIX_EPOCH).unwrap_or_default();
         let ticks = since.as_micros() / u128::from(self.tick.as_micros().max(1));
@@ -146,7 +146,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         self.carry_out(did, events)
     }
 
-    /// Does what a handler said. Its state is safe before anybody hears of it.
+    /// Performs a handler's effects, saving the state before anything becomes visible.
     fn carry_out(&mut self, did: Effects<P>, events: &mut impl FnMut(P::Event)) -> io::Result<()> {
         if let Some(file) = &mut self.file {
             file.keep(self.raw.state())?;
@@ -155,10 +155,10 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             self.timers.remove(&timer);
         }
         for (timer, delay) in did.timers {
-            self.timers.insert(timer, Moment::now() + drawn(delay));
+            self.timers.insert(timer, Moment::now() + sample(delay));
         }
         for (to, message) in did.sent {
-            // Where too much waits already, the message is lost.
+            // Drop the message if the queue is full.
             let _ = match to == self.me {
                 true => self.inbox.try_send(Arrival::Message(to, message)).is_ok(),
                 false => self.lines[to.index()].try_send(line(self.me, &message)?).is_ok(),
@@ -169,13 +169,13 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
     }
 }
 
-/// Some time within the delay.
-fn drawn(delay: Delay) -> Duration {
+/// Samples a duration from `delay`.
+fn sample(delay: Delay) -> Duration {
     let (least, most) = (delay.least.as_micros(), delay.most.as_micros());
     Duration::from_micros(least + random() % most.saturating_sub(least).saturating_add(1))
 }
 
-/// A number that nobody can foresee.
+/// Returns an unpredictable number.
 fn random() -> u64 {
     RandomState::new().hash_one(())
 }

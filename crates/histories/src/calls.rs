@@ -51,11 +51,11 @@ type Open = BTreeMap<(Process, Lane), usize>;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Calls {
     pub(crate) calls: Vec<Call>,
-    /// By number: where an operation begins, and where it ends.
+    /// The operation number of each invocation and completion, in order.
     pub(crate) events: Vec<usize>,
-    /// Whether they are about keys.
+    /// Whether the operations have keys.
     pub keyed: bool,
-    /// Events of the nemesis.
+    /// The number of skipped events, such as those of the nemesis.
     pub(crate) skipped: usize,
 }
 
@@ -70,7 +70,8 @@ enum Keys {
 }
 
 impl Calls {
-    /// The operations of these events. `keyed` says whether they must or must not have keys.
+    /// Pairs the events of `records` into operations. `keyed` requires or forbids keys; `None`
+    /// infers them.
     pub fn of(records: Records, keyed: Option<bool>) -> Result<Calls, Misread> {
         let keys = keys_of(&records.records, keyed)?;
         let mut calls =
@@ -122,20 +123,20 @@ impl Calls {
     fn finish(&mut self, record: Record, keys: Keys, open: &mut Open) -> Result<(), Misread> {
         let wrong = |what: String| Err(Misread::at(record.place, what));
         let Some(number) = open.remove(&(record.process.clone(), record.lane)) else {
-            // Jepsen logs what its processes have to say as info.
+            // Jepsen logs process messages as info events.
             if record.kind == Type::Info {
                 self.skipped += 1;
                 return Ok(());
             }
             return wrong(format!(
-                "process {} ends {}, and has begun nothing; expected an invoke of it before",
+                "process {} completes {} without invoking it; expected an earlier invoke",
                 record.process, record.f
             ));
         };
         let call = &mut self.calls[number];
         if ![call.function, Function::Transaction].contains(&record.function) {
             return wrong(format!(
-                "process {} ends {}, and has begun {} in line {}; expected the end of that",
+                "process {} completes {}, but invoked {} in line {}",
                 record.process, record.f, call.f, call.begun.line
             ));
         }
@@ -154,7 +155,7 @@ impl Calls {
             Type::Info => End::Unknown,
             Type::Invoke | Type::Ok => {
                 let (key, value) = match (keys, &record.value) {
-                    // What has no answer need not repeat the key.
+                    // A completion without a result need not repeat the key.
                     (Keys::Tuples, None | Some(Datum::Nil)) => (None, None),
                     _ => apart(
                         &Record { key: record.key.clone().or(call.key.clone()), ..record.clone() },
@@ -165,7 +166,7 @@ impl Calls {
                     let (one, other) = (call.key.as_ref(), key.as_ref());
                     let name = |key: Option<&Datum>| key.map_or(String::new(), Datum::to_string);
                     return wrong(format!(
-                        "the {} of process {} is about {}, and ends about {}; expected one key",
+                        "the {} of process {} begins with key {} and ends with key {}",
                         call.f,
                         call.process,
                         name(one),
@@ -180,8 +181,7 @@ impl Calls {
     }
 }
 
-/// The key and the value of an event that has both as its value. A cas may have them in one list: key,
-/// expected, new.
+/// Splits an event's value into key and value. A cas may use one flat list: key, expected, new.
 fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
     match record.value.as_ref()? {
         Datum::List(values) if record.function == Function::Cas && values.len() == 3 => {
@@ -197,7 +197,7 @@ fn keys_of(records: &[Record], keyed: Option<bool>) -> Result<Keys, Misread> {
     let with = begun.iter().find(|record| record.key.is_some());
     let without = begun.iter().find(|record| record.key.is_none());
     let tuples = || {
-        // A pair is also what a cas is asked with, and anything can be written.
+        // A pair is ambiguous: it may be the arguments of a cas, or a written value.
         let sure = |record: &&Record| match (record.function, pair_of(record)) {
             (_, None) => false,
             (Function::Cas, Some((_, value))) => value.pair().is_some(),
@@ -255,7 +255,7 @@ fn apart(record: &Record, keys: Keys) -> Result<(Option<Datum>, Option<Datum>), 
                 Err(Misread::at(
                     record.place,
                     format!(
-                        "expected [key value] as the other operations have it, found {found}; \
+                        "expected [key value] as in the other operations, found {found}; \
                          write the key, too"
                     ),
                 ))

@@ -10,19 +10,19 @@ pub enum Datum {
     Nil,
     /// `true` or `false`.
     Bool(bool),
-    /// A whole number that has room.
+    /// An integer that fits in 64 bits.
     Int(i64),
     /// Any other number, in a canonical form.
     Number(String),
-    /// A text.
+    /// A string.
     Text(String),
     /// A keyword of EDN without its colon, or a symbol.
     Name(String),
     /// A list or vector.
     List(Vec<Datum>),
-    /// Sorted: the order in which it is written means nothing.
+    /// A set, sorted.
     Set(Vec<Datum>),
-    /// Sorted by keys.
+    /// A map, sorted by key.
     Map(Vec<(Datum, Datum)>),
     /// A value of EDN with a tag. A character has a backslash as its tag.
     Tagged(String, Box<Datum>),
@@ -50,7 +50,7 @@ impl Datum {
         Datum::Map(fields)
     }
 
-    /// A keyword, symbol or text as a word.
+    /// Returns the text of a keyword, symbol or string.
     pub(crate) fn word(&self) -> Option<&str> {
         match self {
             Datum::Text(word) | Datum::Name(word) => Some(word),

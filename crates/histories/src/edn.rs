@@ -1,7 +1,7 @@
-//! EDN, as far as histories use it: every value with the place where it begins.
+//! A reader for the subset of EDN that histories use, which tracks the position of each value.
 //!
-//! The crates there are keep no places with the values they read, and a complaint about a history
-//! of thousands of operations is worth little without one.
+//! Existing crates do not keep positions, and an error in a history of thousands of operations
+//! needs one.
 
 use std::fmt;
 
@@ -38,7 +38,7 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
-    /// Whether a vector or a list begins here; if so, steps into it.
+    /// Enters the vector or list that begins here, if any, and returns its closing delimiter.
     pub(super) fn steps_into_list(&mut self) -> Result<Option<char>, Misread> {
         self.skip_blanks()?;
         let end = match self.peek() {
@@ -50,7 +50,7 @@ impl<'a> Reader<'a> {
         Ok(Some(end))
     }
 
-    /// Whether the list that was stepped into ends here.
+    /// Consumes `end` and returns `true` if the list ends here.
     pub(super) fn ends_list(&mut self, end: char) -> Result<bool, Misread> {
         self.skip_blanks()?;
         match self.peek() {
@@ -79,8 +79,8 @@ impl<'a> Reader<'a> {
         Some(sign)
     }
 
-    fn skip(&mut self, signs: usize) {
-        for _ in 0..signs {
+    fn skip(&mut self, chars: usize) {
+        for _ in 0..chars {
             self.next();
         }
     }
@@ -94,7 +94,7 @@ impl<'a> Reader<'a> {
                 Some('#') if self.rest.starts_with("#_") => {
                     self.next();
                     self.next();
-                    self.inner("a value behind `#_`")?;
+                    self.inner("a value after `#_`")?;
                 }
                 Some(_) | None => return Ok(()),
             }
@@ -137,7 +137,7 @@ impl<'a> Reader<'a> {
                     Some(':') => self.namespaced(),
                     Some(sign) if sign.is_alphabetic() => {
                         let tag = self.token();
-                        let value = self.inner(format_args!("a value behind #{tag}"))?;
+                        let value = self.inner(format_args!("a value after #{tag}"))?;
                         Ok(tagged(tag, value))
                     }
                     Some('#') => {
@@ -146,7 +146,7 @@ impl<'a> Reader<'a> {
                     }
                     Some(_) | None => Err(Misread::at(
                         place,
-                        "expected a tag or a set behind `#`; see edn-format.org",
+                        "expected a tag or a set after `#`; see edn-format.org",
                     )),
                 }
             }
@@ -189,7 +189,7 @@ impl<'a> Reader<'a> {
                     fields.sort();
                     if let Some(two) = fields.windows(2).find(|two| two[0].0 == two[1].0) {
                         let (key, place, _) = &two[1];
-                        let what = format!("the key {key} is there twice; keep one");
+                        let what = format!("the key {key} appears twice; keep one");
                         return Err(Misread::at(*place, what));
                     }
                     let fields = fields.into_iter().map(|(key, _, value)| (key, value));
@@ -216,7 +216,7 @@ impl<'a> Reader<'a> {
         self.skip_blanks()?;
         let place = self.place;
         let Some('{') = self.peek() else {
-            return Err(Misread::at(place, format!("expected a map behind `#:{namespace}`")));
+            return Err(Misread::at(place, format!("expected a map after `#:{namespace}`")));
         };
         let Datum::Map(fields) = self.map()? else { unreachable!("a map is read") };
         let key = |key: Datum| match key {
@@ -257,14 +257,14 @@ impl<'a> Reader<'a> {
                 let digits: String = self.rest.chars().take(4).collect();
                 let sign = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
                 let sign = sign.ok_or_else(|| {
-                    Misread::at(place, "expected four hexadecimal digits behind `\\u`")
+                    Misread::at(place, "expected four hexadecimal digits after `\\u`")
                 })?;
                 self.skip(4);
                 Ok(sign)
             }
             Some(sign) => Err(Misread::at(
                 place,
-                format!("a text has no `\\{sign}`; write `\\\\` for a backslash"),
+                format!("unknown escape `\\{sign}`; write `\\\\` for a backslash"),
             )),
             None => Err(unclosed(place, '"')),
         }
@@ -288,7 +288,7 @@ impl<'a> Reader<'a> {
         }))
     }
 
-    /// The signs up to the next blank or bracket.
+    /// Reads up to the next whitespace or delimiter.
     fn token(&mut self) -> &'a str {
         let ends = |sign: char| {
             matches!(sign, ' ' | ',' | '}' | ']' | ')' | '\n' | ';' | '(' | '[' | '{' | '"')
@@ -297,7 +297,7 @@ impl<'a> Reader<'a> {
         let length = self.rest.find(ends).unwrap_or(self.rest.len());
         let (token, rest) = self.rest.split_at(length);
         self.rest = rest;
-        // No line ends in it.
+        // A token contains no line break.
         self.place.column += token.chars().count();
         token
     }
@@ -305,14 +305,14 @@ impl<'a> Reader<'a> {
     fn atom(&mut self) -> Result<Datum, Misread> {
         let place = self.place;
         let token = self.token();
-        let mut signs = token.chars();
-        let (first, second) = (signs.next(), signs.next());
+        let mut chars = token.chars();
+        let (first, second) = (chars.next(), chars.next());
         let digit = |sign: Option<char>| sign.is_some_and(|sign| sign.is_ascii_digit());
         match token {
             "nil" => Ok(Datum::Nil),
             "true" => Ok(Datum::Bool(true)),
             "false" => Ok(Datum::Bool(false)),
-            ":" => Err(Misread::at(place, "expected a keyword behind `:`, such as :read")),
+            ":" => Err(Misread::at(place, "expected a keyword after `:`, such as :read")),
             _ if first == Some(':') => Ok(Datum::Name(token[1..].to_string())),
             _ if digit(first) || (matches!(first, Some('-' | '+')) && digit(second)) => {
                 Ok(number(token))
@@ -344,7 +344,7 @@ fn tagged(tag: &str, value: Datum) -> Datum {
 }
 
 pub(super) fn unclosed(begun: Place, end: char) -> Misread {
-    Misread::at(begun, format!("what begins here has no `{end}` at its end; is the file cut off?"))
+    Misread::at(begun, format!("the value that begins here has no `{end}` at its end; is the file cut off?"))
 }
 
 #[cfg(test)]
@@ -390,17 +390,17 @@ mod tests {
     fn what_is_no_edn_is_refused_with_the_place() {
         for (text, expected) in [
             ("]", "line 1, column 1: expected a value, found `]`"),
-            ("\n [1 2", "line 2, column 2: what begins here has no `]` at its end"),
-            ("{:a 1", "line 1, column 1: what begins here has no `}` at its end"),
+            ("\n [1 2", "line 2, column 2: the value that begins here has no `]` at its end"),
+            ("{:a 1", "line 1, column 1: the value that begins here has no `}` at its end"),
             ("{:a}", "line 1, column 4: expected a value for a, found `}`"),
-            ("{:a 1 :a 2}", "line 1, column 7: the key a is there twice"),
+            ("{:a 1 :a 2}", "line 1, column 7: the key a appears twice"),
             ("[1 }", "line 1, column 4: expected a value, found `}`"),
-            ("\"abc", "line 1, column 1: what begins here has no `\"` at its end"),
-            (r#""\q""#, "line 1, column 2: a text has no `\\q`"),
+            ("\"abc", "line 1, column 1: the value that begins here has no `\"` at its end"),
+            (r#""\q""#, "line 1, column 2: unknown escape `\\q`"),
             (r#""\u00z0""#, "line 1, column 2: expected four hexadecimal digits"),
-            ("# 1", "line 1, column 1: expected a tag or a set behind `#`"),
-            ("#inst", "line 1, column 6: expected a value behind #inst, and the text ends"),
-            ("[:]", "line 1, column 2: expected a keyword behind `:`"),
+            ("# 1", "line 1, column 1: expected a tag or a set after `#`"),
+            ("#inst", "line 1, column 6: expected a value after #inst, and the text ends"),
+            ("[:]", "line 1, column 2: expected a keyword after `:`"),
             (&"[".repeat(200), "line 1, column 129: values are nested more than 128 deep"),
         ] {
             let refused = read(text).expect_err(text);

@@ -22,7 +22,7 @@ pub(super) fn looks_like_it(text: &str) -> bool {
     }
 }
 
-/// Shows each value.
+/// Calls `show` with each value.
 pub(super) fn each(
     text: &str,
     show: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
@@ -41,7 +41,7 @@ pub(super) fn each(
             skip(&mut rest, &mut place, 1);
             return match rest.trim_start() {
                 "" => Ok(()),
-                _ => Err(Misread::at(place, "expected nothing behind the array of all events")),
+                _ => Err(Misread::at(place, "expected nothing after the array of all events")),
             };
         }
         if rest.is_empty() {
@@ -75,7 +75,7 @@ pub(super) fn each(
                         _ => error.column(),
                     },
                 };
-                // Its own words end with the place in the text that is left.
+                // Strip serde_json's position, which is relative to the remaining text.
                 let said = error.to_string();
                 let said = said.split(" at line ").next().unwrap_or_default();
                 // The limit of serde_json is `MAX_DEPTH`.
@@ -185,7 +185,7 @@ fn unrounded(text: &str) -> serde_json::Result<Datum> {
     Ok(if value.is_number() { number(text) } else { value.into() })
 }
 
-/// Goes on by so many bytes.
+/// Advances by `bytes` bytes.
 fn skip(rest: &mut &str, place: &mut Place, bytes: usize) {
     let (gone, left) = rest.split_at(bytes);
     *rest = left;

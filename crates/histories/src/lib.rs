@@ -14,7 +14,7 @@
 //! ```
 //!
 //! [`transactions`] checks the isolation of a database's transactions. `splitbrain linearize` and
-//! `splitbrain serialize` are the commands for both, and error messages name their flags.
+//! `splitbrain check-isolation` are the commands for both, and error messages name their flags.
 
 #![warn(missing_docs)]
 
@@ -52,29 +52,30 @@ pub fn value(text: &str) -> Result<Datum, Misread> {
     }
 }
 
-/// Where something begins in a file.
+/// A position in a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Place {
-    /// From 1.
+    /// The line, from 1.
     pub line: usize,
-    /// From 1, in characters.
+    /// The column in characters, from 1.
     pub column: usize,
 }
 
-/// What is wrong with a history: where, what was expected, what to do.
+/// An error in a history, with its position and usually a suggested fix.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "ParseError")]
 pub struct Misread {
     place: Option<Place>,
     what: String,
 }
 
 impl Misread {
-    /// Something at a place is wrong.
+    /// Creates an error at `place`.
     pub(crate) fn at(place: Place, what: impl Into<String>) -> Misread {
         Misread { place: Some(place), what: what.into() }
     }
 
-    /// The same, so many lines and columns further.
+    /// Shifts the position by `lines` and `columns`.
     fn moved(self, lines: usize, columns: usize) -> Misread {
         let moved = |place: Place| Place {
             line: place.line + lines,
@@ -86,7 +87,7 @@ impl Misread {
     fn too_deep(place: Place) -> Misread {
         Misread::at(
             place,
-            format!("values are nested more than {MAX_DEPTH} deep; this is no history"),
+            format!("values are nested more than {MAX_DEPTH} deep; is this a history?"),
         )
     }
 
@@ -103,7 +104,7 @@ impl Misread {
         }
     }
 
-    /// The whole is wrong.
+    /// Creates an error about the whole file.
     pub(crate) fn whole(what: impl Into<String>) -> Misread {
         Misread { place: None, what: what.into() }
     }

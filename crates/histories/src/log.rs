@@ -9,14 +9,14 @@ use super::{Misread, Place};
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
-/// Whether there are events in it, and it is no EDN.
+/// Returns whether `text` is a log with events, rather than EDN.
 pub(super) fn looks_like_it(text: &str) -> bool {
     let first = text.trim_start().chars().next();
     first.is_some_and(|sign| !"{[(#;".contains(sign))
         && lines(text).any(|line| type_in(&line).is_some())
 }
 
-/// Shows each event. Says how many lines are none.
+/// Calls `show` with each event, and returns the number of other lines.
 pub(super) fn each(
     text: &str,
     show: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
@@ -70,7 +70,7 @@ fn name(field: &str) -> Datum {
     Datum::Name(field.to_string())
 }
 
-/// Where the type of an event stands in a line that has one, behind its process.
+/// Returns the range of the event type in `line`, which follows the process.
 fn type_in(line: &str) -> Option<std::ops::Range<usize>> {
     // Only a colon that starts a word is examined, so that each word is scanned once.
     let colons = line.match_indices(':').map(|(at, _)| at);

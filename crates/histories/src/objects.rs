@@ -1,5 +1,4 @@
-//! What the operations of a history mean: which object they are of, what was asked of it, and what
-//! it answered.
+//! Interprets the operations of a history as operations on an object.
 
 mod check;
 mod kinds;
@@ -23,26 +22,26 @@ pub enum Object {
     Register,
     /// A value for each key: read, write, cas, append, delete
     KeyValue,
-    /// One value with the number of its writes: read, write, cas
+    /// One value with a version that counts its writes: read, write, cas
     VersionedRegister,
-    /// One holder at a time, who may acquire it again: acquire, release
+    /// A reentrant lock that tracks its holder: acquire, release
     Lock,
-    /// As a lock, and nobody is granted it twice: acquire, release
+    /// A non-reentrant lock that anyone may release: acquire, release
     Mutex,
-    /// A number that is added to: add, increment, decrement, read
+    /// An integer: add, increment, decrement, read
     Counter,
     /// First in, first out: enqueue, dequeue, drain
     Queue,
-    /// In, and out in any order: enqueue, dequeue, drain
+    /// A queue that may dequeue in any order: enqueue, dequeue, drain
     UnorderedQueue,
-    /// Values that are in or out, read all at once: add, remove, read
+    /// A set that is read atomically: add, remove, read
     Set,
-    /// Accounts with one total, read all at once: transfer, read
+    /// Accounts with a constant total, read atomically: transfer, read
     Bank,
 }
 
 impl Object {
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Object::Register => "register",
@@ -58,7 +57,7 @@ impl Object {
         }
     }
 
-    /// What it is called in a sentence.
+    /// Returns the name as it appears in a sentence.
     pub fn words(self) -> &'static str {
         match self {
             Object::KeyValue => "key-value store",
@@ -74,7 +73,7 @@ impl Object {
         }
     }
 
-    /// The object that has the same operations and answers them in another way.
+    /// Returns the object with the same operations but different semantics, if there is one.
     pub fn alike(self) -> Option<Object> {
         match self {
             Object::Lock => Some(Object::Mutex),
@@ -100,7 +99,7 @@ impl Object {
         self.functions().contains(&function)
     }
 
-    /// The object that the operations of a history are of.
+    /// Infers the object from the operations of a history.
     pub fn of(records: &Records) -> Result<Object, Misread> {
         let all = [
             Object::Register,
@@ -120,8 +119,8 @@ impl Object {
                 let known = all.iter().any(|object| object.has(record.function));
                 let what = match known {
                     true => format!(
-                        "`{}` is no operation of a {}, which the ones before are of; say what it \
-                         is with --as",
+                        "`{}` is not an operation of a {}, which the earlier operations \
+                         suggest; choose the object with --as",
                         record.f,
                         so_far.join(" or ")
                     ),
@@ -136,7 +135,7 @@ impl Object {
         match possible.as_slice() {
             [Object::Register] if has_versions(&records.records) => Ok(Object::VersionedRegister),
             [one] => Ok(*one),
-            // Both are added to; what is read of a set is a set, or a list in JSON.
+            // Both have `add`, but a read of a set returns a set, or a list in JSON.
             [Object::Counter, Object::Set] => {
                 let many = |value: &Datum| matches!(value, Datum::Set(_) | Datum::List(_));
                 let is_set = records.records.iter().any(|one| one.value.as_ref().is_some_and(many));
@@ -154,15 +153,14 @@ impl Object {
                 ),
             })),
             _ => Err(Misread::whole(
-                "its operations do not say what they are of: registers and counters have reads; \
-                 say which with --as",
+                "cannot infer the object from these operations; choose it with --as",
             )),
         }
     }
 }
 
-/// Whether every value is written with its version, which nobody knows beforehand: `[nil value]`, perhaps
-/// behind a key.
+/// Returns whether every invocation has the form `[nil value]`, possibly after a key. The nil
+/// stands for a version that is not known yet.
 fn has_versions(records: &[Record]) -> bool {
     let open = |value: &Datum| value.pair().is_some_and(|(version, _)| *version == Datum::Nil);
     let mut begun = records.iter().filter(|record| record.kind == Type::Invoke);
@@ -172,25 +170,25 @@ fn has_versions(records: &[Record]) -> bool {
     })
 }
 
-/// Whether the values of a history with versions stand behind keys.
+/// Returns whether the values in a history of versioned registers are paired with keys.
 pub fn has_keys_before_versions(records: &Records) -> bool {
     let first = records.records.iter().find(|record| record.kind == Type::Invoke);
     let value = first.and_then(|record| record.value.as_ref()?.pair());
     value.is_some_and(|(first, _)| *first != Datum::Nil)
 }
 
-/// What to do about operations that no object has.
+/// The hint for an unknown operation.
 const KNOWN: &str = "the known ones are read, write, cas, append and delete; acquire and release; add, \
                      increment, decrement and read; add, remove and read; enqueue, dequeue and \
                      drain; transfer and read";
 
-/// That an object has no such operation.
+/// Returns the error for an operation that `object` does not have.
 fn unknown(object: Object, call: &Call) -> Misread {
     let names: Vec<&str> = object.functions().iter().map(|function| function.name()).collect();
     Misread::at(
         call.begun,
         format!(
-            "`{}` is no operation of a {}; expected one of {}, or another --as",
+            "`{}` is not an operation of a {}; expected one of {}, or another --as",
             call.f,
             object.name(),
             names.join(", ")

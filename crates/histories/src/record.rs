@@ -14,12 +14,12 @@ use super::intervals::{OkUsage, is_interval};
 use super::time::moment;
 use super::{Misread, Place, json, log};
 
-/// Who asks for operations, one at a time.
+/// A client that performs one operation at a time.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Process {
-    /// By its number, as Jepsen writes it.
+    /// A numbered process, as Jepsen writes it.
     Number(u64),
-    /// By its name.
+    /// A named process.
     Name(String),
 }
 
@@ -86,7 +86,7 @@ impl fmt::Display for Unchecked {
     }
 }
 
-/// What an event is.
+/// The type of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Type {
     Invoke,
@@ -130,16 +130,16 @@ pub(crate) struct Record {
     pub(super) time: Option<i128>,
 }
 
-/// The events of a history, and how many others there are.
+/// The parsed events of a history.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Records {
     pub(crate) records: Vec<Record>,
     /// Events of the nemesis, and lines of a log, which are no operations.
     pub(crate) skipped: usize,
-    /// Fields of events that nobody looks at.
+    /// The names of the fields that were ignored.
     pub ignored: BTreeSet<String>,
     faults: Vec<Fault>,
-    /// Whether a transaction is one operation, as `serialize` takes it.
+    /// Whether each transaction is kept whole, as `check-isolation` needs.
     whole: bool,
     pub(crate) dialect: Dialect,
     pub(crate) ok_usage: OkUsage,
@@ -147,7 +147,7 @@ pub struct Records {
     pub(crate) touching: usize,
 }
 
-/// An event of the nemesis: where it is, in the file and among the others.
+/// An event of the nemesis, with its position in the file and in the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Fault {
     place: Place,
@@ -163,7 +163,7 @@ const ERROR: &[&str] = &["error", "exception"];
 /// The other fields of an event that need no note.
 const FIELDS: &[&str] = &["type", "f", "value", "key", "index", "node"];
 
-/// An event as it is to be written.
+/// An example event for error messages.
 const SHAPE: &str =
     r#"write one such as {"process": 0, "type": "invoke", "f": "write", "value": 1}"#;
 const SHAPE_OF_TRANSACTIONS: &str = r#"write one such as {"process": 0, "type": "ok", "value": [["append", "x", 2], ["r", "y", [1]]]}"#;
@@ -301,7 +301,7 @@ impl Records {
     pub fn notes(&self) -> Vec<String> {
         let ignored: Vec<&str> = self.ignored.iter().map(String::as_str).collect();
         let ignored =
-            (!ignored.is_empty()).then(|| format!("not looked at: {}", ignored.join(", ")));
+            (!ignored.is_empty()).then(|| format!("ignored fields: {}", ignored.join(", ")));
         let touching = (self.touching > 0).then(|| {
             format!(
                 "operations that touch or overlap are concurrent in real time, also within one client \
@@ -387,7 +387,7 @@ fn is_transaction(value: &Datum) -> bool {
     matches!(value, Datum::List(operations) if matches!(operations.first(), Some(Datum::List(_))))
 }
 
-/// What the one operation of a transaction is, its key and its value: `[[:w 1 5]]`.
+/// Returns the function, key and value of a single-operation transaction, such as `[[:w 1 5]]`.
 fn single(value: Option<&Datum>) -> Result<(&str, Option<&Datum>, Option<&Datum>), String> {
     let operations = match value {
         Some(Datum::List(operations)) => operations.as_slice(),
@@ -400,9 +400,8 @@ fn single(value: Option<&Datum>) -> Result<(&str, Option<&Datum>, Option<&Datum>
         return Ok((f, Some(key), Some(value)));
     }
     Err(format!(
-        "a transaction of {} operations; only those of one are known here, for linearizability is about \
-         one object at a time, and databases promise other things of whole transactions. The command \
-         `serialize` checks those",
+        "a transaction of {} operations; linearizability applies to one operation at a time. Use \
+         `check-isolation` for transactions",
         operations.len()
     ))
 }
@@ -420,7 +419,7 @@ fn each_of_edn(
             return match reader.value()? {
                 None => Ok(()),
                 Some((place, _)) => {
-                    let what = "expected nothing behind the vector of all events; \
+                    let what = "expected nothing after the vector of all events; \
                                 keep one history in a file";
                     Err(Misread::at(place, what))
                 }

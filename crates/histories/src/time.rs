@@ -1,15 +1,15 @@
-//! Moments as histories write them: whole numbers, decimals, and dates with a time.
+//! Timestamps as histories write them: integers, decimals, and dates with a time.
 
 use toml_datetime::{Datetime, Offset};
 
 use super::datum::Datum;
 use super::number::Decimal;
 
-/// The least part that is told apart: so many are one of the history's own units, or a second.
+/// The resolution: the number of parts in one unit of the history, or in a second.
 const PARTS: i128 = 1_000_000_000;
 const DAY: i128 = 86_400 * PARTS;
 
-/// The moment that a field says, in parts; nothing if it says none.
+/// Parses a timestamp into parts. Returns `None` for nil.
 pub(super) fn moment(said: &Datum) -> Result<Option<i128>, String> {
     let known = match said {
         Datum::Nil => return Ok(None),

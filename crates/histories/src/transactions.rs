@@ -94,23 +94,23 @@ impl<T: fmt::Display> fmt::Debug for Shown<T> {
 
 type Operation = Access<Shown<Datum>, Shown<Datum>>;
 
-/// A transaction, and where it stands in its file.
+/// A transaction and its position in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Listing {
-    /// `T1` is the first that begins in the file.
+    /// The name in reports. `T1` is the first transaction to begin in the file.
     pub name: String,
-    /// Whose it is.
+    /// The process that ran it.
     pub process: Process,
-    /// What became of it.
+    /// Its outcome.
     pub fate: Fate,
-    /// Where its first event is.
+    /// The position of its first event.
     pub begun: Place,
-    /// Where its second is, if it has two.
+    /// The position of its second event, if any.
     pub ended: Option<Place>,
 }
 
-/// The transactions of a history, about in the order in which they ended.
+/// The transactions of a history, roughly in order of completion.
 #[derive(Debug)]
 pub struct Transactions {
     listings: Vec<Listing>,
@@ -120,7 +120,7 @@ pub struct Transactions {
     clock: Option<&'static str>,
     /// Whether the order of the file is contradicted, and no field gives real time.
     is_unordered: bool,
-    /// Events of the nemesis, and lines of a log, which are no transactions.
+    /// The number of nemesis events and log lines that were skipped.
     pub skipped: usize,
 }
 
@@ -134,8 +134,8 @@ struct Events {
 }
 
 impl Transactions {
-    /// The transactions of events that [`Records::read_transactions`] has read. A read of `initial` finds a
-    /// register as it was at first.
+    /// Builds the transactions from the result of [`Records::read_transactions`]. A read of the
+    /// value `initial` counts as a read of an unwritten register.
     pub fn of(records: Records, initial: Option<&Datum>) -> Result<Transactions, Misread> {
         Transactions::assemble(records, initial, &mut || true)
     }
@@ -234,7 +234,7 @@ impl Transactions {
         let asked = invoke.map(|mut invoke| operations(&mut invoke, part, initial)).transpose()?;
         let asked = asked.unwrap_or_default();
         let reads = asked.iter().any(is_read);
-        // An end may leave out what says nothing new.
+        // A completion may omit the operations of its invocation.
         if accesses.len() < asked.len() && fate != Fate::Committed || accesses.is_empty() && !reads
         {
             accesses = asked;
@@ -251,7 +251,7 @@ impl Transactions {
                 && (*value == Datum::Nil || Some(value) == initial)
                 && fate != Fate::Aborted
             {
-                let what = format!("{value} is written to key {key}, which has that at first");
+                let what = format!("{value} is written to key {key}, but is its initial value");
                 return Err(Misread::at(last.place, format!("{what}; {OWN_VALUES}")));
             }
         }
@@ -328,12 +328,13 @@ impl Transactions {
         clock.into_iter().chain(is_blind.then(|| blind.to_string())).collect()
     }
 
-    /// All of them.
+    /// Returns all transactions.
     pub fn listings(&self) -> &[Listing] {
         &self.listings
     }
 
-    /// What the transaction in that place did, an operation each. Of a long list it shows the end.
+    /// Formats each operation of the transaction at index `at`. Only the end of a long list is
+    /// shown.
     pub fn operations(&self, at: usize) -> Vec<String> {
         const SHOWN: usize = 6;
         let is_answered = self.listings[at].fate == Fate::Committed;
@@ -353,7 +354,7 @@ impl Transactions {
         self.transactions[at].accesses.iter().map(told).collect()
     }
 
-    /// How many keys they are about.
+    /// Returns the number of distinct keys.
     pub fn keys(&self) -> usize {
         let mut keys = BTreeSet::new();
         for access in self.transactions.iter().flat_map(|one| &one.accesses) {
@@ -362,7 +363,7 @@ impl Transactions {
         keys.len()
     }
 
-    /// How many reads the committed ones made. Without one, nothing can be wrong.
+    /// Returns the number of reads by committed transactions. Without any, the check is vacuous.
     pub fn reads(&self) -> usize {
         let committed = self.transactions.iter().filter(|one| one.fate == Fate::Committed);
         committed.flat_map(|one| &one.accesses).filter(|access| is_read(access)).count()
@@ -395,7 +396,7 @@ impl Events {
 }
 
 const OWN_VALUES: &str =
-    "reads show whose writes they saw only if each write of a key has a value of its own";
+    "each write to a key must have a unique value, so that reads identify their writes";
 
 /// Puts each invoke with its end, in the order of the ends. An end may stand alone.
 fn paired(
@@ -426,7 +427,7 @@ fn paired(
                     span: (span.0, at),
                 }));
             }
-            // Jepsen logs what its processes have to say as info.
+            // Jepsen logs process messages as info events.
             (None, Type::Info) if !is_list => *skipped += 1,
             (None, Type::Ok) if matches!((&record.key, &record.value), (None, None)) => {
                 let what = "a transaction has committed, but no `value` says what it did, and no \
@@ -476,7 +477,7 @@ fn operations(
         let function = parts.first().and_then(Datum::word).map(Function::of);
         let [reads, writes, appends] =
             [Function::Read, Function::Write, Function::Append].map(|it| function == Some(it));
-        // Before it is answered, a read has found nothing.
+        // A read that has not completed may omit its value.
         if reads && parts.len() == 2 && record.kind != Type::Ok {
             parts.push(Datum::Nil);
         }
@@ -514,7 +515,7 @@ fn key_of(access: &Operation) -> &Datum {
     }
 }
 
-/// Whether they are the same but for what reads found, and for values that were not known beforehand.
+/// Returns whether the operations match, ignoring read results and values unknown at invocation.
 fn are_alike(asked: &[Operation], done: &[Operation]) -> bool {
     let alike = |(one, other): (&Operation, &Operation)| match (one, other) {
         (Access::Write(key, Shown(Datum::Nil)), Access::Write(same, _)) => key == same,

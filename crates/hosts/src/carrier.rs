@@ -1,4 +1,4 @@
-//! Messages between the processes, which timely carries; and how a lost process is noticed.
+//! Message transport between processes over timely, and detection of lost processes.
 //!
 //! One thread, the carrier, talks to timely. It sends heartbeats while the search is busy, so that a
 //! socket is silent only when its machine is gone.
@@ -20,10 +20,10 @@ use timely_communication::{Allocator, Bytesable, Hooks};
 use crate::{Clock, Hosts};
 
 const BETWEEN_HEARTBEATS: Duration = Duration::from_millis(500);
-/// A process that is silent for so long is lost.
+/// A process that is silent for this long is considered lost.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// What a parcel is.
+/// The kinds of parcel.
 const MESSAGE: usize = 0;
 const HEARTBEAT: usize = 1;
 const GOODBYE: usize = 2;
@@ -54,7 +54,7 @@ impl Bytesable for Parcel {
     }
 }
 
-/// What the carrier is told.
+/// A command or notification for the carrier thread.
 enum Event {
     Send(usize, Parcel),
     Lost(usize, io::Error),
@@ -64,7 +64,7 @@ enum Event {
 /// A message, or why no more will come.
 type Arrival = Result<Vec<u8>, String>;
 
-/// This process, joined with the others.
+/// This process's connections to the others.
 #[derive(Debug)]
 pub(crate) struct Joined {
     me: usize,
@@ -90,7 +90,7 @@ impl Joined {
         let alone = ProcessBuilder::new_typed_vector(1, hooks.refill.clone(), None);
         let (mut builders, threads) =
             initialize_networking_from_sockets(alone, sockets, me, 1, hooks)?;
-        // To drop it would wait for the threads of lost processes, too.
+        // Dropping the guard would block on the threads of lost processes.
         std::mem::forget(threads);
         let builder = builders.remove(0);
         let inbox = |_| {
@@ -105,7 +105,7 @@ impl Joined {
         Ok(Joined { me, events, carrier, inboxes, failed })
     }
 
-    fn tell(&self, event: Event) {
+    fn notify(&self, event: Event) {
         // If the carrier has ended, `receive` says why.
         self.events.send(event).unwrap_or_default();
         self.carrier.unpark();
@@ -123,7 +123,7 @@ impl Peers for Joined {
 
     fn send(&self, to: usize, bytes: Vec<u8>) {
         if !self.failed.load(Ordering::Relaxed) {
-            self.tell(Event::Send(to, Parcel { from: self.me, kind: MESSAGE, bytes }));
+            self.notify(Event::Send(to, Parcel { from: self.me, kind: MESSAGE, bytes }));
         }
     }
 
@@ -137,19 +137,18 @@ impl Peers for Joined {
 }
 
 impl Drop for Joined {
-    /// Says goodbye, and waits until the others do: a process that ends takes with it what it has not
-    /// sent yet.
+    /// Exchanges goodbyes with the other processes, because exiting would discard unsent messages.
     fn drop(&mut self) {
         let (began, me) = (Clock::now(), self.me);
         let others = (0..self.workers()).filter(|process| *process != me);
         for to in others.clone() {
-            self.tell(Event::Send(to, Parcel { from: me, kind: GOODBYE, bytes: Vec::new() }));
+            self.notify(Event::Send(to, Parcel { from: me, kind: GOODBYE, bytes: Vec::new() }));
         }
         for from in others {
             let Ok(inbox) = self.inboxes[from].get_mut() else { continue };
             while inbox.recv_timeout(SILENCE.saturating_sub(began.elapsed())).is_ok() {}
         }
-        self.tell(Event::End);
+        self.notify(Event::End);
     }
 }
 
@@ -163,7 +162,7 @@ fn carry(
     let (me, mut heartbeat) = (timely.index(), Clock::now());
     let (mut outgoing, mut incoming) = timely.allocate::<Parcel>(0);
     loop {
-        // What a process has sent before it was lost comes first.
+        // Deliver a process's messages before reporting its loss.
         let events: Vec<Event> = events.try_iter().collect();
         timely.receive();
         timely.events().borrow_mut().clear();
@@ -203,7 +202,7 @@ fn close(inbox: &mut Option<Sender<Arrival>>, why: &str) {
     }
 }
 
-/// A socket that tells the carrier of its errors. Timely would panic on them.
+/// A socket that reports its errors to the carrier. Timely would panic on them.
 struct WatchedSocket {
     socket: TcpStream,
     process: usize,
@@ -240,7 +239,7 @@ impl Read for WatchedSocket {
 }
 
 impl Write for WatchedSocket {
-    /// After an error it writes nothing more, and the thread that reads tells of the loss.
+    /// After an error, discards the data and leaves it to the reading thread to report the loss.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.socket.write_all(bytes).or_else(|_| self.shutdown(Shutdown::Both))?;
         Ok(bytes.len())

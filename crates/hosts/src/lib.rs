@@ -1,4 +1,4 @@
-//! Joins processes on several machines for one search.
+//! Connects processes on several machines for a distributed search.
 //!
 //! ```no_run
 //! use splitbrain::explore::Limits;
@@ -9,8 +9,7 @@
 //! # Ok::<(), String>(())
 //! ```
 //!
-//! Nothing is encrypted, and a host is known by its address alone. The network between the machines
-//! must be your own.
+//! Traffic is not encrypted, and hosts are identified only by address. Use a trusted network.
 
 #![warn(missing_docs)]
 
@@ -27,11 +26,12 @@ pub use list::Hosts;
 #[expect(clippy::disallowed_types, reason = "how long to wait for others, never a verdict")]
 type Clock = std::time::Instant;
 
-/// Joins the others as the process with that number, and waits up to two minutes for them. A
-/// thread for each of them stays until this process ends.
+/// Connects to the other processes as process `me`, waiting up to two minutes for them. The threads
+/// for each peer run until this process exits.
 ///
 /// # Errors
-/// A sentence when this process cannot listen at its address, or another does not come.
+/// Returns an error message if this process cannot listen on its address, or if a peer does not
+/// connect.
 pub fn connect(hosts: &Hosts, me: usize) -> Result<Arc<dyn Peers>, String> {
     let sockets = sockets::open(hosts, me)?;
     let joined = carrier::Joined::over(sockets, hosts.clone(), me);

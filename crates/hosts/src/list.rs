@@ -3,13 +3,13 @@
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::str::FromStr;
 
-/// Where the processes of a search listen. As text it has `host:port` on each line, process 0 first;
-/// `#` begins a comment.
+/// The addresses of the processes of a search. The text format has one `host:port` per line,
+/// starting with process 0; `#` begins a comment.
 #[derive(Clone, Debug)]
 pub struct Hosts(Vec<(String, Vec<SocketAddr>)>);
 
 impl Hosts {
-    /// How many processes there are.
+    /// Returns the number of processes.
     pub fn processes(&self) -> usize {
         self.0.len()
     }
@@ -42,7 +42,7 @@ impl Hosts {
         Ok(own)
     }
 
-    /// A process as messages call it.
+    /// Returns the name of a process for error messages.
     pub(crate) fn name(&self, process: usize) -> String {
         format!("process {process} ({})", self.0[process].0)
     }
@@ -65,12 +65,12 @@ impl FromStr for Hosts {
             let wrong = |how: &str| format!("line {number}: `{host}` {how}");
             let addresses: Vec<SocketAddr> = host
                 .to_socket_addrs()
-                .map_err(|error| wrong(&format!("is no address ({error}); write host:port")))?
+                .map_err(|error| wrong(&format!("is not an address ({error}); write host:port")))?
                 .collect();
             if addresses.iter().any(|address| address.ip().is_unspecified() || address.port() == 0)
             {
                 return Err(wrong(
-                    "does not tell the others where to call; name a host and a port",
+                    "is not reachable; name a specific host and port",
                 ));
             }
             if hosts.iter().flat_map(|(_, known)| known).any(|known| addresses.contains(known)) {
@@ -114,13 +114,13 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_told_with_its_line() {
+    fn an_error_names_its_line() {
         for (text, said) in [
             ("# none\n", "it lists no host"),
-            ("127.0.0.1:1\n127.0.0.1", "line 2: `127.0.0.1` is no address"),
-            ("127.0.0.1:70000", "line 1: `127.0.0.1:70000` is no address"),
-            ("0.0.0.0:1", "line 1: `0.0.0.0:1` does not tell the others"),
-            ("127.0.0.1:0", "line 1: `127.0.0.1:0` does not tell the others"),
+            ("127.0.0.1:1\n127.0.0.1", "line 2: `127.0.0.1` is not an address"),
+            ("127.0.0.1:70000", "line 1: `127.0.0.1:70000` is not an address"),
+            ("0.0.0.0:1", "line 1: `0.0.0.0:1` is not reachable"),
+            ("127.0.0.1:0", "line 1: `127.0.0.1:0` is not reachable"),
             ("127.0.0.1:1\n\n127.0.0.1:1", "line 3: `127.0.0.1:1` is listed twice"),
         ] {
             let why = text.parse::<Hosts>().expect_err(text);

@@ -1,4 +1,4 @@
-//! A socket to each other process. A process calls those before it, and the others call it.
+//! Opens a socket to each peer. Each process connects to those with lower numbers.
 
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
@@ -11,14 +11,14 @@ use crate::{Clock, Hosts};
 
 /// How long a process waits for the others to start.
 const TO_START: Duration = Duration::from_secs(120);
-/// How long a call or a greeting may take.
+/// The timeout for connecting and for the handshake.
 const TO_GREET: Duration = Duration::from_secs(3);
 const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 
-/// What a caller says first. Its number and the number of all processes follow.
+/// The start of the handshake, followed by the caller's number and the number of processes.
 const GREETING: [u8; 8] = *b"splitbr1";
 
-/// The sockets by process; none to this one. Once all are there, it listens no more.
+/// Returns a socket for each process, or `None` for `me`. Stops listening once all are connected.
 pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, String> {
     let all = hosts.processes();
     if me >= all {
@@ -35,7 +35,7 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
     while let Some(missing) = (0..all).find(|&it| it != me && sockets[it].is_none()) {
         if began.elapsed() > TO_START {
             let (name, seconds) = (hosts.name(missing), TO_START.as_secs());
-            return Err(format!("{name} has not come within {seconds} s{stranger}"));
+            return Err(format!("{name} did not connect within {seconds} s{stranger}"));
         }
         if missing < me
             && let Some(socket) = call(hosts, (me, &own), missing)
@@ -48,7 +48,7 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
             continue;
         };
         if !hosts.lists(from.ip()) {
-            stranger = format!("; {} has called, but is not listed", from.ip());
+            stranger = format!("; {} connected, but is not listed", from.ip());
         } else if let Ok((caller, of)) = greeting(&socket) {
             if of != all || caller <= me || caller >= all {
                 return Err(format!(
@@ -92,7 +92,7 @@ fn call(hosts: &Hosts, (me, own): (usize, &[SocketAddr]), other: usize) -> Optio
     Some(socket)
 }
 
-/// The number of a caller, and of all processes in its list.
+/// Reads the handshake: the caller's number, and the number of processes in its list.
 fn greeting(mut socket: &TcpStream) -> io::Result<(usize, usize)> {
     let mut said = [[0; 8]; 3];
     socket.set_nonblocking(false)?;

@@ -1,4 +1,5 @@
-//! The attribute `#[data]`; see `splitbrain::data`. It needs no parser of Rust, and compiles in a moment.
+//! The `#[data]` attribute, re-exported as `splitbrain::data`. It uses no Rust parser, so it
+//! compiles quickly.
 
 mod compact;
 
@@ -7,13 +8,14 @@ use proc_macro::{TokenStream, TokenTree};
 /// Derives what every type of a protocol needs: `Clone`, `PartialEq`, `Eq`, `PartialOrd`, `Ord`, `Hash` and
 /// `Debug`.
 ///
-/// - `#[data(Saved)]` derives serde's traits, too. A protocol's configuration, messages, timers and
-///   inputs need them, since they are saved in files.
-/// - `#[data(Copy, Saved, Named)]` gives an enum of bare names, such as a model's mistakes, `ALL` of them,
-///   the `name()` of each, in files as well, and `named(name)`. `ForgotVote` is called `forgot-vote`.
+/// - `#[data(Saved)]` also derives serde's traits. A protocol's configuration, messages, timers and
+///   inputs need them, because they are saved in files.
+/// - `#[data(Copy, Saved, Named)]` gives a fieldless enum, such as a model's bugs, the constant
+///   `ALL` and the functions `name()` and `named(name)`. Names are kebab-case, in files too:
+///   `ForgotVote` is `forgot-vote`.
 /// - `#[data(Compact)]` lets a search store the states of a transition system as a few bits each:
 ///   see `splitbrain::StateStorage`.
-/// - Other traits are derived by their names: `#[data(Copy, Default, Saved)]`.
+/// - Any other trait is derived by name: `#[data(Copy, Default, Saved)]`.
 ///
 /// ```ignore
 /// #[splitbrain::data(Copy, Saved)]
@@ -33,7 +35,7 @@ pub fn data(more: TokenStream, item: TokenStream) -> TokenStream {
         match word {
             TokenTree::Ident(name) if name.to_string() == "Named" => match named(item.clone()) {
                 Some(code) => names = code,
-                None => return refused("only an enum of bare names can be `Named`", item),
+                None => return refused("only a fieldless enum can be `Named`", item),
             },
             TokenTree::Ident(name) if name.to_string() == "Saved" => {
                 derived += ", ::splitbrain::serde::Serialize, ::splitbrain::serde::Deserialize";
@@ -45,7 +47,7 @@ pub fn data(more: TokenStream, item: TokenStream) -> TokenStream {
             TokenTree::Ident(name) => derived += &format!(", {name}"),
             TokenTree::Punct(comma) if comma.as_char() == ',' => {}
             other => {
-                let why = format!("`{other}` is no trait; write #[data(Copy, Default, Saved)]");
+                let why = format!("`{other}` is not a trait; write #[data(Copy, Default, Saved)]");
                 return refused(&why, item);
             }
         }
@@ -78,7 +80,7 @@ fn refused(why: &str, item: TokenStream) -> TokenStream {
     error
 }
 
-/// What gives the variants of an enum their names, if they are nothing but names.
+/// Generates the `Named` items, or returns `None` if the item is not a fieldless enum.
 fn named(item: TokenStream) -> Option<String> {
     let mut item = item.into_iter().skip_while(|token| token.to_string() != "enum").skip(1);
     let (of, body) = (item.next()?, item.next()?);
@@ -103,13 +105,13 @@ fn named(item: TokenStream) -> Option<String> {
     }
     Some(format!(
         "impl {of} {{
-            /// All of them, in order.
+            /// All variants, in declaration order.
             pub const ALL: [{of}; {many}] = [{all}];
 
-            /// Its name on the command line and in files.
+            /// Returns the name used on the command line and in files.
             pub const fn name(self) -> &'static str {{ match self {{ {names} }} }}
 
-            /// The one of that name.
+            /// Returns the variant with the given name.
             pub fn named(name: &str) -> ::core::option::Option<{of}> {{
                 {of}::ALL.into_iter().find(|one| one.name() == name)
             }}

@@ -1,7 +1,7 @@
 //! Raft, and a protocol that is smaller, on real sockets, clocks and files.
 
 mod logs;
-mod mistaken;
+mod buggy;
 mod saved;
 
 use std::io::{Read, Write};
@@ -16,7 +16,7 @@ use splitbrain_drive::{Driver, Running};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
 
-use crate::mistaken::Mistaken;
+use crate::buggy::Buggy;
 
 type Counter = Raft<Total>;
 
@@ -29,14 +29,14 @@ fn ports() -> (Vec<TcpListener>, Vec<SocketAddr>) {
 
 /// A cluster that runs, and the answers it gives.
 struct Cluster {
-    servers: Vec<Running<Mistaken>>,
+    servers: Vec<Running<Buggy>>,
     answers: Receiver<(u32, u32)>,
 }
 
 impl Cluster {
     fn start(ports: &[TcpListener], addresses: &[SocketAddr], folder: &Path) -> Cluster {
         Cluster::of(
-            &Mistaken { raft: Raft::new(Total(0)), mistake: None },
+            &Buggy { raft: Raft::new(Total(0)), bug: None },
             ports,
             addresses,
             folder,
@@ -44,21 +44,21 @@ impl Cluster {
     }
 
     fn of(
-        server: &Mistaken,
+        server: &Buggy,
         ports: &[TcpListener],
         addresses: &[SocketAddr],
         folder: &Path,
     ) -> Cluster {
-        let (tell, answers) = channel();
+        let (sender, answers) = channel();
         let server = |(at, port): (usize, &TcpListener)| {
-            let (me, port, tell) = (NodeId::at(at), port.try_clone().expect("it"), tell.clone());
+            let (me, port, sender) = (NodeId::at(at), port.try_clone().expect("it"), sender.clone());
             let driver = Driver::new(server.clone(), me, port, addresses).expect("its place");
             let driver = driver.log(folder.join(format!("{me}.jsonl"))).expect("its own log");
             let driver = driver.file(folder.join(me.to_string())).expect("its own file");
             let started = driver.start(move |event| {
                 if let Event::Replied { serial, output, .. } = event {
                     // The test may have what it wants, and be gone.
-                    let _ = tell.send((serial.0, output));
+                    let _ = sender.send((serial.0, output));
                 }
             });
             started.expect("a thread")
@@ -98,7 +98,7 @@ fn a_cluster_that_was_stopped_goes_on_from_its_files() {
 
     std::fs::write(folder.path().join("cut"), "[[\"n0\",3],{\"term\":").expect("a file");
     for (file, wrong) in [
-        ("n1", "n1 is of n1 of 3 nodes, and not of n0 of 3"),
+        ("n1", "n1 belongs to n1 of 3 nodes, not to n0 of 3"),
         ("cut", "cut has no state: EOF while parsing"),
         ("", "cannot be read: "),
     ] {
@@ -132,7 +132,7 @@ fn addresses_have_to_be_near_and_in_their_place() {
     assert!(far.unwrap_err().to_string().contains("is not a loopback address"));
 }
 
-/// It writes to itself every five milliseconds, and tells when it wrote and when it read that.
+/// Sends itself a message every five milliseconds, and emits the send and receive times.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Diary;
 
@@ -161,15 +161,15 @@ impl Protocol for Diary {
 }
 
 #[test]
-fn a_node_has_timers_a_clock_and_mail_from_itself() {
-    let ((mut ports, addresses), (tell, told)) = (ports(), channel());
+fn a_node_has_timers_a_clock_and_messages_from_itself() {
+    let ((mut ports, addresses), (sender, events)) = (ports(), channel());
     let driver = Driver::new(Diary, NodeId(0), ports.remove(0), &addresses).expect("its place");
     let node = driver.tick(1.ms()).start(move |entry| {
         // The test may have what it wants.
-        let _ = tell.send(entry);
+        let _ = sender.send(entry);
     });
     let node = node.expect("a thread");
-    let entries = [(); 3].map(|()| told.recv().expect("an entry"));
+    let entries = [(); 3].map(|()| events.recv().expect("an entry"));
     node.stop().expect("it ran until now");
     let written = entries.map(|[written, _]| written);
     assert!(written[0] > 0 && written[0] < written[1] && written[1] < written[2], "{entries:?}");
@@ -204,10 +204,10 @@ impl Protocol for Sorter {
 
 #[test]
 fn a_message_that_a_node_defers_waits_for_its_state() {
-    let ((mut ports, addresses), (tell, told)) = (ports(), channel());
+    let ((mut ports, addresses), (sender, events)) = (ports(), channel());
     let driver = Driver::new(Sorter, NodeId(0), ports.remove(0), &addresses).expect("its place");
-    let node = driver.start(move |number| tell.send(number).expect("the test waits"));
-    let numbers = [(); 4].map(|()| told.recv().expect("a number"));
+    let node = driver.start(move |number| sender.send(number).expect("the test waits"));
+    let numbers = [(); 4].map(|()| events.recv().expect("a number"));
     assert_eq!(numbers, [1, 2, 3, 4]);
     node.expect("a thread").stop().expect("it ran until now");
 }

@@ -38,7 +38,7 @@ fn dequeues(call: &Call, drain: usize, most: usize) -> Result<Vec<Call>, Misread
         End::Ok(other) => {
             let found = other.as_ref().map_or("no value".to_string(), Datum::to_string);
             return wrong(format!(
-                "a drain is ok with all that came out, as a list; found {found}"
+                "a drain must return a list of the dequeued values; found {found}"
             ));
         }
     };

@@ -14,63 +14,64 @@ use super::kinds::{
     Stores, UnorderedQueues, VersionedRegisters,
 };
 
-/// An operation in words.
+/// An operation, formatted for reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
-    /// Who asked for it.
+    /// The process that invoked it.
     pub process: Process,
-    /// What was asked: `write 5`.
+    /// The invocation, such as `write 5`.
     pub asked: String,
-    /// What was answered, where that says anything.
+    /// The response, if it carries information.
     pub answered: Option<String>,
-    /// Where the history says that it began.
+    /// The position of its invocation in the file.
     pub begun: Place,
-    /// Where it says that it ended.
+    /// The position of its completion in the file.
     pub ended: Option<Place>,
-    /// The event that is its beginning.
+    /// The index of its invocation event.
     pub from: usize,
-    /// The event that is its end; none where its outcome is unknown.
+    /// The index of its completion event, or `None` if it failed or its outcome is unknown.
     pub to: Option<usize>,
     /// Whether it had no effect.
     pub failed: bool,
 }
 
-/// What the object may have been, and what it would have answered then.
+/// A possible state of the object, and the response that an operation would have had in it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Situation {
-    /// What it may have been, in words.
+    /// The formatted state.
     pub state: String,
-    /// What it would have answered.
+    /// The formatted response.
     pub answer: String,
 }
 
-/// What came of it.
+/// The result of a linearizability check.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "Verdict")]
 pub enum Told {
-    /// Some order explains every answer.
+    /// The history is linearizable.
     Holds,
-    /// No order does.
+    /// The history is not linearizable.
     Violated {
-        /// The operation that has no place.
+        /// The index of the first operation that cannot be linearized.
         operation: usize,
-        /// The key that it is about, where there are several.
+        /// Its key, if the history has keys.
         key: Option<String>,
-        /// The operations of its key.
+        /// The indices of all operations on that key.
         own: Vec<usize>,
-        /// Those of them that an order explains, in that order.
+        /// The longest linearization found for that key.
         placed: Vec<usize>,
-        /// What the object may have been when it came to that operation.
+        /// The states in which the operation could have taken effect.
         situations: Vec<Situation>,
-        /// How many other keys have an operation without a place.
+        /// The number of other keys with a violation.
         others: usize,
-        /// How many keys were not decided: the search ends soon after one is found wrong.
+        /// The number of undecided keys. The search stops soon after the first violation.
         undecided: usize,
     },
-    /// The search was ended before it knew.
+    /// The search was stopped without a result.
     Inconclusive {
         /// The operation that the search had reached.
         reached: usize,
-        /// The key that it is about, where there are several.
+        /// Its key, if the history has keys.
         key: Option<String>,
     },
     /// No answer was compared with the specification.
@@ -80,26 +81,27 @@ pub enum Told {
     },
 }
 
-/// A history that was looked at.
+/// A checked history: its operations, statistics and result.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "Report")]
 pub struct Looked {
-    /// The object that it was held to.
+    /// The object that it was checked against.
     pub object: Object,
     /// Its operations, in the order in which they began.
     pub operations: Vec<Operation>,
     /// How many processes there are.
     pub processes: usize,
-    /// How many keys there are, where operations are about keys.
+    /// The number of keys, if the history has keys.
     pub keys: Option<usize>,
     /// How many operations have an unknown outcome.
     pub unknown: usize,
     /// How many had no effect.
     pub failed: usize,
-    /// Events that are no operations.
+    /// The number of events that are not operations.
     pub skipped: usize,
     /// How many states the search visited.
     pub states: u64,
-    /// What came of it.
+    /// The result.
     pub told: Told,
 }
 
@@ -134,9 +136,9 @@ impl Answers {
 /// Checks a history against an object. [`check`](super::check()) also reads the history, and counts the
 /// answers that were ignored.
 ///
-/// `initial` is what a register, or a counter, has at first;
-/// `nil_is_unknown` says that a read of nil tells nothing. `may_go_on` is told now and then how many states were
-/// visited, and ends the search with `false`.
+/// `initial` is the initial value of a register, a counter or a bank. With `nil_is_unknown`, a read
+/// of nil carries no information. `may_go_on` is called periodically with the number of visited
+/// states, and stops the search by returning `false`.
 pub fn look(
     object: Object,
     calls: &Calls,
@@ -184,7 +186,7 @@ pub(super) fn look_and_count(
             look_at(object, &mut Counters { initial: *initial }, atoms, calls, may_go_on)
         }
         (Object::Counter, Some(other)) => Err(Misread::whole(format!(
-            "a counter begins at a whole number, and --initial says {other}"
+            "a counter needs an integer as --initial, found {other}"
         ))),
         (_, Some(_)) => Err(Misread::whole(format!(
             "a {} begins free or empty; --initial is for registers, key-value stores, counters and \
@@ -289,7 +291,7 @@ fn look_at<K: Kind>(
     Ok((looked, answers))
 }
 
-/// What came of the parts together: the operation without a place that ended first, if there is one.
+/// Combines the results of the parts, reporting the violation that completed first.
 fn told<K: Kind>(
     kind: &K,
     atoms: &Atoms,

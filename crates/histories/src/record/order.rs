@@ -6,8 +6,8 @@ use super::{Lane, Process, Record, Records, Type};
 use crate::Misread;
 use crate::time::in_units;
 
-/// So many operations may end without an answer between two events of the nemesis, and nothing is said of it: each of
-/// its acts has two events, often milliseconds apart.
+/// The number of unsuccessful operations between two nemesis events that needs no note. Each
+/// nemesis action has two events, often milliseconds apart.
 const FEW: usize = 10;
 
 impl Records {
@@ -139,8 +139,8 @@ impl Records {
         Some((ranks.collect(), Some(name)))
     }
 
-    /// That between two events of the nemesis more than ten operations ended, and none of them was ok:
-    /// then no answer can have been wrong, whatever its faults did.
+    /// Returns a note if more than ten operations completed between two nemesis events and none
+    /// succeeded. The history then cannot show a wrong response during those faults.
     pub fn unanswered(&self) -> Option<String> {
         let stretches = self.faults.windows(2).filter_map(|two| {
             let between = self.records.get(two[0].behind..two[1].behind)?;
@@ -157,11 +157,11 @@ impl Records {
         };
         Some(format!(
             "between the nemesis's events of lines {from} and {to} no operation was ok ({ended} \
-             ended){more}: what its faults did then is not tested"
+             ended){more}: the effect of those faults is not tested"
         ))
     }
 
-    /// How long half of the operations take, at most.
+    /// Returns the median latency of the operations.
     fn typical(&self) -> i128 {
         let mut begun: BTreeMap<&Process, i128> = BTreeMap::new();
         let mut lasted: Vec<i128> = Vec::new();
@@ -179,8 +179,8 @@ impl Records {
         lasted.get(lasted.len() / 2).copied().unwrap_or(0)
     }
 
-    /// Refuses events that say themselves that they stand in another order than in the file. Clocks
-    /// that differ a little are told of.
+    /// Checks that `index` and `time` agree with the order of the file. Returns a note if times go
+    /// backward by an amount small enough to be clock skew.
     pub fn in_order(&self) -> Result<Option<String>, Misread> {
         self.indices_in_order()?;
         let times = || self.records.iter().filter_map(|record| record.time);
@@ -189,8 +189,8 @@ impl Records {
             return Ok(None);
         };
         let by = first.time.unwrap_or(0).saturating_sub(second.time.unwrap_or(0));
-        // A hundredth of the whole is no order of logs put together, but what clocks differ by; unless
-        // whole operations are out of place.
+        // A backward jump counts as clock skew if it is at most the median latency and 1% of the
+        // history's duration.
         if by > span / 100 || by > self.typical() {
             return Err(disorder(first, second, "time"));
         }
@@ -202,7 +202,7 @@ impl Records {
     }
 }
 
-/// Where a number goes back the furthest, behind which event it does.
+/// Returns the two events between which `of` decreases the most.
 fn back(records: &[Record], of: fn(&Record) -> Option<i128>) -> Option<(&Record, &Record)> {
     let mut highest: Option<(i128, &Record)> = None;
     let mut worst: Option<(i128, &Record, &Record)> = None;
@@ -225,7 +225,7 @@ fn disorder(first: &Record, second: &Record, field: &str) -> Misread {
     Misread::at(
         second.place,
         format!(
-            "by its `{field}` this event comes before that of line {}, and it stands behind it; sort \
+            "by its `{field}` this event comes before that of line {}, but is after it in the file; sort \
              the history with --sort",
             first.place.line
         ),

@@ -161,7 +161,7 @@ fn sorting_orders_only_the_events_of_one_process_at_one_time() {
 #[test]
 fn fields_of_whole_operations_that_nothing_reads_are_named() {
     let found = checked(&wholes(&[(CAS, r#""applied": false"#)]), &Options::default());
-    assert_eq!(found.notes, ["not looked at: applied"]);
+    assert_eq!(found.notes, ["ignored fields: applied"]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use splitbrain_histories::objects::{Object, Options};
 
-use super::workloads::{Dice, Operation, Outcome, history};
+use super::workloads::{Rng, Operation, Outcome, history};
 use super::{checked, verdict};
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -26,8 +26,8 @@ enum Shape {
     Anonymous,
 }
 
-fn spelled(f: &str, dice: &mut Dice) -> String {
-    let name = dice.pick(match f {
+fn spelled(f: &str, rng: &mut Rng) -> String {
+    let name = rng.pick(match f {
         "read" => &["read", "get", "r"][..],
         "write" => &["write", "put", "set", "w"],
         "cas" => &["cas", "compare-and-set", "compare_and_swap", "CompareAndSwap"],
@@ -38,25 +38,25 @@ fn spelled(f: &str, dice: &mut Dice) -> String {
         "release" => &["release", "unlock"],
         _ => std::slice::from_ref(&f),
     });
-    if dice.below(4) == 0 { name.to_uppercase() } else { name.to_string() }
+    if rng.below(4) == 0 { name.to_uppercase() } else { name.to_string() }
 }
 
 /// Writes a value in EDN or JSON, with a random spelling of each double.
-fn written(value: &Value, is_edn: bool, dice: &mut Dice) -> String {
+fn written(value: &Value, is_edn: bool, rng: &mut Rng) -> String {
     match value {
         Value::Null if is_edn => "nil".to_string(),
         Value::Number(number) if number.is_f64() => {
-            format!("{number}{}", dice.pick(&["", "0", "e0", "00000000000000000000"]))
+            format!("{number}{}", rng.pick(&["", "0", "e0", "00000000000000000000"]))
         }
         Value::Array(values) => {
-            let values: Vec<String> = values.iter().map(|it| written(it, is_edn, dice)).collect();
+            let values: Vec<String> = values.iter().map(|it| written(it, is_edn, rng)).collect();
             format!("[{}]", values.join(", "))
         }
         Value::Object(fields) => {
             let field = |(name, value): (&String, &Value)| match (is_edn, name.parse::<u8>()) {
-                (false, _) => format!("{name:?}: {}", written(value, is_edn, dice)),
-                (true, Ok(_)) => format!("{name} {}", written(value, is_edn, dice)),
-                (true, Err(_)) => format!(":{name} {}", written(value, is_edn, dice)),
+                (false, _) => format!("{name:?}: {}", written(value, is_edn, rng)),
+                (true, Ok(_)) => format!("{name} {}", written(value, is_edn, rng)),
+                (true, Err(_)) => format!(":{name} {}", written(value, is_edn, rng)),
             };
             format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(", "))
         }
@@ -64,18 +64,18 @@ fn written(value: &Value, is_edn: bool, dice: &mut Dice) -> String {
     }
 }
 
-fn events(one: &Operation, shape: Shape, dice: &mut Dice) -> [Value; 2] {
+fn events(one: &Operation, shape: Shape, rng: &mut Rng) -> [Value; 2] {
     let (kind, value) = match &one.outcome {
         Outcome::Done => ("ok", one.argument.clone()),
         Outcome::Returned(value) => ("ok", value.clone()),
-        Outcome::Refused if one.f != "cas" && dice.below(2) == 0 => ("ok", json!(false)),
+        Outcome::Refused if one.f != "cas" && rng.below(2) == 0 => ("ok", json!(false)),
         Outcome::Refused => ("fail", one.argument.clone()),
         Outcome::Failed => ("fail", one.argument.clone()),
         Outcome::TimedOut => ("info", one.argument.clone()),
     };
     [("invoke", one.argument.clone(), one.start), (kind, value, one.end)].map(
         |(kind, value, time)| {
-            let f = spelled(one.f, dice);
+            let f = spelled(one.f, rng);
             let mut event = json!({"type": kind, "f": f, "value": value});
             match (shape, one.key) {
                 (Shape::Transactions, key) => {
@@ -87,7 +87,7 @@ fn events(one: &Operation, shape: Shape, dice: &mut Dice) -> [Value; 2] {
                 (_, key) => event["key"] = json!(key),
             }
             if kind == "fail" {
-                let none = [json!(null), json!(""), json!(false)][dice.below(3)].clone();
+                let none = [json!(null), json!(""), json!(false)][rng.below(3)].clone();
                 event["error"] =
                     if one.outcome == Outcome::Failed { json!("no leader") } else { none };
             }
@@ -98,8 +98,8 @@ fn events(one: &Operation, shape: Shape, dice: &mut Dice) -> [Value; 2] {
     )
 }
 
-fn whole(one: &Operation, shape: Shape, dice: &mut Dice) -> Value {
-    let f = spelled(one.f, dice);
+fn whole(one: &Operation, shape: Shape, rng: &mut Rng) -> Value {
+    let f = spelled(one.f, rng);
     let returned = match &one.outcome {
         Outcome::Returned(value) => value.clone(),
         _ => Value::Null,
@@ -108,21 +108,21 @@ fn whole(one: &Operation, shape: Shape, dice: &mut Dice) -> Value {
         let mut record = json!({"client": one.process, "op": f, "key": one.key, "value": one.argument,
             "start": one.start, "end": one.end});
         match one.outcome {
-            Outcome::Refused if dice.below(2) == 0 => record["output"] = json!(false),
+            Outcome::Refused if rng.below(2) == 0 => record["output"] = json!(false),
             Outcome::Refused => record["success"] = json!(false),
             Outcome::Failed => {
-                record["status"] = json!(dice.pick(&["failed", "ABORTED"]));
+                record["status"] = json!(rng.pick(&["failed", "ABORTED"]));
                 record["error"] = json!("no leader");
             }
-            Outcome::TimedOut => record["status"] = json!(dice.pick(&["unknown", "timeout"])),
+            Outcome::TimedOut => record["status"] = json!(rng.pick(&["unknown", "timeout"])),
             _ if one.argument.is_null() => record["value"] = returned,
             _ => record["output"] = returned,
         }
         return record;
     }
-    let none = [json!(null), json!(""), json!(false), json!(0), json!("OK")][dice.below(5)].clone();
+    let none = [json!(null), json!(""), json!(false), json!(0), json!("OK")][rng.below(5)].clone();
     let mut output = json!({"Value": returned, "Ok": true, "Unknown": false, "Err": none});
-    match (&one.outcome, dice.below(2)) {
+    match (&one.outcome, rng.below(2)) {
         (Outcome::Refused, _) => output["Ok"] = json!(false),
         (Outcome::Failed, _) => output = json!({"Status": "fail", "Err": "no leader"}),
         (Outcome::TimedOut, 0) => output = json!({"Ok": false, "Unknown": true}),
@@ -134,12 +134,12 @@ fn whole(one: &Operation, shape: Shape, dice: &mut Dice) -> Value {
         "Input": {"Op": f, "Key": one.key, "Value": one.argument}, "Output": output, "Return": one.end})
 }
 
-fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
+fn file(history: &[Operation], shape: Shape, rng: &mut Rng) -> String {
     let mut records: Vec<Value> = match shape {
         Shape::Flat | Shape::Porcupine | Shape::Anonymous => {
-            history.iter().rev().map(|one| whole(one, shape, dice)).collect()
+            history.iter().rev().map(|one| whole(one, shape, rng)).collect()
         }
-        _ => history.iter().flat_map(|one| events(one, shape, dice)).collect(),
+        _ => history.iter().flat_map(|one| events(one, shape, rng)).collect(),
     };
     records.sort_by_key(|it| {
         (it["process"].as_u64().filter(|_| shape == Shape::Concatenated), it["time"].as_u64())
@@ -147,12 +147,12 @@ fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
     let line = |record: &Value| match shape {
         Shape::Log => {
             let [kind, f] = ["type", "f"].map(|name| record[name].as_str().expect("a name"));
-            let value = written(&record["value"], true, dice);
+            let value = written(&record["value"], true, rng);
             let error = record["error"].as_str().unwrap_or_default();
             format!("INFO  jepsen.util - {}\t:{kind}\t:{f}\t{value}\t{error}", record["process"])
         }
-        Shape::Independent => format!("#jepsen.history.Op{}", written(record, true, dice)),
-        _ => written(record, matches!(shape, Shape::Edn | Shape::Transactions), dice),
+        Shape::Independent => format!("#jepsen.history.Op{}", written(record, true, rng)),
+        _ => written(record, matches!(shape, Shape::Edn | Shape::Transactions), rng),
     };
     let lines: Vec<String> = records.iter().map(line).collect();
     match shape {
@@ -162,7 +162,7 @@ fn file(history: &[Operation], shape: Shape, dice: &mut Dice) -> String {
 }
 
 /// Returns the verdict and the number of checked answers, on which all shapes must agree.
-fn agreed(history: &[Operation], object: Object, dice: &mut Dice) -> (&'static str, usize) {
+fn agreed(history: &[Operation], object: Object, rng: &mut Rng) -> (&'static str, usize) {
     use Shape::*;
     // Keys in values are recognised only where some operation has no argument.
     let has_tuples = history[0].key.is_none()
@@ -190,7 +190,7 @@ fn agreed(history: &[Operation], object: Object, dice: &mut Dice) -> (&'static s
             .then(|| splitbrain_histories::value("{0 10 1 10}").expect("EDN"));
         options.sort = *shape == Concatenated;
         options.fail_is_refusal = true;
-        let text = file(history, *shape, dice);
+        let text = file(history, *shape, rng);
         let checked = checked(&text, &options);
         let found = (verdict(&checked), checked.answers.checked);
         assert_eq!(found, *first.get_or_insert(found), "{object:?}, {shape:?}:\n{text}");
@@ -201,22 +201,22 @@ fn agreed(history: &[Operation], object: Object, dice: &mut Dice) -> (&'static s
 #[test]
 fn an_impossible_answer_is_found_in_every_shape_and_spelling() {
     use clap::ValueEnum;
-    let mut dice = Dice(1);
+    let mut rng = Rng(1);
     let rounds = if std::env::var_os("THOROUGH").is_some() { 120 } else { 12 };
     for &object in Object::value_variants() {
         let mut changed = 0;
         for round in 0..rounds {
-            let mut history = history(object, round % 2 == 0, &mut dice);
-            let (verdict, answers) = agreed(&history, object, &mut dice);
+            let mut history = history(object, round % 2 == 0, &mut rng);
+            let (verdict, answers) = agreed(&history, object, &mut rng);
             assert_eq!(verdict, if answers == 0 { "vacuous" } else { "holds" }, "{history:#?}");
             let mut changeable: Vec<_> =
                 history.iter_mut().filter(|it| it.impossible.is_some()).collect();
             if changeable.is_empty() {
                 continue;
             }
-            let one = changeable.swap_remove(dice.below(changeable.len()));
+            let one = changeable.swap_remove(rng.below(changeable.len()));
             one.outcome = one.impossible.take().expect("it has one");
-            assert_eq!(agreed(&history, object, &mut dice).0, "violated", "{history:#?}");
+            assert_eq!(agreed(&history, object, &mut rng).0, "violated", "{history:#?}");
             changed += 1;
         }
         assert!(changed >= rounds / 2, "{object:?}: {changed}");

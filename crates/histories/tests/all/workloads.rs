@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use splitbrain_histories::objects::Object;
 
 /// A linear congruential generator.
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     pub fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (self.0 >> 33) as usize % bound
@@ -53,10 +53,10 @@ struct State {
     values: Vec<i64>,
 }
 
-fn request(object: Object, number: usize, dice: &mut Dice) -> (&'static str, Value) {
-    let (small, unique) = (dice.below(3) as i64, number as i64);
+fn request(object: Object, number: usize, rng: &mut Rng) -> (&'static str, Value) {
+    let (small, unique) = (rng.below(3) as i64, number as i64);
     let value = json!(small as f64 + 0.5);
-    let expected = dice.pick(&[0.5, 1.5, NEVER as f64]);
+    let expected = rng.pick(&[0.5, 1.5, NEVER as f64]);
     let mut choices = match object {
         Object::Register => vec![("write", value.clone()), ("cas", json!([expected, value]))],
         Object::KeyValue => {
@@ -71,26 +71,26 @@ fn request(object: Object, number: usize, dice: &mut Dice) -> (&'static str, Val
         }
         Object::Lock | Object::Mutex => {
             let holder = json!(format!("h{}", small % 2));
-            return (dice.pick(&["acquire", "release"]), holder);
+            return (rng.pick(&["acquire", "release"]), holder);
         }
         Object::Counter => {
             vec![("add", json!(small)), ("increment", Value::Null), ("decrement", json!(2))]
         }
         Object::Queue | Object::UnorderedQueue => {
-            return match dice.pick(&["enqueue", "enqueue", "enqueue", "dequeue", "drain"]) {
+            return match rng.pick(&["enqueue", "enqueue", "enqueue", "dequeue", "drain"]) {
                 "enqueue" => ("enqueue", json!(unique)),
                 f => (f, Value::Null),
             };
         }
         Object::Set => {
-            vec![("add", json!(small)), (dice.pick(&["remove", "delete"]), json!(small))]
+            vec![("add", json!(small)), (rng.pick(&["remove", "delete"]), json!(small))]
         }
         Object::Bank => {
             vec![("transfer", json!({"from": small % 2, "to": 1 - small % 2, "amount": 3}))]
         }
     };
     choices.extend([("read", Value::Null), ("read", Value::Null)]);
-    choices.swap_remove(dice.below(choices.len()))
+    choices.swap_remove(rng.below(choices.len()))
 }
 
 /// Applies an operation. Returns its outcome, and one that is impossible in any state.
@@ -166,14 +166,14 @@ fn apply(
 }
 
 /// Returns a linearizable history in which no two events have the same time.
-pub fn history(object: Object, is_keyed: bool, dice: &mut Dice) -> Vec<Operation> {
+pub fn history(object: Object, is_keyed: bool, rng: &mut Rng) -> Vec<Operation> {
     const LENGTH: usize = 10;
     let mut states = [State::default(), State::default()];
     let mut operations: Vec<Operation> = Vec::new();
     for number in 0..LENGTH {
-        let (f, argument) = request(object, number, dice);
-        let key = is_keyed.then(|| dice.below(2));
-        let fate = dice.below(12);
+        let (f, argument) = request(object, number, rng);
+        let key = is_keyed.then(|| rng.below(2));
+        let fate = rng.below(12);
         let mut state = states[key.unwrap_or(0)].clone();
         let (mut outcome, mut impossible) = apply(object, &mut state, f, &argument);
         if fate > 1 {
@@ -184,8 +184,8 @@ pub fn history(object: Object, is_keyed: bool, dice: &mut Dice) -> Vec<Operation
                 (if fate == 0 { Outcome::Failed } else { Outcome::TimedOut }, None);
         }
         // Operation `number` takes effect at time 100 * (number + 2). The first one runs alone.
-        let start = 100 * (number + 1 - dice.below(2) * usize::from(number > 1)) + 50 + number;
-        let end = 100 * (number + 2 + dice.below(2) * usize::from(number > 0)) + number + 1;
+        let start = 100 * (number + 1 - rng.below(2) * usize::from(number > 1)) + 50 + number;
+        let end = 100 * (number + 2 + rng.below(2) * usize::from(number > 0)) + number + 1;
         let is_busy = |process| operations.iter().any(|it| it.process == process && it.end > start);
         let process = (0..).find(|process| !is_busy(*process)).expect("there is always another");
         operations.push(Operation { process, f, key, argument, outcome, impossible, start, end });

@@ -11,7 +11,7 @@ use crate::objects::{Object, unknown};
 
 /// Accounts that money moves between.
 pub(in crate::objects) struct Banks {
-    /// What the accounts have at first.
+    /// The initial balances.
     initial: Bank<Atom>,
 }
 
@@ -20,13 +20,13 @@ impl Banks {
         initial: Option<&Datum>,
         atoms: &mut Atoms,
     ) -> Result<Banks, Misread> {
-        let what = "a bank needs to know what its accounts have at first: --initial '{0 10, 1 10}'";
+        let what = "a bank needs its initial balances: --initial '{0 10, 1 10}'";
         let initial = initial.and_then(|initial| balances(initial, atoms));
         initial.map(|initial| Banks { initial }).ok_or_else(|| Misread::whole(what))
     }
 }
 
-/// What accounts have, if that is what the value says.
+/// Parses a map of balances.
 fn balances(value: &Datum, atoms: &mut Atoms) -> Option<Bank<Atom>> {
     let Datum::Map(fields) = value else { return None };
     let balance = |(account, balance): &(Datum, Datum)| match balance {
@@ -36,7 +36,7 @@ fn balances(value: &Datum, atoms: &mut Atoms) -> Option<Bank<Atom>> {
     fields.iter().map(balance).collect::<Option<Vec<_>>>().map(Bank::new)
 }
 
-/// An account. JSON has no numbers as the names of fields.
+/// Interns an account name. JSON keys are strings, so numeric ones are parsed.
 fn account_of(name: &Datum, atoms: &mut Atoms) -> Atom {
     match name {
         Datum::Text(text) => match text.parse() {
@@ -101,7 +101,7 @@ impl Kind for Banks {
                 ended_wrong(
                     call,
                     format!(
-                        "a read of a bank needs what each account has, a whole number, as its \
+                        "a read of a bank needs the integer balance of each account as its \
                          value: {{0 10, 1 10}}; found {found}"
                     ),
                 )
@@ -121,7 +121,7 @@ impl Kind for Banks {
     }
 }
 
-/// What each account has, and all together: that tells most of the time what went wrong.
+/// Formats the balances and their total, which usually reveals the bug.
 fn text(bank: &Bank<Atom>, atoms: &Atoms) -> String {
     let each = bank.balances().iter();
     let each = each.map(|(account, balance)| (atoms.value(*account).clone(), Datum::Int(*balance)));

@@ -10,10 +10,10 @@ use crate::calls::{Call, End};
 use crate::datum::Datum;
 use crate::function::Function;
 
-/// A value that may grow.
+/// A value that may be appended to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(in crate::objects) enum Piece {
-    /// One that does not.
+    /// A value in a history without appends.
     Whole(Atom),
     Text(String),
     List(Vec<Atom>),
@@ -41,13 +41,13 @@ impl Append for Piece {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Growth {
     None,
-    /// Text is put behind text. No text is nothing.
+    /// Strings are concatenated. The empty string counts as absent.
     Text,
-    /// A value is put behind the others of a list. No list is nothing.
+    /// Elements are appended to lists. The empty list counts as absent.
     List,
 }
 
-/// Stores with appends or deletes. What they have in common with others is read in the same way.
+/// Stores with appends or deletes. Other operations are parsed by [`Stores`].
 pub(in crate::objects) struct Documents {
     stores: Stores,
     growth: Growth,
@@ -55,12 +55,12 @@ pub(in crate::objects) struct Documents {
 }
 
 impl Documents {
-    /// Whether a history needs them.
+    /// Returns whether a history has appends or deletes.
     pub(in crate::objects) fn are_in(calls: &[Call]) -> bool {
         calls.iter().any(|call| matches!(call.function, Function::Append | Function::Delete))
     }
 
-    /// What is read says how values grow.
+    /// Infers from the reads whether values are strings or lists.
     pub(in crate::objects) fn new(
         stores: Stores,
         calls: &[Call],
@@ -93,10 +93,10 @@ impl Documents {
                 Ok((!values.is_empty()).then_some(Piece::List(values)))
             }
             (growth, other) => {
-                let kind = if growth == Growth::Text { "texts" } else { "lists" };
+                let kind = if growth == Growth::Text { "strings" } else { "lists" };
                 Err(format!(
-                    "values are appended to here, so they are {kind}, and {other} is none; append \
-                     texts to texts, or values to lists"
+                    "this history has appends, so values must be {kind}, found {other}; append \
+                     strings to strings, or values to lists"
                 ))
             }
         }
@@ -143,7 +143,7 @@ impl Kind for Documents {
             KeyValueOperation::CompareAndSwap { expected, new, .. } => {
                 let expected = piece(expected)?;
                 let new = piece(Some(new))?.ok_or_else(|| {
-                    wrong("a cas to nothing is not known here: write a delete".to_string())
+                    wrong("a cas to an empty value is not supported: write a delete".to_string())
                 })?;
                 DocumentOperation::CompareAndSwap { expected, new }
             }

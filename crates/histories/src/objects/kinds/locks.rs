@@ -60,11 +60,11 @@ impl Kind for Locks {
         value: Option<&Datum>,
         _atoms: &mut Atoms,
     ) -> Result<Option<LockOutput>, Misread> {
-        heard(call, value).map(Some)
+        parse_response(call, value).map(Some)
     }
 
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
-        // Who holds it is who would be granted it again.
+        // The holder is the only client whose release would succeed.
         let granted = |holder: &Atom| {
             let mut lock = state.object(&key).clone();
             lock.apply(&LockOperation::Release(*holder)) == LockOutput::Released
@@ -74,7 +74,7 @@ impl Kind for Locks {
     }
 
     fn answer(&self, output: &LockOutput, _atoms: &Atoms) -> String {
-        told(*output)
+        describe(*output)
     }
 }
 
@@ -108,7 +108,7 @@ impl Kind for Mutexes {
         value: Option<&Datum>,
         _atoms: &mut Atoms,
     ) -> Result<Option<LockOutput>, Misread> {
-        heard(call, value).map(Some)
+        parse_response(call, value).map(Some)
     }
 
     fn state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
@@ -116,12 +116,12 @@ impl Kind for Mutexes {
     }
 
     fn answer(&self, output: &LockOutput, _atoms: &Atoms) -> String {
-        told(*output)
+        describe(*output)
     }
 }
 
-/// What a lock's answer says.
-fn heard(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
+/// Parses the response of a lock operation.
+fn parse_response(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
     let done = match value {
         None | Some(Datum::Nil | Datum::Bool(true)) => true,
         Some(Datum::Bool(false)) => false,
@@ -131,7 +131,7 @@ fn heard(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
                 call,
                 format!(
                     "the {} is ok with {value}; expected nil or true for done, false for \
-                     refused. Fencing tokens are not looked at: leave them out",
+                     refused. Fencing tokens are not checked: leave them out",
                     call.f
                 ),
             );
@@ -145,7 +145,7 @@ fn heard(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
     })
 }
 
-fn told(output: LockOutput) -> String {
+fn describe(output: LockOutput) -> String {
     let text = match output {
         LockOutput::Granted => "granted",
         LockOutput::Refused => "refused",

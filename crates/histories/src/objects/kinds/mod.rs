@@ -1,4 +1,4 @@
-//! The kinds of objects: their specifications, and histories' words for them.
+//! The kinds of objects: their specifications, and how histories encode their operations.
 
 mod banks;
 mod counters;
@@ -29,7 +29,7 @@ pub(super) use sets::Sets;
 pub(super) use stores::Stores;
 pub(super) use versioned::VersionedRegisters;
 
-/// A value by its number: quick to copy and to compare.
+/// An interned value, cheap to copy and compare.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Atom(u32);
 
@@ -60,7 +60,7 @@ impl Atoms {
     }
 }
 
-/// What was asked of an object, and how it is told.
+/// A parsed operation and its description.
 pub(super) struct Asked<S: Specification> {
     pub(super) operation: S::Operation,
     pub(super) text: String,
@@ -70,16 +70,16 @@ pub(super) struct Asked<S: Specification> {
 pub(super) trait Kind {
     type Spec: Product<Key = Atom>;
 
-    /// The object of a key, before anything happens.
+    /// Returns the initial state of the object for `key`.
     fn initial(&self, key: Atom) -> Self::Spec;
-    /// What was asked.
+    /// Parses an invocation.
     fn asked(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
     ) -> Result<Asked<Self::Spec>, Misread>;
-    /// What was answered; nothing if that says nothing.
+    /// Parses a response. Returns `None` if it carries no information.
     fn answered(
         &mut self,
         call: &Call,
@@ -94,9 +94,9 @@ pub(super) trait Kind {
     fn refusal(&self) -> Option<<Self::Spec as Specification>::Output> {
         None
     }
-    /// A state of the object of that key.
+    /// Formats the state of the object for `key`.
     fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String;
-    /// An answer.
+    /// Formats an output.
     fn answer(&self, output: &<Self::Spec as Specification>::Output, atoms: &Atoms) -> String;
 }
 
@@ -104,7 +104,7 @@ fn ended_wrong<T>(call: &Call, what: String) -> Result<T, Misread> {
     Err(Misread::at(call.ended.unwrap_or(call.begun), what))
 }
 
-/// Whether what an operation that changes something ended with says that it was done.
+/// Checks that the completion value of an update indicates success.
 fn done(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
     match value {
         None | Some(Datum::Nil | Datum::Bool(true)) => Ok(()),
@@ -133,13 +133,13 @@ fn accepted(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
     done(call, value.filter(|value| **value == Datum::Bool(false)))
 }
 
-/// A value that is asked with and must be there.
+/// Returns the required argument of `call`.
 fn needed<'a>(call: &'a Call, what: &str) -> Result<&'a Datum, Misread> {
     match &call.value {
         Datum::Nil => Err(Misread::at(
             call.begun,
             format!(
-                "a {} needs a value, {what}, and nil is none; write it with the invoke",
+                "a {} needs a value, {what}, other than nil; write it with the invoke",
                 call.f
             ),
         )),

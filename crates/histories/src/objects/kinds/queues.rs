@@ -37,7 +37,7 @@ impl Kind for Queues {
         if call.function != Function::Enqueue {
             return Err(unknown(Object::Queue, call));
         }
-        let value = needed(call, "the one to put in")?;
+        let value = needed(call, "the one to enqueue")?;
         let operation = (key, QueueOperation::Enqueue(atoms.atom(value)));
         Ok(Asked { operation, text: format!("enqueue {value}") })
     }

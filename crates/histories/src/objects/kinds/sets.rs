@@ -48,7 +48,7 @@ impl Kind for Sets {
             Function::Remove | Function::Delete => (SetOperation::Remove, "remove"),
             _ => return Err(unknown(Object::Set, call)),
         };
-        let value = needed(call, "the one it is about")?;
+        let value = needed(call, "the element")?;
         Ok(Asked { operation: (key, of(atoms.atom(value))), text: format!("{text} {value}") })
     }
 
@@ -77,7 +77,7 @@ impl Kind for Sets {
                 let found = other.map_or("none".to_string(), Datum::to_string);
                 ended_wrong(
                     call,
-                    format!("a read of a set needs all that is in it as its value, found {found}"),
+                    format!("a read of a set needs all members as its value, found {found}"),
                 )
             }
         }

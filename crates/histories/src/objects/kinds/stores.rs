@@ -12,9 +12,9 @@ use crate::objects::{Object, unknown};
 /// Registers and stores.
 pub(in crate::objects) struct Stores {
     pub(in crate::objects) object: Object,
-    /// What every key has at first.
+    /// The initial value of every key.
     pub(in crate::objects) initial: Option<Atom>,
-    /// Whether a read of nil tells nothing.
+    /// Whether a read of nil carries no information.
     pub(in crate::objects) nil_is_unknown: bool,
 }
 
@@ -55,7 +55,7 @@ impl Kind for Stores {
         if *new == Datum::Nil {
             return Err(Misread::at(
                 call.begun,
-                "a cas to nil is not known here: nil is what is read where nothing was written",
+                "a cas to nil is not supported: nil means that nothing was written",
             ));
         }
         let text = format!("cas {expected} to {new}");

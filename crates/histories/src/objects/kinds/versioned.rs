@@ -13,9 +13,9 @@ use crate::objects::{Object, unknown};
 
 /// Registers whose values are written with their versions.
 pub(in crate::objects) struct VersionedRegisters {
-    /// What every key has at first.
+    /// The initial value of every key.
     pub(in crate::objects) initial: Option<Atom>,
-    /// Whether a read of nil tells nothing.
+    /// Whether a read of nil carries no information.
     pub(in crate::objects) nil_is_unknown: bool,
 }
 

@@ -1,4 +1,4 @@
-//! A Raft server with a mistake that breaks no invariant.
+//! A Raft server with a bug that violates no invariant.
 
 use splitbrain::{Effects, Embeds, NodeId, Outbox, Protocol, RawNode, Summary, data};
 use splitbrain_models::parts::machine::{Add, Total};
@@ -7,8 +7,8 @@ use splitbrain_models::raft::{Event, Index, Input, Message, Role, State, Timer};
 use crate::Counter;
 
 #[data(Copy, Saved)]
-pub enum Mistake {
-    /// Who gives a vote does not wait anew for a leader.
+pub enum Bug {
+    /// Granting a vote does not reset the election timer.
     VoterDoesNotWait,
     /// A server that has stopped leading leaves its heartbeat timer running.
     HeartbeatsGoOn,
@@ -16,7 +16,7 @@ pub enum Mistake {
     SilentToOldCandidates,
     /// A follower that lacks entries always asks for all of them.
     HintIsZero,
-    /// A leader never tells what is committed.
+    /// A leader never sends its commit index.
     CommitIsNotSent,
     /// An election skips a term.
     TermSkips,
@@ -31,17 +31,17 @@ pub enum Mistake {
 }
 
 #[data(Saved)]
-pub struct Mistaken {
+pub struct Buggy {
     pub raft: Counter,
-    pub mistake: Option<Mistake>,
+    pub bug: Option<Bug>,
 }
 
-impl Mistaken {
-    fn makes(&self, mistake: Mistake) -> bool {
-        self.mistake == Some(mistake)
+impl Buggy {
+    fn makes(&self, bug: Bug) -> bool {
+        self.bug == Some(bug)
     }
 
-    /// Calls the right server, and does what that says as far as the mistake lets it.
+    /// Calls the correct server, and applies the bug to its effects.
     fn call(
         &self,
         state: &mut State<Total>,
@@ -55,26 +55,26 @@ impl Mistaken {
         let votes = sent.iter().any(|(_, it)| matches!(it, Message::Vote { granted: true, .. }));
         let is_elected = events.iter().any(|event| matches!(event, Event::Elected { .. }));
         for (timer, delay) in
-            timers.into_iter().filter(|_| !(votes && self.makes(Mistake::VoterDoesNotWait)))
+            timers.into_iter().filter(|_| !(votes && self.makes(Bug::VoterDoesNotWait)))
         {
             out.set_timer(timer, delay);
         }
         for timer in cancelled {
-            if !(timer == Timer::Heartbeat && self.makes(Mistake::HeartbeatsGoOn)) {
+            if !(timer == Timer::Heartbeat && self.makes(Bug::HeartbeatsGoOn)) {
                 out.cancel_timer(timer);
             }
         }
         for (to, mut message) in sent {
-            match (self.mistake, &mut message) {
-                (Some(Mistake::SilentToOldCandidates), Message::Vote { granted: false, .. }) => {
+            match (self.bug, &mut message) {
+                (Some(Bug::SilentToOldCandidates), Message::Vote { granted: false, .. }) => {
                     continue;
                 }
-                (Some(Mistake::LeaderIsShy), _) if is_elected => continue,
-                (Some(Mistake::HintIsZero), Message::Rejected { hint, .. }) => *hint = Index(0),
-                (Some(Mistake::CommitIsNotSent), Message::Append { commit, .. }) => {
+                (Some(Bug::LeaderIsShy), _) if is_elected => continue,
+                (Some(Bug::HintIsZero), Message::Rejected { hint, .. }) => *hint = Index(0),
+                (Some(Bug::CommitIsNotSent), Message::Append { commit, .. }) => {
                     *commit = Index(0)
                 }
-                (Some(Mistake::AnswersTwice), Message::Appended { .. }) => {
+                (Some(Bug::AnswersTwice), Message::Appended { .. }) => {
                     out.send(to, message.clone())
                 }
                 _ => {}
@@ -85,7 +85,7 @@ impl Mistaken {
     }
 }
 
-impl Protocol for Mistaken {
+impl Protocol for Buggy {
     type State = State<Total>;
     type Message = Message<Total>;
     type Timer = Timer;
@@ -98,7 +98,7 @@ impl Protocol for Mistaken {
 
     fn restart(&self, crashed: &State<Total>, out: &mut Outbox<Self>) -> State<Total> {
         let (mut state, _) = out.embed(out.cluster(), |out| self.raft.restart(crashed, out));
-        if self.makes(Mistake::RestartRaisesTerm) {
+        if self.makes(Bug::RestartRaisesTerm) {
             (state.term, state.voted_for) = (state.term.next(), None);
         }
         state
@@ -112,13 +112,13 @@ impl Protocol for Mistaken {
         out: &mut Outbox<Self>,
     ) {
         let is_rival = matches!((&state.role, &message), (Role::Candidate { .. }, Message::Append { term, .. }) if *term == state.term);
-        if !(is_rival && self.makes(Mistake::CandidateIsDeaf)) {
+        if !(is_rival && self.makes(Bug::CandidateIsDeaf)) {
             self.call(state, out, |node| node.on_message(from, message));
         }
     }
 
     fn on_timeout(&self, state: &mut State<Total>, timer: Timer, out: &mut Outbox<Self>) {
-        if timer == Timer::Election && self.makes(Mistake::TermSkips) {
+        if timer == Timer::Election && self.makes(Bug::TermSkips) {
             state.term = state.term.next();
         }
         if timer != Timer::Heartbeat || state.leads() {
@@ -140,7 +140,7 @@ impl Protocol for Mistaken {
 }
 
 /// So that Raft's invariants can be asked of it.
-impl Embeds<Counter> for Mistaken {
+impl Embeds<Counter> for Buggy {
     fn inner(&self) -> &Counter {
         &self.raft
     }
