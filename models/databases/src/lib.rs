@@ -1,6 +1,6 @@
-//! The protocols under databases and queues as readable, checkable models, each with its known bugs.
-//! They read like those of [`splitbrain_models`], and stand apart so that nobody has to build them who
-//! does not want them.
+//! Checkable models of the protocols behind databases and queues, each with its known bugs. They
+//! follow the style of [`splitbrain_models`], and are a separate crate so that building them is
+//! optional.
 
 #![warn(missing_docs)]
 
@@ -15,12 +15,12 @@ pub mod viewstamped;
 
 use splitbrain::catalog::Catalog;
 
-/// Every model of this crate.
+/// Returns a catalog of all models in this crate.
 pub fn catalog() -> Catalog {
     added_to(Catalog::new())
 }
 
-/// That catalog, with the models of this crate behind its own.
+/// Appends the models of this crate to `catalog`.
 pub fn added_to(catalog: Catalog) -> Catalog {
     catalog
         .with(viewstamped::ViewstampedModel)

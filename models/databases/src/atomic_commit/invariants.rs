@@ -1,6 +1,5 @@
-//! What must hold of the transaction, and what must be reachable. The conditions are those of
-//! Bernstein, Hadzilacos and Goodman, *Concurrency Control and Recovery in Database Systems*,
-//! chapter 7.
+//! The invariants and goals of atomic commit. The conditions are those of Bernstein, Hadzilacos and
+//! Goodman, *Concurrency Control and Recovery in Database Systems*, chapter 7.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +8,7 @@ use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
 use super::{AtomicCommit, COORDINATOR, Event, Phase, is_decided};
 
-/// Conditions AC1 and AC2. The monitor has what each site has decided.
+/// Conditions AC1 and AC2. The monitor stores each site's decision.
 pub(super) fn agreement<P: AtomicCommit>() -> Invariant<P> {
     Invariant::history(
         "agreement",
@@ -33,7 +32,7 @@ pub(super) fn agreement<P: AtomicCommit>() -> Invariant<P> {
     )
 }
 
-/// Condition AC3. The monitor has those who have not said yes.
+/// Condition AC3. The monitor stores the participants that have not voted yes.
 pub(super) fn all_said_yes<P: AtomicCommit>(participants: BTreeSet<NodeId>) -> Invariant<P> {
     Invariant::history(
         "all-said-yes",
@@ -55,7 +54,7 @@ pub(super) fn all_said_yes<P: AtomicCommit>(participants: BTreeSet<NodeId>) -> I
     )
 }
 
-/// Condition AC5, and more: the site that failed need not be repaired.
+/// Condition AC5, strengthened: the failed site need not recover.
 pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
     Invariant::recovers_despite_loss(
         "outcome-known",
@@ -73,14 +72,14 @@ fn all_are<P: AtomicCommit>(phase: Phase, nodes: &Nodes<P>) -> bool {
     nodes.iter().all(|node| P::phase(&node.state) == phase)
 }
 
-/// All is well.
+/// The normal case.
 pub(super) fn committed<P: AtomicCommit>() -> Goal<P> {
     Goal::nodes("committed", "Everybody has committed.", |_, nodes| {
         all_are(Phase::Committed, nodes)
     })
 }
 
-/// Somebody cannot commit, or waited too long.
+/// A participant votes no, or a site times out.
 pub(super) fn aborted<P: AtomicCommit>() -> Goal<P> {
     Goal::nodes("aborted", "Everybody has aborted.", |_, nodes| all_are(Phase::Aborted, nodes))
 }

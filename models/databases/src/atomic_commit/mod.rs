@@ -1,9 +1,9 @@
-//! What [three-phase commit](crate::three_phase_commit) and [Paxos Commit](crate::paxos_commit)
-//! have in common: how a site votes, waits and decides, and the conditions that both must meet.
+//! The parts shared by [three-phase commit](crate::three_phase_commit) and [Paxos
+//! Commit](crate::paxos_commit): how a site votes, waits and decides, and the invariants of both.
 //!
-//! They take their phases, their events and their first coordinator, n0, from
-//! [two-phase commit](splitbrain_models::two_phase_commit). Here, though, a site that waits too
-//! long takes over from the coordinator.
+//! Both reuse the phases, the events and the first coordinator, n0, of [two-phase
+//! commit](splitbrain_models::two_phase_commit). Unlike there, a site that times out takes over
+//! from the coordinator.
 
 pub(crate) mod invariants;
 pub(crate) mod scenarios;
@@ -15,19 +15,19 @@ pub use splitbrain_models::two_phase_commit::{COORDINATOR, Event, Phase};
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A site that may still abort alone has waited for long.
+    /// The timeout of a site that may still abort unilaterally.
     GiveUp,
-    /// A site that may not has waited for long, and leads a ballot of its own.
+    /// The timeout of any other site, which then leads its own ballot.
     TakeOver,
 }
 
 /// A protocol by which sites commit a transaction together.
 pub(crate) trait AtomicCommit: Protocol<Timer = Timer, Event = Event> {
-    /// How far a site is.
+    /// Returns the phase of `site`.
     fn phase(site: &Self::State) -> Phase;
 }
 
-/// Whether a site in that phase knows the outcome.
+/// Returns whether a site in `phase` knows the outcome.
 pub(crate) fn is_decided(phase: Phase) -> bool {
     matches!(phase, Phase::Committed | Phase::Aborted)
 }
@@ -38,7 +38,7 @@ pub(crate) fn wait<P: AtomicCommit>(timer: Timer, out: &mut Outbox<P>) {
     out.set_timer(timer, 100.ms()..200.ms());
 }
 
-/// A participant votes as it likes. With a yes it gives up the right to abort alone.
+/// Casts a nondeterministic vote. A yes gives up the right to abort unilaterally.
 pub(crate) fn votes_yes<P: AtomicCommit>(phase: &mut Phase, out: &mut Outbox<P>) -> bool {
     let is_yes = out.choose(2) == 0;
     if is_yes {
@@ -49,7 +49,7 @@ pub(crate) fn votes_yes<P: AtomicCommit>(phase: &mut Phase, out: &mut Outbox<P>)
     is_yes
 }
 
-/// A site has come to that outcome. There is nothing left to wait for.
+/// Emits the decision and cancels the timers.
 pub(crate) fn conclude<P: AtomicCommit>(outcome: Phase, out: &mut Outbox<P>) {
     stop_waiting(out);
     out.emit(Event::Decided(outcome));

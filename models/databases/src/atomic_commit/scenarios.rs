@@ -1,5 +1,4 @@
-//! The systems in which both protocols are checked: how many take part, who takes over, who
-//! crashes.
+//! The scenarios shared by both protocols.
 
 use splitbrain::catalog::{Ask, Parameter};
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -9,32 +8,32 @@ use super::{AtomicCommit, Timer, invariants};
 
 pub(crate) const PARTICIPANTS: Parameter = Parameter {
     name: "participants",
-    about: "Sites that vote, beside the coordinator.",
+    about: "Sites that vote, besides the coordinator.",
     default: 2,
     range: 1..=4,
 };
 
 pub(crate) const TAKEOVERS: Parameter = Parameter {
     name: "takeovers",
-    about: "How often a site that has waited for long leads a ballot of its own.",
+    about: "Number of times that a site times out and leads its own ballot.",
     default: 1,
     range: 0..=10,
 };
 
 pub(crate) const CRASHES: Parameter =
-    Parameter { name: "crashes", about: "How often a site stops.", default: 0, range: 0..=10 };
+    Parameter { name: "crashes", about: "Number of crashes.", default: 0, range: 0..=10 };
 
 pub(crate) const RESTARTS: Parameter =
-    Parameter { name: "restarts", about: "How often one runs again.", default: 0, range: 0..=10 };
+    Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=10 };
 
-/// The scenario asked for, with that protocol.
+/// Builds the requested scenario for `protocol`.
 pub(crate) fn scenario<P: AtomicCommit>(ask: &Ask<'_>, protocol: P) -> Scenario<P> {
     let sites = 1 + usize::from(ask.count("participants"));
     let (crashes, restarts) = (ask.count("crashes"), ask.count("restarts"));
     let takeovers = ask.count("takeovers");
     let scenario = Scenario::new(ask.scenario, protocol, sites);
     let participants = scenario.node_ids().skip(1).collect();
-    // There is one transaction, so storms are short, and there can be many.
+    // There is only one transaction, so many short simulations work best.
     let kinds = FaultKinds { clocks: false, ..FaultKinds::ALL };
     let scenario = scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..sites])
@@ -46,7 +45,7 @@ pub(crate) fn scenario<P: AtomicCommit>(ask: &Ask<'_>, protocol: P) -> Scenario<
         .invariant(invariants::outcome_known())
         .goal(invariants::committed())
         .goal(invariants::aborted());
-    // A storm brings every site back before it ends.
+    // A simulation restarts every site before it ends.
     match crashes > 0 && takeovers > 0 && ask.scenario != "storm" {
         true => scenario.goal(invariants::committed_without_coordinator()),
         false => scenario,

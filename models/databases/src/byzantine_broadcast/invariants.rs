@@ -1,4 +1,4 @@
-//! What must hold of the honest nodes, and what must be reachable. Of liars nothing is asked.
+//! The invariants and goals. They apply only to honest nodes.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,8 @@ use super::{Broadcast, ByzantineBroadcast, Delivered, SENDER, Value};
 
 type System = WithLiars<ByzantineBroadcast>;
 
-/// Nodes repeat themselves in turns. They only gather votes, so other orders of their timers show nothing
-/// new, and cost many states.
+/// Nodes retransmit in turn. They only collect votes, so other timer orders add states but no new
+/// behaviour.
 const CALM: Calm = Calm { overtaken: 1, timeouts: 30 };
 
 /// The honest nodes that have delivered, each with its value.
@@ -37,8 +37,8 @@ pub(super) fn agreement() -> Invariant<System> {
     })
 }
 
-/// The book's integrity, and its no duplication. The monitor has the values that may be delivered, which
-/// are all if the sender lies, and the nodes that have delivered.
+/// The book's integrity and no duplication. The monitor stores the values that may be delivered
+/// (all, if the sender is Byzantine) and the nodes that have delivered.
 pub(super) fn integrity(sender_lies: bool) -> Invariant<System> {
     let values = [Value::A, Value::B].into_iter().filter(|_| sender_lies);
     Invariant::history(
@@ -97,7 +97,7 @@ pub(super) fn totality() -> Invariant<System> {
     )
 }
 
-/// All is well.
+/// The normal case.
 pub(super) fn all_delivered() -> Goal<System> {
     Goal::nodes("all-delivered", "Every honest node has delivered.", |_, nodes| {
         waiting(nodes).is_none()
@@ -108,7 +108,7 @@ pub(super) fn all_delivered() -> Goal<System> {
 pub(super) fn left_out() -> Goal<System> {
     Goal::nodes(
         "left-out",
-        "A node delivers, though the sender has told it nothing.",
+        "A node delivers, though it received nothing from the sender.",
         |_, nodes| {
             honest(nodes)
                 .any(|(_, process)| process.delivered.is_some() && process.echoed.is_none())
@@ -116,11 +116,11 @@ pub(super) fn left_out() -> Goal<System> {
     )
 }
 
-/// The sender has said different things to different nodes, in vain.
+/// The sender equivocates, without effect.
 pub(super) fn outvoted() -> Goal<System> {
     Goal::nodes(
         "outvoted",
-        "A node delivers another value than the sender has told it.",
+        "A node delivers a value other than the one it received from the sender.",
         |_, nodes| {
             let mut both = honest(nodes).filter_map(|(_, it)| it.delivered.zip(it.echoed));
             both.any(|(delivered, echoed)| delivered != echoed)
@@ -128,11 +128,11 @@ pub(super) fn outvoted() -> Goal<System> {
     )
 }
 
-/// The best that the liar can do with two halves.
+/// The closest that the Byzantine sender gets to splitting the nodes.
 pub(super) fn one_echo_short() -> Goal<System> {
     Goal::nodes(
         "one-echo-short",
-        "Every honest node has the echoes of its half and of the liar, and none is ready.",
+        "Every honest node has the echoes of its half and of the sender, and none is ready.",
         |_, nodes| honest(nodes).all(|(_, process)| process.echoes.len() == 3),
     )
 }

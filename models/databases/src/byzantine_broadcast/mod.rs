@@ -1,43 +1,46 @@
-//! Bracha's reliable broadcast: the honest nodes deliver the same value, or none, though some nodes lie.
+//! Bracha's reliable broadcast: all honest nodes deliver the same value, or none does, despite
+//! Byzantine nodes.
 //!
-//! Of *n* nodes up to *f* **lie**, and *n* > 3*f*. A liar says what it likes to whom it likes, or nothing. It
-//! cannot speak in another's name. The **sender** may be one of the liars, and tell each node a different
-//! value. So nobody believes a single node. The protocol has three rounds (Cachin et al. 2011, algorithm
-//! 3.18):
+//! Up to *f* of *n* nodes are **Byzantine**, and *n* > 3*f*. A Byzantine node may send any message
+//! to any node, or stay silent, but cannot impersonate another node. The **sender** may be
+//! Byzantine and send each node a different value, so no single node is trusted. The protocol has
+//! three rounds (Cachin et al. 2011, algorithm 3.18):
 //!
-//! - **Send.** The sender tells everybody its value.
-//! - **Echo.** A node tells everybody the first value that the sender has told it.
-//! - **Ready.** A node that has more than (*n* + *f*) / 2 echoes of a value says that it is ready for it.
-//!   Two such quorums share an honest node, which echoes once. So all honest nodes that are ready are ready
-//!   for the same value.
+//! - **Send.** The sender broadcasts its value.
+//! - **Echo.** Each node broadcasts the first value that it receives from the sender.
+//! - **Ready.** A node with more than (*n* + *f*) / 2 echoes of a value announces that it is ready
+//!   for it. Two such quorums share an honest node, which echoes only once, so honest nodes are
+//!   never ready for different values.
 //!
-//! A node **delivers** a value when more than 2*f* nodes are ready for it. More than *f* of these are honest,
-//! and everybody will hear them. That is why a node also becomes ready when more than *f* others are: one
-//! of them is honest. Bracha's protocol owes its totality to this **amplification**: if one honest node
-//! delivers, all do, even those to whom the sender has said nothing or something else.
+//! A node **delivers** a value when more than 2*f* nodes are ready for it. More than *f* of these
+//! are honest, and their messages reach everyone. A node therefore also becomes ready when more
+//! than *f* others are, since one of them is honest. This **amplification** gives totality: if one
+//! honest node delivers, all do, even those that received nothing or another value from the sender.
 //!
-//! Only the first echo and the first ready of each node count. The algorithm assumes links that lose nothing.
-//! Here messages get lost, so a node repeats what it has said. It writes that to its disk first, because a
-//! node that forgot its echo could echo another value, and would be one more liar.
+//! Only the first echo and the first ready of each node count. The algorithm assumes reliable
+//! links. Here messages can be lost, so nodes retransmit. A node persists its messages first,
+//! because one that forgot its echo could echo another value and so act as an extra Byzantine node.
 //!
 //! The book asks for five properties. Its *consistency* is `agreement` here; `integrity`, `validity` and
 //! `totality` keep their names. The fifth, that no node delivers twice, is part of `integrity`.
 //!
-//! **The liars** are the engine's (`Scenario::with_liars`): no line of the protocol lies. A scenario has as
-//! many as the protocol claims to tolerate. They may say every message of the protocol, with every value.
-//! `--lies` bounds how many lies are heard, and 0 lifts the bound. `--surplus 1` adds a liar, and two
-//! among four nodes break `agreement`.
+//! **Byzantine nodes** are provided by the engine (`Scenario::with_liars`); the protocol code is
+//! always honest. A scenario has as many as the protocol claims to tolerate. They may send every
+//! message of the protocol, with every value. `--lies` bounds how many of their messages are
+//! delivered, and 0 removes the bound. `--surplus 1` adds a Byzantine node; two among four nodes
+//! violate `agreement`.
 //!
-//! A quorum of 2*f* + 1 echoes is right only where *n* = 3*f* + 1, so `small-echo-quorum` needs five nodes. A
-//! search of five nodes is large, so `split` begins where the sender has told two nodes A and two B, and
-//! keeps the halves apart. The storm finds the same bug without that help.
+//! A quorum of 2*f* + 1 echoes is correct only if *n* = 3*f* + 1, so `small-echo-quorum` needs five
+//! nodes. That state space is large, so `split` starts after the sender has sent A to two nodes and
+//! B to two, and keeps the halves apart. Simulation finds the same bug without that help.
 //!
 //! Not modelled:
-//! - A second broadcast: none depends on another.
-//! - Signatures and keys: links tell who has sent a message, and a liar cannot change that.
+//! - A second broadcast: broadcasts are independent.
+//! - Signatures and keys: links authenticate the sender of each message.
 //! - Large values: real protocols echo a hash, or a piece of an erasure code.
-//! - Acknowledgements: a node repeats what it has said for ever.
-//! - Liars that go on for ever: the liars may fall silent at any moment, and all must deliver after that.
+//! - Acknowledgements: a node retransmits forever.
+//! - Byzantine nodes that never stop: they may fall silent at any moment, and all must deliver
+//!   after that.
 //!
 //! Sources: G. Bracha, *Asynchronous Byzantine Agreement Protocols*, Information and Computation 75(2), 1987.
 //! The rules and the names are those of C. Cachin, R. Guerraoui, L. Rodrigues, *Introduction to Reliable and
@@ -55,7 +58,7 @@ pub use scenarios::ByzantineBroadcastModel;
 /// What the honest nodes run.
 #[data(Saved)]
 pub struct ByzantineBroadcast {
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -67,11 +70,11 @@ pub const SENDER: NodeId = NodeId(0);
 pub enum Value {
     /// What an honest sender is asked to broadcast.
     A,
-    /// What only liars bring up.
+    /// A value that only Byzantine nodes send.
     B,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data(Default)]
 pub struct Process {
     /// The value that it has echoed. An honest sender echoes what it broadcasts.
@@ -80,35 +83,35 @@ pub struct Process {
     pub ready: Option<Value>,
     /// The value that it has delivered.
     pub delivered: Option<Value>,
-    /// The echoes that it has heard, its own among them, until it is ready.
+    /// The echoes received, including its own. Cleared when it becomes ready.
     pub echoes: Votes,
-    /// Who is ready for what, itself among them, until it delivers.
+    /// The readies received, including its own. Cleared when it delivers.
     pub readies: Votes,
 }
 
-/// Who has said which value, in order.
+/// A sorted list of votes, each with its sender.
 pub type Votes = Vec<(NodeId, Value)>;
 
-/// What nodes say to each other.
+/// A message between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// I am the sender, and this is my value.
+    /// The sender's value.
     Send(Value),
-    /// The sender has told me this value.
+    /// The value that a node received from the sender.
     Echo(Value),
-    /// No honest node will deliver another value than this.
+    /// A claim that no honest node will deliver any other value.
     Ready(Value),
 }
 
-/// The timer at which a node repeats what it has said.
+/// The retransmission timer.
 #[data(Copy, Saved)]
 pub struct Repeat;
 
-/// What the sender is asked.
+/// The input that makes the sender broadcast a value.
 #[data(Copy, Saved)]
 pub struct Broadcast(pub Value);
 
-/// What a node tells the outside.
+/// The event of delivering a value.
 #[data(Copy)]
 pub struct Delivered(pub Value);
 
@@ -134,7 +137,7 @@ impl Protocol for ByzantineBroadcast {
         self.on_message(process, SENDER, Message::Send(value), out);
     }
 
-    /// What a node says, it hears itself at once.
+    /// A node handles its own broadcasts immediately.
     fn on_message(&self, process: &mut Process, from: NodeId, message: Message, out: &mut Out) {
         if self.ignores(out.me(), process, from, &message) {
             return;
@@ -179,7 +182,7 @@ impl Protocol for ByzantineBroadcast {
         said.into_iter().flatten().for_each(|message| say(message, out));
     }
 
-    /// What it has said and delivered survives. What others have said, they will repeat.
+    /// The node's own votes and its delivery survive. The others will retransmit theirs.
     fn restart(&self, crashed: &Process, out: &mut Out) -> Process {
         let Process { echoed, ready, delivered, .. } = *crashed;
         if echoed.or(ready).is_some() {
@@ -193,7 +196,8 @@ impl Protocol for ByzantineBroadcast {
 }
 
 impl ByzantineBroadcast {
-    /// How many liars it claims to tolerate among so many nodes: *f*.
+    /// Returns *f*, the number of Byzantine nodes that the protocol claims to tolerate among
+    /// `nodes`.
     pub fn tolerates(&self, nodes: usize) -> usize {
         if self.has(Bug::TooManyLiars) { nodes / 3 } else { (nodes - 1) / 3 }
     }
@@ -205,31 +209,31 @@ impl ByzantineBroadcast {
         self.on_message(process, out.me(), Message::Ready(value), out);
     }
 
-    /// Notes a node's vote, if it is its first. Returns how many votes that value has.
+    /// Records a node's first vote, and returns the number of votes for `value`.
     fn count(&self, votes: &mut Votes, from: NodeId, value: Value, out: &mut Out) -> usize {
         let is_first = votes.iter().all(|(voter, _)| *voter != from);
-        if is_first || self.errs(Bug::CountsMessages, out) {
+        if is_first || self.triggers(Bug::CountsMessages, out) {
             votes.push((from, value));
             votes.sort_unstable();
         }
         votes.iter().filter(|(_, vote)| *vote == value).count()
     }
 
-    /// Whether any other set of as many nodes shares an honest node with these.
+    /// Returns whether any two sets of `echoes` nodes share an honest node.
     fn is_echo_quorum(&self, echoes: usize, out: &mut Out) -> bool {
         let f = self.f(out);
-        2 * echoes > out.cluster() + f || echoes > 2 * f && self.errs(Bug::SmallEchoQuorum, out)
+        2 * echoes > out.cluster() + f || echoes > 2 * f && self.triggers(Bug::SmallEchoQuorum, out)
     }
 
-    /// Whether one of so many nodes is honest.
+    /// Returns whether `readies` nodes must include an honest one.
     fn amplifies(&self, readies: usize, out: &mut Out) -> bool {
-        readies > self.f(out) && !self.errs(Bug::NoAmplification, out)
+        readies > self.f(out) && !self.triggers(Bug::NoAmplification, out)
     }
 
-    /// Whether the honest ones among so many nodes are enough to make everybody ready.
+    /// Returns whether `readies` nodes include enough honest ones to make all nodes ready.
     fn is_ready_quorum(&self, readies: usize, out: &mut Out) -> bool {
         let f = self.f(out);
-        readies > 2 * f || readies > f && self.errs(Bug::SmallReadyQuorum, out)
+        readies > 2 * f || readies > f && self.triggers(Bug::SmallReadyQuorum, out)
     }
 
     fn f(&self, out: &mut Out) -> usize {
@@ -244,8 +248,8 @@ impl ByzantineBroadcast {
         self.bug == Some(bug)
     }
 
-    /// Whether it makes that mistake, at a place where that makes a difference.
-    fn errs(&self, bug: Bug, out: &mut Out) -> bool {
+    /// Returns whether `bug` is enabled, and if so marks it as reached.
+    fn triggers(&self, bug: Bug, out: &mut Out) -> bool {
         if self.has(bug) {
             out.mark(bug.name());
         }

@@ -1,4 +1,4 @@
-//! The scenarios: how many nodes there are, who lies, and what liars may say.
+//! The scenarios: the cluster size, the Byzantine nodes and their messages.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::liars::{TimerOrLie, WithLiars};
@@ -56,8 +56,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<System>, String> {
     if ask.scenario == "split" {
         return match (nodes, &liars[..], values) {
             (5, [SENDER], [_, _]) => Ok(split(scenario)),
-            _ => Err("`split` is about five nodes and two values, and only the sender lies: use \
-                      `lying-sender` for others"
+            _ => Err("`split` needs five nodes, two values and only a Byzantine sender: use \
+                      `lying-sender` otherwise"
                 .to_string()),
         };
     }
@@ -71,24 +71,24 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<System>, String> {
     Ok(goals(sender_lies, values).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// The sender if it is to lie, and then the last nodes.
+/// Returns the Byzantine nodes: the sender if requested, then the highest-numbered nodes.
 fn liars(ask: &Ask<'_>, nodes: usize, tolerated: usize) -> Result<Vec<NodeId>, String> {
     let many = tolerated + usize::from(ask.count("surplus"));
     let sender = (ask.get("sender-lies") == 1).then_some(SENDER);
     if many == 0 && sender.is_some() {
         return Err(format!(
-            "{nodes} nodes tolerate no liar: ask for four or more, or for one too many (`surplus`)"
+            "{nodes} nodes tolerate no Byzantine node: use four or more, or raise `surplus`"
         ));
     }
     if many + 2 > nodes {
         return Err(format!(
-            "{many} liars among {nodes} nodes leave no two that could disagree: lower `surplus`"
+            "{many} Byzantine nodes of {nodes} leave fewer than two honest ones: lower `surplus`"
         ));
     }
     Ok(sender.into_iter().chain((1..nodes).rev().map(NodeId::at)).take(many).collect())
 }
 
-/// The sender has told n1 and n2 one value, and n3 and n4 the other. Nobody should deliver.
+/// Starts after the sender has sent A to n1 and n2, and B to n3 and n4. No node should deliver.
 fn split(scenario: Scenario<System>) -> Scenario<System> {
     let tells = |(node, value)| {
         let lie = TimerOrLie::Lie { from: SENDER, message: Message::Send(value) };
@@ -107,35 +107,35 @@ fn split(scenario: Scenario<System>) -> Scenario<System> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "nodes, the liars among them", default: 4, range: 3..=10 },
+    Parameter { name: "nodes", about: "nodes, honest and Byzantine", default: 4, range: 3..=10 },
     Parameter {
         name: "sender-lies",
-        about: "1 if the sender is one of the liars",
+        about: "1 if the sender is Byzantine",
         default: 1,
         range: 0..=1,
     },
     Parameter {
         name: "surplus",
-        about: "liars beyond those that the protocol claims to tolerate",
+        about: "Byzantine nodes beyond those that the protocol claims to tolerate",
         default: 0,
         range: 0..=3,
     },
-    Parameter { name: "values", about: "values of which liars speak", default: 2, range: 1..=2 },
+    Parameter { name: "values", about: "values that Byzantine nodes may send", default: 2, range: 1..=2 },
     Parameter {
         name: "lies",
-        about: "lies that are heard; 0 for any number",
+        about: "Byzantine messages that are delivered; 0 for any number",
         default: 0,
         range: 0..=30,
     },
     Parameter {
         name: "repetitions",
-        about: "times that nodes repeat what they have said",
+        about: "number of retransmissions",
         default: 0,
         range: 0..=10,
     },
     Parameter {
         name: "crashes",
-        about: "times an honest node stops, and runs again",
+        about: "times that an honest node crashes and restarts",
         default: 0,
         range: 0..=10,
     },
@@ -144,19 +144,19 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "withholding",
-        about: "The sender lies. It has one value, and tells some nodes more than others.",
+        about: "A Byzantine sender has one value, and withholds messages from some nodes.",
         engine: Engine::Explore,
         settings: &[("values", 1)],
     },
     ScenarioInfo {
         name: "lying-sender",
-        about: "The sender tells different nodes different values, in five lies.",
+        about: "A Byzantine sender equivocates, in up to five messages.",
         engine: Engine::Explore,
         settings: &[("lies", 5)],
     },
     ScenarioInfo {
         name: "lying-other",
-        about: "The sender is honest, and another node tells two lies.",
+        about: "The sender is honest, and a Byzantine node sends two messages.",
         engine: Engine::Explore,
         settings: &[("sender-lies", 0), ("lies", 2)],
     },
@@ -168,31 +168,31 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "crash",
-        about: "The sender withholds, and an honest node crashes and goes on from its disk.",
+        about: "The sender withholds, and an honest node crashes and recovers from its disk.",
         engine: Engine::Explore,
         settings: &[("values", 1), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "deep",
-        about: "The sender says all that it can, as often as it likes.",
+        about: "A Byzantine sender sends any message, any number of times.",
         engine: Engine::ExploreDeep,
         settings: &[],
     },
     ScenarioInfo {
         name: "storm",
-        about: "The sender lies, and three others lose messages, are cut off, crash and come back.",
+        about: "A Byzantine sender and three honest nodes, with loss, partitions and crashes.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1)],
     },
     ScenarioInfo {
         name: "two-liars",
-        about: "The same storm among seven nodes, of which the sender and another one lie.",
+        about: "The same with seven nodes, of which the sender and one other are Byzantine.",
         engine: Engine::Simulate,
         settings: &[("nodes", 7), ("crashes", 1)],
     },
 ];
 
-/// What is reachable.
+/// Returns the goals that are reachable with these parameters.
 fn goals(sender_lies: bool, values: &[Value]) -> Vec<Goal<System>> {
     let reachable = [
         (true, invariants::all_delivered()),
@@ -202,7 +202,7 @@ fn goals(sender_lies: bool, values: &[Value]) -> Vec<Goal<System>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. There is one broadcast, so storms are short, and there can be many.
+/// The simulation settings. There is only one broadcast, so many short runs work best.
 fn storm() -> Storm<ByzantineBroadcast> {
     Storm::default().lasts(500.ms(), 1.s()).kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
 }

@@ -1,18 +1,18 @@
-//! The deliberate mistakes.
+//! The deliberate bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a replica.
+/// A deliberate bug of a replica.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A replica reports its vote under the ballot that it has last promised.
     OneBallot,
-    /// A recovery takes a vote with added dependencies for one of the fast path.
+    /// Recovery treats a vote with added dependencies as a fast-path vote.
     AnyPreAccept,
     /// A replica forgets in a crash what it has pre-accepted.
     PreAcceptForgotten,
-    /// Of commands that depend on each other, a replica executes last the one that it committed last.
+    /// Within a dependency cycle, a replica executes last the command that it committed last.
     CycleAsCommitted,
     /// A replica answers a read from its own counter.
     LocalReads,
@@ -20,7 +20,7 @@ pub enum Bug {
     WaitsForUnseen,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::OneBallot.name(),

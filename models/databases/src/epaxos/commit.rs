@@ -57,8 +57,8 @@ impl Replica {
 }
 
 impl EPaxos {
-    /// The end of phase 1. A leader whose answers are all unchanged waits for the fast quorum. If that
-    /// does not come, its timer fires, and it recovers its own instance.
+    /// Handles a `PreAcceptOk`. While all replies are unchanged, the leader waits for a fast
+    /// quorum. If that does not arrive, it times out and recovers its own instance.
     pub(super) fn note_pre_accepted(
         &self,
         replica: &mut Replica,
@@ -103,7 +103,8 @@ impl EPaxos {
         }
     }
 
-    /// Writes the outcome down, and executes what has waited for it. Who found it tells the others.
+    /// Records the outcome and executes the commands that waited for it. The replica that decided
+    /// broadcasts it.
     pub(super) fn commit(
         &self,
         replica: &mut Replica,

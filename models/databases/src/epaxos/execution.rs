@@ -9,9 +9,9 @@ use super::{Bug, Command, EPaxos, Event, Instance, Out, Record, Replica};
 impl EPaxos {
     /// Executes all that can be executed, now that `latest` is committed.
     ///
-    /// The paper sorts the strongly connected components of the graph. To count what each instance reaches
-    /// does the same: instances of one component reach the same, and more than those of a component that
-    /// they depend on.
+    /// The paper sorts the strongly connected components of the graph. Sorting by the number of
+    /// reachable instances is equivalent: it is equal within a component, and greater than in any
+    /// component that it depends on.
     pub(super) fn execute(&self, replica: &mut Replica, latest: Instance, out: &mut Out) {
         let pending: Vec<(Instance, &Record)> = replica.pending().collect();
         let mut ready: Vec<(usize, Instance)> = (pending.iter())
@@ -32,8 +32,8 @@ impl EPaxos {
 }
 
 impl Replica {
-    /// How many of the pending instances this one reaches by its dependencies, with itself. None, if one
-    /// of them is not committed.
+    /// Returns the number of pending instances reachable from `start`, including itself, or `None`
+    /// if one of them is not committed.
     fn reach(&self, start: Instance, pending: &[(Instance, &Record)]) -> Option<usize> {
         let (mut deps, mut reached) = (VersionVector::new(), 0);
         loop {
@@ -68,7 +68,7 @@ impl Replica {
                 Some(self.applied.apply(&machine::Request { client, serial, command: add }))
             }
             Seen::Again(total) => Some(total),
-            // The client has asked for something later, and waits for no answer to this.
+            // The client has moved on to a later request.
             Seen::Old => None,
         };
         out.emit(Event::Executed(instance, self.applied.machine.0));

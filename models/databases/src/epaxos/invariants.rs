@@ -1,4 +1,4 @@
-//! The guarantees of §4.2, and what must be reachable.
+//! The invariants (§4.2) and goals.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ impl Counted for EPaxos {
     }
 }
 
-/// A proposal in words.
+/// Formats a proposal.
 fn named(proposal: &Proposal) -> String {
     let Some(command) = proposal.command else { return "a no-op".to_string() };
     let client = command.request().client;
@@ -83,7 +83,7 @@ pub(super) fn interference_ordered() -> Invariant<EPaxos> {
     )
 }
 
-/// Lemma 1. The total behind a command says how many updates came before it.
+/// Lemma 1. The total after a command shows how many updates preceded it.
 pub(super) fn execution_consistency() -> Invariant<EPaxos> {
     Invariant::history(
         "execution-consistency",
@@ -99,7 +99,7 @@ pub(super) fn execution_consistency() -> Invariant<EPaxos> {
     )
 }
 
-/// Liveness, as long as a majority is up: of every calm schedule.
+/// Liveness under every schedule after faults stop, while a majority is up.
 pub(super) fn all_executed() -> Invariant<EPaxos> {
     Invariant::recovers_despite_loss(
         "all-executed",
@@ -109,7 +109,8 @@ pub(super) fn all_executed() -> Invariant<EPaxos> {
     )
 }
 
-/// The same of one timed run. A storm leaves dozens of instances open, and their schedules are too many.
+/// The same for a single timed run. A simulation leaves dozens of instances open, which have too
+/// many schedules to enumerate.
 pub(super) fn all_executed_in_time() -> Invariant<EPaxos> {
     let Invariant { name, sentence, .. } = all_executed();
     Invariant::settles(name, sentence, 20.s(), nothing_is_pending)
@@ -131,7 +132,7 @@ pub(super) fn fast_path() -> Goal<EPaxos> {
     })
 }
 
-/// Two.
+/// Two round trips.
 pub(super) fn slow_path() -> Goal<EPaxos> {
     Goal::event("slow-path", "A leader commits with dependencies that others added.", |event| {
         matches!(event, Event::Committed(.., Path::Slow))
@@ -145,14 +146,14 @@ pub(super) fn recovered() -> Goal<EPaxos> {
     })
 }
 
-/// Or gives it up.
+/// Explicit prepare replaces a lost command.
 pub(super) fn no_op() -> Goal<EPaxos> {
     Goal::event("no-op", "A no-op fills an instance whose command was not found.", |event| {
         matches!(event, Event::Committed(_, Proposal { command: None, .. }, _))
     })
 }
 
-/// The graph is no order by itself.
+/// The dependency graph can have cycles.
 pub(super) fn cycle() -> Goal<EPaxos> {
     Goal::seen("cycle", "A replica executes two commands that depend on each other.", |_, seen| {
         let Observed::Event { event: Event::Executed(instance, _), state, .. } = seen else {

@@ -1,36 +1,37 @@
 //! Egalitarian Paxos: any replica commits a command, and only commands that interfere are ordered.
 //!
-//! There are 2f + 1 replicas, and none of them leads the others. The one that a client asks is the
-//! **leader** of that command, and puts it in its next **instance**. Replicas agree on the command of an
-//! instance, and on its **dependencies**: the instances with commands that interfere with it. Here clients
-//! add one to a counter or read it, and any two commands interfere unless both are reads.
+//! There are 2f + 1 replicas and no distinguished leader. The replica that receives a command is
+//! its **leader**, and proposes it in its next **instance**. Replicas agree on the command of an
+//! instance, and on its **dependencies**: the instances whose commands interfere with it. Here
+//! clients increment or read a counter, and any two commands interfere unless both are reads.
 //!
-//! - **Fast path (§4.3.1).** The leader sends `PreAccept` with the dependencies that it knows of. Each
-//!   replica adds those that it knows of. If 2f replicas, the leader among them, add nothing, the command is
-//!   committed after one round trip.
-//! - **Slow path.** Otherwise the leader joins the answers of a majority, and has a majority `Accept` them
-//!   as in Paxos. Two majorities share a replica, so of two commands that interfere at least one depends on
-//!   the other.
-//! - **Explicit prepare (Figure 3).** A replica that has waited too long for an instance takes it over with
-//!   a higher ballot, and asks a majority for their votes. It goes on with what was accepted in the highest
-//!   ballot, or else with what the leader may have committed on the fast path. If there is neither, it
-//!   begins again with `PreAccept`, or with a no-op if nobody knows the command.
-//! - **Execution (§4.3.2).** A command waits until all that it depends on is committed, directly or not.
-//!   Dependencies go first. Commands that depend on each other go in the order of their instances.
+//! - **Fast path (§4.3.1).** The leader sends `PreAccept` with the dependencies that it knows of.
+//!   Each replica adds those that it knows of. If 2f replicas, including the leader, add nothing,
+//!   the command is committed after one round trip.
+//! - **Slow path.** Otherwise the leader takes the union of a majority's replies, and has a
+//!   majority `Accept` it as in Paxos. Two majorities share a replica, so of two interfering
+//!   commands at least one depends on the other.
+//! - **Explicit prepare (Figure 3).** A replica that times out on an instance takes it over with a
+//!   higher ballot, and asks a majority for their votes. It proposes what was accepted in the
+//!   highest ballot, or else what the leader may have committed on the fast path. If there is
+//!   neither, it restarts with `PreAccept`, or with a no-op if no replica knows the command.
+//! - **Execution (§4.3.2).** A command waits until all its transitive dependencies are committed.
+//!   Dependencies execute first. Commands in a cycle execute in instance order.
 //!
 //! **Which EPaxos this is.** It is the basic protocol of §4.3, with these changes:
 //!
-//! 1. A replica keeps two ballots for an instance: the one that it has promised, and the one in which it
-//!    voted. The paper of 2013, its specification and its program keep one, so an old vote passes for a new
-//!    one. Sutra showed that for the specification and the program in 2019. It is the bug `one-ballot`.
-//! 2. Only answers that add nothing count for the fast path, and a replica remembers whether it added
-//!    anything. Figure 3 trusts any f equal answers from replicas other than the leader. If `PreAccept` goes
-//!    to all three replicas, one answer is then enough, though the leader may have committed with the
-//!    other (`any-pre-accept`).
-//! 3. There are no sequence numbers, as Moraru advises (efficient/epaxos#16). So a client is answered when
-//!    its command is executed, and not when it is committed.
-//! 4. A no-op interferes with every command, as in EPaxos* (Ryabinin et al. 2025). Until it is committed, a
-//!    later ballot may bring back the command that it has replaced.
+//! 1. A replica keeps two ballots for an instance: the one that it has promised, and the one in
+//!    which it voted. The 2013 paper, its specification and its implementation keep only one, so an
+//!    old vote can pass for a new one. Sutra showed this for the specification and the
+//!    implementation in 2019. It is the bug `one-ballot`.
+//! 2. Only replies that add nothing count for the fast path, and a replica remembers whether it
+//!    added anything. Figure 3 trusts any f equal replies from replicas other than the leader. If
+//!    `PreAccept` goes to all three replicas, one reply is then enough, though the leader may have
+//!    committed with the other (`any-pre-accept`).
+//! 3. There are no sequence numbers, as Moraru advises (efficient/epaxos#16). A client therefore
+//!    gets its reply when its command is executed, not when it is committed.
+//! 4. A no-op interferes with every command, as in EPaxos* (Ryabinin et al. 2025). Until it is
+//!    committed, a later ballot may bring back the command that it replaced.
 //!
 //! The search finds `one-ballot` in 16 steps with two recoveries. Sutra's trace has 24 steps with four. In
 //! that trace a replica sends `Prepare` to itself in a step of its own, and the old vote comes from a
@@ -38,11 +39,11 @@
 //! faults seldom bring all that together, so `storm-busy` has many commands and bad links.
 //!
 //! Not modelled:
-//! - The smaller fast quorum of §4.4, which matters from five replicas on. It needs a longer recovery,
-//!   which Ryabinin et al. correct and replace.
-//! - Refusals: a replica whose ballot is too low gets no answer, and tries a higher one.
-//! - Reconfiguration (§4.7): a replica comes back from a crash with its log, under its old name.
-//! - Catching up unasked: a replica that missed all of an instance learns of it by a later one.
+//! - The smaller fast quorum of §4.4, which matters from five replicas on. It needs a longer
+//!   recovery, which Ryabinin et al. correct and replace.
+//! - Rejections: a replica whose ballot is too low gets no reply, and tries a higher one.
+//! - Reconfiguration (§4.7): a replica restarts with its log and its old identity.
+//! - Proactive catch-up: a replica that missed an instance learns of it through a later one.
 //!
 //! Sources: I. Moraru, D. G. Andersen, M. Kaminsky, *There Is More Consensus in Egalitarian Parliaments*,
 //! SOSP 2013. P. Sutra, *On the correctness of Egalitarian Paxos*, arXiv:1906.10917, 2019, with the trace in
@@ -74,9 +75,9 @@ pub use state::{
 /// A group of 2f + 1 replicas.
 #[data(Saved)]
 pub struct EPaxos {
-    /// How many of them may fail at one time.
+    /// The number of replicas that may fail at the same time.
     pub f: usize,
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -128,7 +129,7 @@ impl Protocol for EPaxos {
                 let vote = self.promise(replica, instance, ballot, out);
                 out.send(from, Message::PrepareOk { instance, ballot, vote });
             }
-            // The sender tries a higher ballot when it has waited for long.
+            // The sender retries with a higher ballot after a timeout.
             (Record::Open(_), Message::Prepare { .. }) => {}
 
             (Record::Open(_), Message::PreAcceptOk { deps, .. }) => {
@@ -159,12 +160,12 @@ impl Protocol for EPaxos {
         own.filter_map(|(_, record)| record.proposal()).all(|it| it.command != Some(*command))
     }
 
-    /// What is stale stays so, as long as votes survive a crash.
+    /// A stale message stays stale, as long as votes survive a crash.
     fn ignores(&self, _: NodeId, replica: &Replica, _: NodeId, message: &Message) -> bool {
         !self.has(Bug::PreAcceptForgotten) && replica.is_stale(message)
     }
 
-    /// Promises, votes, outcomes and the counter survive. The answers that it was collecting do not.
+    /// Promises, votes, outcomes and the counter survive. Collected replies do not.
     fn restart(&self, crashed: &Replica, out: &mut Out) -> Replica {
         let mut replica = crashed.clone();
         for (instance, record) in &mut replica.log {
@@ -189,13 +190,13 @@ impl EPaxos {
 }
 
 impl Replica {
-    /// The instances that it has not executed.
+    /// Returns the instances that the replica has not executed.
     pub fn pending(&self) -> impl Iterator<Item = (Instance, &Record)> {
         let pending = self.log.iter().filter(|(_, record)| !record.is_executed());
         pending.map(|(instance, record)| (*instance, record))
     }
 
-    /// Whether the message is of a lower ballot, was handled before, or answers what is asked no more.
+    /// Returns whether `message` has a lower ballot, is a duplicate, or answers a finished round.
     fn is_stale(&self, message: &Message) -> bool {
         let open = match self.log.get(&message.instance()) {
             None => return false,
@@ -220,7 +221,7 @@ impl Replica {
         *ballot < open.promised || *ballot == open.promised && is_done
     }
 
-    /// An instance exists, and so do all earlier ones of its leader. The replica waits for each.
+    /// Records `instance` and all earlier instances of its leader, and starts a timer for each.
     fn learn_of(&mut self, instance: Instance, out: &mut Out) {
         for number in (1..=instance.number).rev() {
             let earlier = Instance { number, ..instance };
@@ -237,7 +238,8 @@ impl Replica {
         }
     }
 
-    /// Gives up its own round for a higher ballot, and leaves that some time.
+    /// Promises `ballot` if it is higher, abandoning the replica's own round and resetting the
+    /// timer.
     fn raise(&mut self, instance: Instance, ballot: Ballot, out: &mut Out) {
         let open = self.open(instance);
         if ballot > open.promised {
@@ -252,7 +254,7 @@ impl Replica {
     }
 }
 
-/// The delays lie far apart, so that one replica mostly gets through before the next one begins.
+/// The range is wide, so that one recovery usually finishes before the next begins.
 fn wait_for(instance: Instance, out: &mut Out) {
     out.set_timer(Recover(instance), 50.ms()..1_500.ms());
 }

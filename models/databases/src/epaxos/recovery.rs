@@ -38,7 +38,8 @@ impl EPaxos {
         vote
     }
 
-    /// Lines 30 to 37. Whoever has committed answers with `Commit`, which stands for lines 28 and 29.
+    /// Lines 30 to 37. A replica that has committed replies with `Commit`, which covers lines 28
+    /// and 29.
     pub(super) fn note_promised(
         &self,
         replica: &mut Replica,

@@ -1,4 +1,4 @@
-//! The scenarios: who is asked what, who takes instances over, and who crashes.
+//! The scenarios: which replicas receive commands, recover instances and crash.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
@@ -54,11 +54,11 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<EPaxos>, String> {
         .invariant(invariants::interference_ordered())
         .invariant(invariants::execution_consistency());
     scenario = match ask.scenario {
-        // Commands that nobody waits for can be put in too many orders to judge the answers.
+        // Abandoned commands have too many orders for a linearizability check.
         "storm-busy" => scenario.storm(busy()),
         _ => scenario.storm(storm()).invariant(counted::linearizability()),
     };
-    // The calm runs from every state cost many times the search itself.
+    // Checking recovery from every state costs many times the search itself.
     if ask.get("calm") == 1 {
         scenario = scenario.invariant(match ask.scenario.starts_with("storm") {
             true => invariants::all_executed_in_time(),
@@ -87,7 +87,7 @@ fn first_request(client: u8) -> Request {
     Request { client: ClientId(client), serial: Serial(0) }
 }
 
-/// The steps by which n2 comes to the slow path, for n0 has an update of its own.
+/// Returns the steps that put n2 on the slow path, because n0 has a conflicting update.
 fn slow_path() -> Vec<Step<EPaxos>> {
     let (n0, n2) = (NodeId(0), NodeId(2));
     let update = |client| Command::Update(first_request(client));
@@ -114,13 +114,13 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "updates",
-        about: "who is asked to add one, a digit each: 13 is n0 and n2",
+        about: "replicas that receive an increment, one digit each: 13 is n0 and n2",
         default: 13,
         range: 1..=999_999_999,
     },
     Parameter {
         name: "queries",
-        about: "who is asked for the total, a digit each; 0 is nobody",
+        about: "replicas that receive a read, one digit each; 0 is none",
         default: 0,
         range: 0..=999_999_999,
     },
@@ -132,15 +132,15 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "turns",
-        about: "who takes an instance over, a digit each: 23 is n1, then n2; 0 is any replica",
+        about: "replicas that recover an instance, one digit each: 23 is n1, then n2; 0 is any",
         default: 0,
         range: 0..=999_999_999,
     },
-    Parameter { name: "crashes", about: "times a replica stops", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "times one runs again", default: 0, range: 0..=5 },
+    Parameter { name: "crashes", about: "number of crashes", default: 0, range: 0..=5 },
+    Parameter { name: "restarts", about: "number of restarts", default: 0, range: 0..=5 },
     Parameter {
         name: "calm",
-        about: "1 asks of every state whether all is executed once the faults are over",
+        about: "1 checks from every state that all commands execute after faults stop",
         default: 1,
         range: 0..=1,
     },
@@ -173,7 +173,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "crash",
-        about: "Two updates, and any replica crashes and goes on from its log.",
+        about: "Two updates, and any replica crashes and recovers from its log.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("calm", 0)],
     },
@@ -191,8 +191,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three replicas and up to three clients lose messages, are cut off, stand still, \
-                crash and come back.",
+        about: "Three replicas and up to three clients lose messages, are partitioned, pause, \
+                crash and restart.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -211,26 +211,26 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<EPaxos>> {
-    let storms = ask.scenario.starts_with("storm");
-    // Beginning with an update, the leaders of all commands.
+    let simulates = ask.scenario.starts_with("storm");
+    // The leaders of all commands, updates first.
     let leaders = format!("{}{}", ask.get("updates"), ask.get("queries"));
     let rivals = leaders.chars().any(|digit| digit != '0' && !leaders.starts_with(digit));
     let recoveries = ask.get("recoveries") > 0 || ask.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),
-        (storms || ask.get("queries") > 0, counted::queried()),
+        (simulates || ask.get("queries") > 0, counted::queried()),
         (ask.scenario != "ballots", invariants::fast_path()),
         (rivals, invariants::slow_path()),
         (rivals, invariants::cycle()),
-        (storms || recoveries, invariants::recovered()),
-        (storms || ask.get("recoveries") > 1, invariants::no_op()),
+        (simulates || recoveries, invariants::recovered()),
+        (simulates || ask.get("recoveries") > 1, invariants::no_op()),
     ];
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// Three clients ask eight commands each, and ask again until they are answered.
+/// Three clients send eight commands each, and retry until they get a reply.
 fn storm() -> Storm<EPaxos> {
     Storm::default()
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
@@ -245,8 +245,8 @@ fn storm() -> Storm<EPaxos> {
         .lasts(6.s(), 2.s())
 }
 
-/// Eight clients ask twelve each, and wait for no answer. Only the links fail, so that replicas keep
-/// taking instances from each other.
+/// Eight clients send twelve commands each without waiting for replies. Only links fail, so
+/// replicas keep taking instances from each other.
 fn busy() -> Storm<EPaxos> {
     Storm { answered: None, ..storm() }
         .kinds(FaultKinds { loss: true, patterns: true, ..FaultKinds::NONE })
@@ -254,7 +254,7 @@ fn busy() -> Storm<EPaxos> {
         .lasts(20.s(), 2.s())
 }
 
-/// What a client of a storm asks as its k-th command. Every third one reads.
+/// Returns command number `asked` of a simulated client. Every third one is a read.
 fn command(client: ClientId, asked: u32) -> Command {
     let request = Request { client, serial: Serial(asked) };
     match (asked + u32::from(client.0)) % 3 {

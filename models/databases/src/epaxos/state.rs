@@ -1,4 +1,4 @@
-//! What a replica remembers of each instance, and what replicas say to each other.
+//! The state, messages and events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,12 +10,12 @@ use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::{Applied, Total};
 use splitbrain_models::parts::version_vector::VersionVector;
 
-/// A place for one command. Each replica numbers its own, from 1.
+/// A slot for one command. Each replica numbers its own instances from 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Instance {
-    /// The command leader: whom the client has asked.
+    /// The command leader: the replica that received the command.
     pub leader: NodeId,
-    /// Which of its instances this is.
+    /// The number among that leader's instances.
     pub number: u32,
 }
 
@@ -26,48 +26,48 @@ impl fmt::Display for Instance {
     }
 }
 
-/// As it is written, because instances are everywhere in states and messages.
+/// Uses the short form, because instances appear throughout states and messages.
 impl fmt::Debug for Instance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// What a client asks of the counter.
+/// A client's command to the counter.
 #[data(Copy, Saved)]
 pub enum Command {
-    /// Add one, and tell me the total.
+    /// Adds one and returns the total.
     Update(Request),
-    /// Tell me the total.
+    /// Returns the total.
     Query(Request),
 }
 
 /// What replicas agree on in an instance.
 #[data(Default, Saved)]
 pub struct Proposal {
-    /// The dependencies: of each leader, all instances up to that number.
+    /// The dependencies: for each leader, all instances up to the given number.
     pub deps: VersionVector,
     /// The command. None is a no-op, which fills an instance whose command is lost.
     pub command: Option<Command>,
 }
 
-/// What a replica remembers.
+/// The state of a replica.
 #[data]
 pub struct Replica {
-    /// The instances that it knows of: with each, all earlier ones of the same leader.
+    /// The known instances. Each leader's instances have no gaps.
     pub log: BTreeMap<Instance, Record>,
-    /// The counter, and what each client was answered last.
+    /// The counter, and the last reply to each client.
     pub applied: Applied<Total>,
 }
 
-/// How far an instance is at a replica.
+/// The status of an instance at a replica.
 #[data]
 pub enum Record {
     /// The replica does not know the outcome.
     Open(Open),
-    /// It does, and waits for dependencies.
+    /// The instance is committed and waits for its dependencies.
     Committed(Proposal),
-    /// It has executed the command.
+    /// The command has been executed.
     Executed(Proposal),
 }
 
@@ -78,22 +78,22 @@ pub struct Open {
     pub promised: Ballot,
     /// Its latest vote.
     pub vote: Option<Vote>,
-    /// The answers that it collects, if the promised ballot is its own.
+    /// The replies collected so far, if the promised ballot is its own.
     pub round: Option<Round>,
 }
 
 /// What a replica has pre-accepted or accepted.
 #[data(Saved)]
 pub struct Vote {
-    /// In which ballot.
+    /// The ballot of the vote.
     pub ballot: Ballot,
-    /// Which of the two.
+    /// Whether the proposal was pre-accepted or accepted.
     pub stage: Stage,
-    /// What.
+    /// The proposal.
     pub proposal: Proposal,
 }
 
-/// What a vote is worth.
+/// The kind of a vote.
 #[data(Copy, Saved)]
 pub enum Stage {
     /// Pre-accepted in the leader's first ballot, just as proposed. It counts for the fast path.
@@ -104,87 +104,87 @@ pub enum Stage {
     Accepted,
 }
 
-/// The answers to what a replica has asked in its ballot.
+/// The replies that a replica has collected in its own ballot.
 #[data]
 pub enum Round {
-    /// To `Prepare`, with its own.
+    /// Replies to `Prepare`, including its own.
     Preparing(BTreeMap<NodeId, Option<Vote>>),
-    /// To `PreAccept`.
+    /// Replies to `PreAccept`.
     PreAccepting(BTreeMap<NodeId, VersionVector>),
-    /// To `Accept`.
+    /// Replies to `Accept`.
     Accepting(BTreeSet<NodeId>),
 }
 
-/// What replicas say to each other.
+/// A message between replicas.
 #[data(Saved)]
 #[expect(missing_docs, reason = "the types of the fields say what they are")]
 pub enum Message {
-    /// Add the interfering commands that you know of.
+    /// Asks a replica to add the interfering commands that it knows of.
     PreAccept { instance: Instance, ballot: Ballot, proposal: Proposal },
-    /// These are the dependencies, with mine.
+    /// Returns the extended dependencies.
     PreAcceptOk { instance: Instance, ballot: Ballot, deps: VersionVector },
-    /// Accept this as it is.
+    /// Asks a replica to accept the proposal unchanged.
     Accept { instance: Instance, ballot: Ballot, proposal: Proposal },
-    /// I have.
+    /// Acknowledges an `Accept`.
     AcceptOk { instance: Instance, ballot: Ballot },
-    /// This is the outcome.
+    /// Announces the outcome.
     Commit { instance: Instance, proposal: Proposal },
-    /// I take the instance over. Vote in no lower ballot.
+    /// Takes over the instance with a higher ballot.
     Prepare { instance: Instance, ballot: Ballot },
-    /// I will not, and this was my last vote.
+    /// Promises the ballot and reports the last vote.
     PrepareOk { instance: Instance, ballot: Ballot, vote: Option<Vote> },
 }
 
-/// The timer of an instance that is not committed: the replica takes it over.
+/// The timer after which a replica takes over an uncommitted instance.
 #[data(Copy, Saved)]
 pub struct Recover(pub Instance);
 
-/// What a replica tells the outside.
+/// An event that a replica emits.
 #[data]
 pub enum Event {
-    /// It knows the outcome of an instance.
+    /// The replica learned the outcome of an instance.
     Committed(Instance, Proposal, Path),
-    /// It has executed the command of an instance, and the counter has that total.
+    /// The replica executed an instance, leaving this total.
     Executed(Instance, u32),
-    /// It answers a command with the total.
+    /// The replica replied to a command with this total.
     Replied(Command, u32),
 }
 
-/// How a replica has come to know an outcome.
+/// How a replica learned an outcome.
 #[data(Copy)]
 pub enum Path {
     /// As the leader, after one round trip.
     Fast,
-    /// As the leader, after two.
+    /// As the leader, after two round trips.
     Slow,
-    /// It has taken the instance over.
+    /// By taking the instance over.
     Recovery,
-    /// Another replica has told it.
+    /// From another replica's `Commit`.
     Told,
 }
 
 impl Command {
-    /// Who asks, and under which number.
+    /// Returns the client and the serial number.
     pub fn request(self) -> Request {
         let (Command::Update(request) | Command::Query(request)) = self;
         request
     }
 
-    /// Whether the order of the two matters (§4.1). It does unless both only read.
+    /// Returns whether the order of two commands matters (§4.1). It does unless both are reads.
     pub fn interferes(self, other: Command) -> bool {
         !matches!((self, other), (Command::Query(_), Command::Query(_)))
     }
 }
 
 impl Instance {
-    /// Whether it is one of these dependencies.
+    /// Returns whether the instance is in `deps`.
     pub fn is_among(self, deps: &VersionVector) -> bool {
         self.number <= deps.get(self.leader)
     }
 }
 
 impl Record {
-    /// The outcome, or else what the replica has voted for.
+    /// Returns the committed proposal, or else the one that the replica voted for.
     pub fn proposal(&self) -> Option<&Proposal> {
         match self {
             Record::Open(open) => open.vote.as_ref().map(|vote| &vote.proposal),
@@ -192,14 +192,14 @@ impl Record {
         }
     }
 
-    /// Whether nothing is left to do.
+    /// Returns whether the instance has been executed.
     pub fn is_executed(&self) -> bool {
         matches!(self, Record::Executed(_))
     }
 }
 
 impl Message {
-    /// The instance that it speaks of.
+    /// Returns the instance that the message concerns.
     pub fn instance(&self) -> Instance {
         match self {
             Message::PreAccept { instance, .. }

@@ -1,30 +1,30 @@
-//! The deliberate mistakes.
+//! The deliberate bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a broker.
+/// A deliberate bug of a broker.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// Before KIP-101: a follower cuts its log at its own high watermark.
+    /// Before KIP-101: a follower truncates its log to its own high watermark.
     TruncatesToHighWatermark,
-    /// Before KIP-279: a follower cuts at the leader's offset, whichever epoch ends there.
+    /// Before KIP-279: a follower truncates to the leader's offset, whichever epoch ends there.
     EndOffsetAlone,
-    /// Before KIP-320: a broker says where to cut, whichever epoch it is in.
+    /// Before KIP-320: a broker answers `OffsetForEpoch` regardless of its epoch.
     UnfencedTruncation,
     /// The first attempt at KIP-320: a leader checks the last record of a fetch, and not its epoch.
     UnfencedFetch,
     /// A follower joins the ISR at the leader's high watermark, though that lags.
     JoinsAtHighWatermark,
-    /// A leader asks the controller for another ISR once, and never again.
+    /// A leader never retries a request to change the ISR.
     AltersIsrOnce,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::TruncatesToHighWatermark.name(),
-        about: "A follower cuts its log at its own high watermark, which lags, and is elected \
+        about: "A follower truncates to its own high watermark, which lags, and is elected \
                 before it has fetched the committed records again.",
         source: "Kafka before KIP-101 (KAFKA-1211); hachikuji/kafka-specification, \
                  KafkaTruncateToHighWatermark.tla",
@@ -44,8 +44,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::UnfencedTruncation.name(),
-        about: "A follower cuts its log by the word of a new leader that is still in an older \
-                epoch. That broker then fetches the record that was cut, and the old leader \
+        about: "A follower truncates on the response of a new leader that is still in an older \
+                epoch. That broker then fetches the truncated record, and the old leader \
                 commits it.",
         source: "hachikuji/kafka-specification, Kip279.tla; Kip320.tla repairs it in \
                  FencedBecomeFollowerAndTruncate",
@@ -56,7 +56,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::UnfencedFetch.name(),
         about: "A leader counts a fetch whose last record is in its log, though the follower is in \
-                another epoch. It commits a record that a follower cuts for a leader in between.",
+                another epoch. It commits a record that a follower truncates for an \
+                intermediate leader.",
         source: "The first attempt at KIP-320; hachikuji/kafka-specification, Kip320FirstTry.tla",
         invariant: "strong-isr",
         explored: ("stale", &[]),

@@ -1,4 +1,5 @@
-//! The follower: it cuts its log to where it agrees with the leader's, and fetches from there.
+//! The follower: it truncates its log to the prefix that it shares with the leader, and fetches
+//! from there.
 
 use super::{Broker, Bug, Epoch, Event, Kafka, Out, Role, Timer};
 
@@ -48,8 +49,7 @@ impl Kafka {
 }
 
 impl Broker {
-    /// Takes the answer to a fetch from the end of its log. The next fetch acknowledges the
-    /// records.
+    /// Handles a fetch response that starts at the end of the log. The next fetch acknowledges it.
     pub(super) fn append(&mut self, records: Vec<Epoch>, high_watermark: usize, out: &mut Out) {
         if self.role != Role::Follower {
             // It has crashed since it asked.

@@ -1,11 +1,11 @@
-//! What must hold of the partition, and what must be reachable.
+//! The invariants and goals.
 
 use splitbrain::invariants::{LeaderCompleteness, common_prefix};
 use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, broken};
 
 use super::{Broker, CONTROLLER, Epoch, Event, Kafka, Partition, State};
 
-/// The state of the partition by the controller's word.
+/// Returns the controller's view of the partition.
 fn partition(nodes: &Nodes<Kafka>) -> &Partition {
     match &nodes[CONTROLLER.index()].state {
         State::Controller(partition) => partition,
@@ -13,7 +13,7 @@ fn partition(nodes: &Nodes<Kafka>) -> &Partition {
     }
 }
 
-/// The brokers, be they up or down: their logs are on disk.
+/// Returns all brokers, including crashed ones, whose logs are on disk.
 fn brokers(nodes: &Nodes<Kafka>) -> impl Iterator<Item = (NodeId, &Broker)> {
     nodes.iter().enumerate().filter_map(|(at, node)| match &node.state {
         State::Broker(broker) => Some((NodeId::at(at), broker)),
@@ -21,7 +21,7 @@ fn brokers(nodes: &Nodes<Kafka>) -> impl Iterator<Item = (NodeId, &Broker)> {
     })
 }
 
-/// What a broker takes for committed.
+/// Returns the records that `broker` considers committed.
 fn committed(broker: &Broker) -> &[Epoch] {
     &broker.log.0[..broker.high_watermark]
 }
@@ -50,7 +50,7 @@ pub(super) fn strong_isr() -> Invariant<Kafka> {
     )
 }
 
-/// No record is lost whose producer was answered.
+/// No acknowledged record is lost.
 pub(super) fn leader_completeness() -> Invariant<Kafka> {
     Invariant::history(
         "leader-completeness",
@@ -103,7 +103,7 @@ pub(super) fn no_divergence() -> Invariant<Kafka> {
     )
 }
 
-/// Left to itself, the partition is whole again.
+/// The partition recovers after faults stop.
 pub(super) fn in_sync_in_the_end() -> Invariant<Kafka> {
     Invariant::recovers_despite_loss(
         "in-sync-in-the-end",
@@ -142,7 +142,7 @@ fn are_in_sync(nodes: &Nodes<Kafka>) -> Held {
     Ok(())
 }
 
-/// All is well.
+/// The normal case.
 pub(super) fn record_committed() -> Goal<Kafka> {
     Goal::event("committed", "A record is committed.", |event| {
         matches!(event, Event::Committed { .. })
@@ -174,7 +174,7 @@ pub(super) fn shrunk() -> Goal<Kafka> {
     })
 }
 
-/// It has caught up.
+/// A follower catches up.
 pub(super) fn expanded() -> Goal<Kafka> {
     Goal::event("expanded", "A leader takes a follower back into the ISR.", |event| {
         *event == Event::Expanded

@@ -1,4 +1,5 @@
-//! The leader: it takes records, answers followers, moves the high watermark, and keeps the ISR.
+//! The leader: it appends records, serves fetches, advances the high watermark and maintains the
+//! ISR.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,9 +28,8 @@ impl Kafka {
         }
     }
 
-    /// A follower has the log up to that offset. If there is no more, its fetch waits for the next
-    /// record. When it comes again it has waited long enough, and is answered with the high
-    /// watermark alone.
+    /// Handles a fetch from `offset`. At the end of the log, the fetch waits for the next record. A
+    /// repeated fetch stands for its timeout, and gets only the high watermark.
     pub(super) fn serve_fetch(
         &self,
         broker: &mut Broker,
@@ -47,8 +47,8 @@ impl Kafka {
         }
     }
 
-    /// A follower is in sync when it has all that may be committed. The high watermark of a new
-    /// leader lags, so any record of an earlier epoch may be.
+    /// A follower is in sync when it has every record that may be committed. A new leader's high
+    /// watermark lags, so that includes all records of earlier epochs.
     fn expand_isr(&self, broker: &mut Broker, follower: NodeId, offset: usize, out: &mut Out) {
         let isr = &broker.partition.isr;
         if isr.contains(&follower) || offset < broker.high_watermark {
@@ -123,8 +123,8 @@ impl Broker {
         }
     }
 
-    /// Moves the high watermark to where every broker has the log that the controller may hold in
-    /// sync.
+    /// Advances the high watermark to the offset reached by every member of the current and the
+    /// proposed ISR.
     fn advance(&mut self, out: &mut Out) {
         let Role::Leader { proposed, .. } = &self.role else { unreachable!("followers are told") };
         let members = self.partition.isr.iter().chain(proposed.iter().flatten());
@@ -140,7 +140,7 @@ impl Broker {
         }
     }
 
-    /// Gives the followers their time anew, as long as a record is not committed.
+    /// Restarts the lag timer while a record is uncommitted.
     fn watch_lag(&self, out: &mut Out) {
         match self.high_watermark < self.log.end() {
             true => out.set_timer(Timer::Lag, 400.ms()..500.ms()),

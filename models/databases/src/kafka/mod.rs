@@ -1,42 +1,42 @@
 //! Kafka's replication of one partition: a leader, its in-sync replicas, and the high watermark.
 //!
-//! A **controller** says which broker leads, and which brokers are the *in-sync replicas*, the ISR.
-//! It elects leaders from the ISR alone, and gives each election a new *leader epoch*. Brokers hear
-//! of that late, or in another order, or never, so several may lead at once.
+//! A **controller** decides which broker leads, and which brokers are the *in-sync replicas*, the
+//! ISR. It elects leaders only from the ISR, and gives each election a new *leader epoch*. Its
+//! announcements may be delayed, reordered or lost, so several brokers may act as leader at once.
 //!
 //! **Fetching.** The leader appends records to its log, and stamps each with its epoch. Followers
-//! *fetch* from the end of their own logs, and so acknowledge what they have. The leader moves its
-//! *high watermark* to where the whole ISR has the log. The records below it are committed:
-//! producers are answered, and consumers read them. A follower learns the high watermark from the
-//! next answer, so its own lags behind.
+//! *fetch* from the end of their own logs, which acknowledges what they have. The leader advances
+//! its *high watermark* to the offset that the whole ISR has reached. The records below it are
+//! committed: producers are acknowledged, and consumers can read them. A follower learns the high
+//! watermark from the next response, so its own copy lags.
 //!
 //! **The ISR changes.** The leader asks the controller to drop followers that hold the high
 //! watermark back. It asks to add a follower that has reached both the high watermark and the start
 //! of the leader's epoch. The controller agrees only if nothing has changed meanwhile. Until the
-//! leader hears of that, it waits for the old members and the new ones.
+//! leader gets the confirmation, it waits for both the old and the new members.
 //!
-//! All of this keeps `strong-isr`: if a broker thinks that it leads, every broker that the
-//! controller may elect has the records that it has committed.
+//! Together these rules maintain `strong-isr`: if a broker believes that it leads, every broker
+//! that the controller may elect has the records that it has committed.
 //!
-//! **Truncation.** In a new epoch a follower may have records that the leader lacks, and must cut
-//! them off before it fetches. Kafka took several steps to get that right, and each earlier rule is
-//! a bug here.
+//! **Truncation.** In a new epoch a follower may have records that the leader lacks, and must
+//! truncate them before it fetches. Kafka took several steps to get that right, and each earlier
+//! rule is a bug here.
 //!
-//! - At first the follower cut its log at its own high watermark. That lags, so it cut committed
-//!   records, and lost them if it was elected next: `truncates-to-high-watermark`.
+//! - Originally the follower truncated to its own high watermark. That lags, so it dropped
+//!   committed records, which were lost if it was elected next: `truncates-to-high-watermark`.
 //! - Since KIP-101 it asks the leader where the epoch of its last record ends. After several quick
 //!   elections the leader may have no record of that epoch, and other records at the same offsets:
 //!   `end-offset-alone`.
-//! - Since KIP-279 the leader also says which epoch it has found. The follower cuts its log where
-//!   that epoch ends in its own log or the leader's, whichever comes first. It asks again until its
-//!   last record is of the epoch found. But the broker that answers may not have heard of its
+//! - Since KIP-279 the leader also returns the epoch that it found. The follower truncates to the
+//!   end of that epoch in its own log or the leader's, whichever comes first, and repeats the
+//!   request until its last record has that epoch. But the responding broker may not know of its
 //!   election yet, and its log can change afterwards: `unfenced-truncation`.
-//! - The first attempt at KIP-320 dropped the question. Each fetch named the epoch of the
-//!   follower's last record, and the leader checked that against its log. So the leader counted
-//!   followers that were in another epoch. It committed records that they then cut for the leader
-//!   of an epoch in between: `unfenced-fetch`.
-//! - Since KIP-320 each request names the epoch that the follower is in, and a leader answers only
-//!   in its own. That is the protocol here.
+//! - The first attempt at KIP-320 dropped that request. Each fetch named the epoch of the
+//!   follower's last record, and the leader checked it against its log. The leader therefore
+//!   counted followers that were in another epoch, and committed records that they later truncated
+//!   for the leader of an intermediate epoch: `unfenced-fetch`.
+//! - Since KIP-320 each request names the follower's current epoch, and a leader serves only its
+//!   own epoch. That is the protocol modelled here.
 //!
 //! **Beside the specification.** Gustafson has a TLA+ module for each of these rules, and publishes
 //! no traces. With three epochs, TLC breaks `StrongIsr` under the four faulty rules after 9, 11, 10
@@ -46,16 +46,16 @@
 //! and each answer takes a step of its own. In the specification a follower reads the leader's log
 //! directly.
 //!
-//! **In the end all are in sync** again, once faults have ceased: every broker that runs is in the
-//! ISR, has the leader's log, and knows that all of it is committed. The partition lacks a leader
-//! only if the last member of the ISR stays down.
+//! **Recovery.** After faults stop, every running broker eventually joins the ISR, has the leader's
+//! log, and knows that all of it is committed. The partition lacks a leader only if the last member
+//! of the ISR stays down.
 //!
 //! Not modelled:
-//! - What records say, and producers that send one again: each record is new.
-//! - A controller that fails: ZooKeeper or a Raft quorum replicates it.
-//! - Heartbeats: the controller is told of a broker that is down. It may also elect any member of
-//!   the ISR at any time, which covers a false suspicion of the leader.
-//! - Logs that lose their end in a crash: a record is on disk when it is appended.
+//! - Record contents and producer retries: each record is new.
+//! - Controller failure: ZooKeeper or a Raft quorum replicates it.
+//! - Heartbeats: an input reports a crashed broker to the controller. The controller may also elect
+//!   any member of the ISR at any time, which covers a false suspicion of the leader.
+//! - Logs that lose their tail in a crash: a record is on disk when it is appended.
 //! - Unclean elections and `min.insync.replicas`: leaders come from the ISR, which may shrink to
 //!   one.
 //! - Retention and compaction: a log begins at offset 0.
@@ -83,11 +83,11 @@ pub use state::{
 /// A controller, n0, and brokers. At first n1 leads, and all are in sync.
 #[data(Saved)]
 pub struct Kafka {
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// The node that says who leads and who is in sync.
+/// The node that decides the leader and the ISR.
 pub const CONTROLLER: NodeId = NodeId(0);
 
 type Out = Outbox<Kafka>;
@@ -183,7 +183,7 @@ impl Protocol for Kafka {
         match (state, input) {
             (State::Broker(broker), Input::Produce) => broker.leads(),
             (State::Controller(partition), Input::Elect(broker)) => partition.isr.contains(broker),
-            // The last member stays: nobody else is sure to have all that was committed.
+            // The last member stays, because no other broker is sure to have all committed records.
             (State::Controller(partition), Input::Report(Suspect(broker))) => {
                 partition.isr.contains(broker) && partition.isr.len() > 1
             }
@@ -221,8 +221,8 @@ impl Protocol for Kafka {
         }
     }
 
-    /// A broker keeps its log and the epoch that it was in, and takes no part in that epoch any
-    /// more. It writes its high watermark down only now and then, so that may be as old as 0.
+    /// A broker keeps its log and its epoch, but takes no further part in that epoch. The high
+    /// watermark is only checkpointed periodically, so it may fall back to 0.
     fn restart(&self, crashed: &State, out: &mut Out) -> State {
         let State::Broker(crashed) = crashed else { unreachable!("the controller is replicated") };
         let broker = Broker { role: Role::Restarted, high_watermark: 0, ..crashed.clone() };
@@ -251,7 +251,7 @@ impl Kafka {
 }
 
 impl Partition {
-    /// The controller begins a new epoch, and tells every broker.
+    /// Starts a new epoch and announces it to every broker.
     fn elect(&mut self, leader: NodeId, out: &mut Out) {
         self.leader = leader;
         self.epoch.0 += 1;
@@ -261,12 +261,12 @@ impl Partition {
 }
 
 impl Broker {
-    /// Whether it thinks that it leads.
+    /// Returns whether the broker believes that it is the leader.
     pub fn leads(&self) -> bool {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// Asks for what the broker waits for in its role.
+    /// Sends the pending request of the broker's role.
     fn ask(&self, out: &mut Out) {
         let Partition { epoch, leader, version, .. } = self.partition;
         let (offset, last) = (self.log.end(), self.log.last_epoch());

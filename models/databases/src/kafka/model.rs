@@ -16,7 +16,7 @@ impl Listed for KafkaModel {
     const INFO: ModelInfo<Kafka> = ModelInfo {
         name: "kafka",
         about: "Kafka's replication of a partition: leader epochs, in-sync replicas, the high \
-                watermark, and where a follower cuts its log.",
+                watermark, and log truncation.",
         source: "Gustafson, hachikuji/kafka-specification (2018), on KIP-101, KIP-279 and KIP-320",
         prose: include_str!("mod.rs"),
         picture: Some(("flip", "truncated")),
@@ -38,27 +38,27 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "leaders",
-        about: "Whom the controller elects after n1, a digit each: 21 is n2, then n1. 0 is nobody.",
+        about: "Leaders elected after n1, one digit each: 21 is n2, then n1. 0 is none.",
         default: 0,
         range: 0..=999_999,
     },
     Parameter {
         name: "lags",
-        about: "How often a leader has waited too long for a follower.",
+        about: "Number of times that a leader times out on a follower.",
         default: 0,
         range: 0..=8,
     },
     Parameter {
         name: "repeats",
-        about: "How often nodes say again what may be lost.",
+        about: "Number of retransmissions.",
         default: 0,
         range: 0..=8,
     },
-    Parameter { name: "crashes", about: "How often a broker stops.", default: 0, range: 0..=8 },
-    Parameter { name: "restarts", about: "How often one runs again.", default: 0, range: 0..=8 },
+    Parameter { name: "crashes", about: "Number of broker crashes.", default: 0, range: 0..=8 },
+    Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=8 },
     Parameter {
         name: "recovery",
-        about: "1: it is asked from every state whether all come to be in sync; 0: it is not.",
+        about: "1 checks from every state that all brokers get in sync after faults stop.",
         default: 1,
         range: 0..=1,
     },
@@ -136,7 +136,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three brokers lose messages, are cut off, stand still, crash and come back, while \
+        about: "Three brokers lose messages, are partitioned, pause, crash and restart, while \
                 leaders change.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],

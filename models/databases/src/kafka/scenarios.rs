@@ -40,7 +40,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Kafka>, String> {
     Ok(goals(ask, &leaders).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// Whom an input is about: a report, the broker that it names.
+/// Returns the node that an input concerns. For a report, that is the suspected broker.
 fn about(input: &Input) -> NodeId {
     match input {
         Input::Report(Suspect(broker)) => *broker,
@@ -48,7 +48,7 @@ fn about(input: &Input) -> NodeId {
     }
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
     let is_storm = ask.scenario == "storm";
     let lags = ask.get("lags") > 0;
@@ -62,7 +62,7 @@ fn goals(ask: &Ask<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
     reachable.into_iter().filter_map(|(is, goal)| (is || is_storm).then_some(goal)).collect()
 }
 
-/// What can go wrong goes wrong around an election, so runs are short and there can be many.
+/// Bugs appear around elections, so many short runs work best.
 fn storm(brokers: u8) -> Storm<Kafka> {
     Storm::default()
         .lasts(3.s(), 1.s())
@@ -72,8 +72,8 @@ fn storm(brokers: u8) -> Storm<Kafka> {
         .counts("truncations", |event| *event == Event::Truncated)
 }
 
-/// There are three clients for each broker: one has it elected, one produces, and one reports it
-/// whenever it is down.
+/// Each broker has three clients: one requests its election, one produces, and one reports it when
+/// it is down.
 fn request(_: &Kafka, client: ClientId, _: u32) -> Option<(To, Input)> {
     let broker = NodeId(1 + client.0 / 3);
     Some(match client.0 % 3 {

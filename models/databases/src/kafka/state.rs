@@ -1,4 +1,4 @@
-//! What the controller and the brokers remember, and what they say to each other.
+//! The state, messages and events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use splitbrain::{NodeId, data};
 use splitbrain_models::parts::detector::Suspect;
 
-/// A leader epoch. They count from 1, and 0 stands for none.
+/// A leader epoch. Epochs count from 1; 0 means none.
 #[data(Copy, Default, Saved)]
 pub struct Epoch(pub u32);
 
@@ -16,24 +16,24 @@ impl fmt::Display for Epoch {
     }
 }
 
-/// How often the controller has changed the state of the partition.
+/// A counter of the controller's changes to the partition state.
 #[data(Copy, Default, Saved)]
 pub struct Version(pub u32);
 
 /// The state of the partition, as the controller decides it.
 #[data(Saved)]
 pub struct Partition {
-    /// It grows with every election.
+    /// The leader epoch, incremented by every election.
     pub epoch: Epoch,
-    /// Who leads in that epoch.
+    /// The leader in that epoch.
     pub leader: NodeId,
-    /// The in-sync replicas, the leader among them.
+    /// The in-sync replicas, including the leader.
     pub isr: BTreeSet<NodeId>,
-    /// It grows with every change, be it of the in-sync replicas alone.
+    /// The version, incremented by every change, including changes of the ISR alone.
     pub version: Version,
 }
 
-/// A log. A leader writes each offset once, so a record is known by its offset and its epoch.
+/// A log. A leader writes each offset once, so offset and epoch identify a record.
 #[data(Default)]
 pub struct Log(pub Vec<Epoch>);
 
@@ -59,7 +59,7 @@ impl Log {
     }
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data]
 pub enum State {
     /// The controller, n0.
@@ -68,12 +68,12 @@ pub enum State {
     Broker(Broker),
 }
 
-/// What a broker remembers.
+/// The state of a broker.
 #[data]
 pub struct Broker {
-    /// The newest state of the partition that it has heard of.
+    /// The newest partition state that it has received.
     pub partition: Partition,
-    /// What it does in that epoch.
+    /// Its role in that epoch.
     pub role: Role,
     /// Its replica of the partition.
     pub log: Log,
@@ -81,37 +81,37 @@ pub struct Broker {
     pub high_watermark: usize,
 }
 
-/// What a broker does in its epoch.
+/// The role of a broker in its epoch.
 #[data]
 pub enum Role {
-    /// It takes records, and answers followers.
+    /// Appends records and serves fetches.
     Leader {
-        /// Up to which offset each follower has the log, by its fetches in this epoch.
+        /// The last fetch offset of each follower in this epoch.
         fetched: BTreeMap<NodeId, usize>,
-        /// The in-sync replicas that it has asked the controller for, until it hears of a change.
+        /// The ISR that it has requested from the controller, until it learns of a change.
         proposed: Option<BTreeSet<NodeId>>,
     },
-    /// It asks the leader where their logs part.
+    /// Asks the leader where their logs diverge.
     Truncating,
-    /// It fetches from the leader.
+    /// Fetches from the leader.
     Follower,
-    /// It has crashed in this epoch, and waits for the next.
+    /// Crashed in this epoch, and waits for the next.
     Restarted,
 }
 
-/// What nodes say to each other.
+/// A message between nodes.
 #[data(Saved)]
 pub enum Message {
-    /// The controller tells the state of the partition.
+    /// The controller announces the state of the partition.
     LeaderAndIsr(Partition),
-    /// A leader asks the controller for other in-sync replicas.
+    /// A leader asks the controller to change the ISR.
     AlterIsr {
         /// The version of the state that it means to change.
         version: Version,
         /// The replicas that it asks for.
         isr: BTreeSet<NodeId>,
     },
-    /// A broker tells the controller that it runs again.
+    /// A broker reports to the controller that it has restarted.
     Register {
         /// The epoch in which it crashed.
         epoch: Epoch,
@@ -123,15 +123,15 @@ pub enum Message {
         /// The epoch of its last record.
         last: Epoch,
     },
-    /// The leader answers that.
+    /// The response to `OffsetForEpoch`.
     EpochEnd {
         /// The epoch of the request.
         epoch: Epoch,
         /// The epoch that was asked about.
         last: Epoch,
-        /// The latest epoch up to that one of which the leader has records.
+        /// The latest epoch up to `last` for which the leader has records.
         found: Epoch,
-        /// Where these end.
+        /// The end offset of those records.
         end: usize,
     },
     /// A follower asks for records, and so acknowledges those that it has.
@@ -143,7 +143,7 @@ pub enum Message {
         /// The epoch of its last record. Only the first attempt at KIP-320 looks at it.
         last: Epoch,
     },
-    /// The leader answers that.
+    /// The response to `Fetch`.
     Records {
         /// The epoch of the request.
         epoch: Epoch,
@@ -159,37 +159,37 @@ pub enum Message {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A node says again what may be lost.
+    /// The retransmission timer.
     Repeat,
-    /// The high watermark of a leader has stood behind the end of its log for long.
+    /// A leader's high watermark has lagged the end of its log for too long.
     Lag,
 }
 
-/// What the outside asks.
+/// An input from a client or an operator.
 #[data(Copy, Saved)]
 pub enum Input {
     /// A producer gives the leader a record.
     Produce,
-    /// The controller is to elect that broker: to balance the load, or on a false suspicion.
+    /// Makes the controller elect a broker, to balance load or on a false suspicion.
     Elect(NodeId),
     /// The controller learns that a broker is down.
     Report(Suspect),
 }
 
-/// What a broker tells the outside.
+/// An event that a broker emits.
 #[data(Copy)]
 pub enum Event {
-    /// It leads a new epoch.
+    /// The broker became the leader of a new epoch.
     Leads,
-    /// Its high watermark has passed a record: the producer is answered, and consumers may read it.
+    /// The high watermark passed a record, which is now acknowledged and readable.
     Committed {
         /// The offset of the record.
         offset: usize,
     },
-    /// It has cut records from its log.
+    /// The broker truncated its log.
     Truncated,
-    /// As the leader it has learned that the in-sync replicas are fewer.
+    /// The leader learned that the ISR has shrunk.
     Shrunk,
-    /// As the leader it has learned that they are more.
+    /// The leader learned that the ISR has grown.
     Expanded,
 }

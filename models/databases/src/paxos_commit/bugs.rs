@@ -1,9 +1,9 @@
-//! The deliberate mistakes.
+//! The deliberate bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a leader.
+/// A deliberate bug of a leader.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// Half of the acceptors, rounded down, count as a majority.
@@ -14,7 +14,7 @@ pub enum Bug {
     WaitsForMissingVote,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::SmallMajority.name(),

@@ -7,13 +7,13 @@
 //!
 //! - **Ballot 0 belongs to the participant.** Nothing can have been chosen before it, so the
 //!   participant skips phase 1, and sends its yes to the acceptors as a phase 2a message. A
-//!   participant that votes no aborts, and says so: its instance can never choose prepared.
-//! - **An acceptor answers once for all instances**, when it has accepted a vote in each. The
-//!   coordinator is the first *leader*, and commits when a majority has answered.
-//! - **A site that waits too long leads a higher ballot.** In phase 1 a majority promises to accept
-//!   nothing lower, and tells what it has accepted. In each instance the leader proposes the vote
-//!   with the highest ballot, and aborted where it finds none. When a majority has accepted that,
-//!   it decides.
+//!   participant that votes no aborts and announces that: its instance can never choose prepared.
+//! - **An acceptor replies once for all instances**, when it has accepted a vote in each. The
+//!   coordinator is the first *leader*, and commits when a majority has replied.
+//! - **A site that times out leads a higher ballot.** In phase 1 a majority promises to accept
+//!   nothing lower, and reports what it has accepted. In each instance the leader proposes the vote
+//!   with the highest ballot, or aborted if there is none. When a majority has accepted that, it
+//!   decides.
 //!
 //! Two leaders at once do no harm, since any two majorities share an acceptor. Two smaller quorums
 //! may share none, and then one leader commits what another aborts. That is the bug
@@ -23,7 +23,7 @@
 //! state, under every schedule, the others decide. With one acceptor, at the coordinator, the
 //! protocol is two-phase commit (§5), and `down --acceptors 1` shows that it blocks.
 //!
-//! After a crash a site goes on from its log. A participant that finds no yes there aborts.
+//! After a crash a site recovers from its log. A participant that finds no yes there aborts.
 //!
 //! Not modelled:
 //! - What the transaction does, and what it locks: a participant votes as it likes.
@@ -57,7 +57,7 @@ use crate::atomic_commit::{
 pub struct PaxosCommit {
     /// How many sites are acceptors.
     pub acceptors: u8,
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -90,7 +90,7 @@ impl Protocol for PaxosCommit {
             (_, Message::Prepare) => match votes_yes(&mut site.phase, out) {
                 true => {
                     let votes = Votes::from([(out.me(), Vote::Prepared)]);
-                    self.tell_acceptors(
+                    self.send_to_acceptors(
                         site,
                         Message::Phase2a { ballot: Ballot::NONE, votes },
                         out,
@@ -103,7 +103,7 @@ impl Protocol for PaxosCommit {
             (_, Message::Phase1a { ballot }) => {
                 if site.follows(ballot) {
                     let accepted = site.accepted.clone();
-                    self.tell(site, from, Message::Phase1b { ballot, accepted }, out);
+                    self.send(site, from, Message::Phase1b { ballot, accepted }, out);
                 }
             }
             (_, Message::Phase1b { ballot, accepted }) if ballot == site.ballot => {
@@ -127,12 +127,12 @@ impl Protocol for PaxosCommit {
                 wait(Timer::TakeOver, out);
                 site.ballot = site.ballot.next_for(out.me());
                 site.role = Role::Preparing { promised: BTreeSet::new(), found: Accepted::new() };
-                self.tell_acceptors(site, Message::Phase1a { ballot: site.ballot }, out);
+                self.send_to_acceptors(site, Message::Phase1a { ballot: site.ballot }, out);
             }
         }
     }
 
-    /// What comes twice or too late says nothing new: phases and ballots only go forward.
+    /// Duplicate and late messages change nothing, because phases and ballots only advance.
     fn ignores(&self, _me: NodeId, site: &Site, _from: NodeId, message: &Message) -> bool {
         match *message {
             Message::Prepare => site.phase != Phase::Working,
@@ -177,7 +177,7 @@ impl AtomicCommit for PaxosCommit {
 }
 
 impl PaxosCommit {
-    /// Phase 2a: with the promises of a majority, the leader proposes a vote for every participant.
+    /// Phase 2a: with the promises of a majority, the leader proposes a vote forevery participant.
     fn count_promise(&self, site: &mut Site, from: NodeId, accepted: Accepted, out: &mut Out) {
         let Role::Preparing { promised, found } = &mut site.role else {
             unreachable!("it ignores promises")
@@ -207,7 +207,7 @@ impl PaxosCommit {
         }
         let commits = votes.values().all(|vote| *vote == Vote::Prepared);
         site.role = Role::Proposing { commits, accepted: BTreeSet::new() };
-        self.tell_acceptors(site, Message::Phase2a { ballot: site.ballot, votes }, out);
+        self.send_to_acceptors(site, Message::Phase2a { ballot: site.ballot, votes }, out);
     }
 
     /// Phase 2b: an acceptor accepts votes, and answers when it has one of that ballot in every
@@ -218,7 +218,7 @@ impl PaxosCommit {
         }
         site.accepted.extend(votes.into_iter().map(|(voter, vote)| (voter, (ballot, vote))));
         if site.accepted.values().filter(|(of, _)| *of == ballot).count() == out.cluster() - 1 {
-            self.tell(site, ballot.proposer, Message::Phase2b { ballot }, out);
+            self.send(site, ballot.proposer, Message::Phase2b { ballot }, out);
         }
     }
 
@@ -241,18 +241,18 @@ impl PaxosCommit {
         acceptors > half
     }
 
-    /// The site's own acceptor hears it last, since its answer may end the ballot.
-    fn tell_acceptors(&self, site: &mut Site, message: Message, out: &mut Out) {
+    /// Sends to all acceptors. The site's own comes last, because its reply may end the ballot.
+    fn send_to_acceptors(&self, site: &mut Site, message: Message, out: &mut Out) {
         for acceptor in out.peers().filter(|peer| peer.0 < self.acceptors) {
             out.send(acceptor, message.clone());
         }
         if out.me().0 < self.acceptors {
-            self.tell(site, out.me(), message, out);
+            self.send(site, out.me(), message, out);
         }
     }
 
-    /// What a site tells itself takes effect at once.
-    fn tell(&self, site: &mut Site, to: NodeId, message: Message, out: &mut Out) {
+    /// Sends a message, handling it immediately if it is for the site itself.
+    fn send(&self, site: &mut Site, to: NodeId, message: Message, out: &mut Out) {
         match to == out.me() {
             true => self.on_message(site, to, message, out),
             false => out.send(to, message),
@@ -261,7 +261,7 @@ impl PaxosCommit {
 }
 
 impl Site {
-    /// Whether the site takes part in that ballot. For a higher one it gives up its own.
+    /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
     fn follows(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
             (self.ballot, self.role) = (ballot, Role::Follower);
@@ -269,7 +269,7 @@ impl Site {
         ballot == self.ballot
     }
 
-    /// Decides, and tells everybody.
+    /// Decides, and broadcasts the decision.
     fn announce(&mut self, commits: bool, out: &mut Out) {
         self.decide(if commits { Phase::Committed } else { Phase::Aborted }, out);
         out.broadcast(if commits { Message::Commit } else { Message::Abort });

@@ -1,4 +1,4 @@
-//! What sites remember, and what they say to each other.
+//! The state, messages and events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,27 +22,27 @@ pub type Votes = BTreeMap<NodeId, Vote>;
 /// Votes that were accepted, each with its ballot, by the participant of their instance.
 pub type Accepted = BTreeMap<NodeId, (Ballot, Vote)>;
 
-/// What a site remembers.
+/// The state of a site.
 #[data]
 pub struct Site {
-    /// How far it is with the transaction.
+    /// Its phase in the transaction.
     pub phase: Phase,
     /// The highest ballot that it has led, promised or accepted. Ballot 0 is [`Ballot::NONE`].
     pub ballot: Ballot,
     /// What its acceptor has accepted last in each instance.
     pub accepted: Accepted,
-    /// What it does under its ballot.
+    /// Its role in that ballot.
     pub role: Role,
 }
 
-/// What a site does under its ballot.
+/// The role of a site in its ballot.
 #[data]
 pub enum Role {
     /// It does not lead.
     Follower,
     /// It leads, and waits for the promises of a majority.
     Preparing {
-        /// Who has promised.
+        /// The acceptors that have promised.
         promised: BTreeSet<NodeId>,
         /// In each instance, the vote with the highest ballot that these have accepted.
         found: Accepted,
@@ -51,36 +51,36 @@ pub enum Role {
     Proposing {
         /// Whether all these votes are prepared, as they are in ballot 0.
         commits: bool,
-        /// Who has accepted them.
+        /// The acceptors that have accepted them.
         accepted: BTreeSet<NodeId>,
     },
 }
 
-/// What sites say to each other.
+/// A message between sites.
 #[data(Saved)]
 pub enum Message {
-    /// Can you commit? Tell the acceptors.
+    /// Asks a participant to send its vote to the acceptors.
     Prepare,
-    /// I lead: promise to accept nothing lower.
+    /// Asks the acceptors to promise a ballot.
     Phase1a {
         /// The ballot of the new leader.
         ballot: Ballot,
     },
-    /// I promise.
+    /// An acceptor's promise.
     Phase1b {
         /// The ballot of the request.
         ballot: Ballot,
         /// What the acceptor has accepted so far.
         accepted: Accepted,
     },
-    /// Accept these votes.
+    /// Asks the acceptors to accept votes.
     Phase2a {
         /// The ballot of the leader, or 0 from a participant.
         ballot: Ballot,
-        /// A vote for every instance, or the participant's own.
+        /// A vote forevery instance, or the participant's own.
         votes: Votes,
     },
-    /// I have accepted a vote in every instance.
+    /// Acknowledges that the acceptor has accepted a vote in every instance.
     Phase2b {
         /// The ballot of these votes.
         ballot: Ballot,
@@ -97,8 +97,7 @@ impl Site {
         Site { phase, ballot: Ballot::NONE, accepted: Accepted::new(), role: Role::Follower }
     }
 
-    /// Shows the rounds of its ballots, so that sites which take over for ever are seen to go
-    /// round.
+    /// Exposes the ballot rounds to `terms`, so that endless takeovers are recognised as a cycle.
     pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
         terms.current(&mut self.ballot.round);
         show_rounds(&mut self.accepted, terms);
@@ -109,7 +108,7 @@ impl Site {
 }
 
 impl Message {
-    /// Shows the rounds of its ballots.
+    /// Exposes the ballot rounds to `terms`.
     pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
         match self {
             Message::Phase1b { ballot, accepted } => {

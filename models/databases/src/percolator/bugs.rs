@@ -1,9 +1,9 @@
-//! The deliberate mistakes.
+//! The deliberate bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a client or of a row.
+/// A deliberate bug of a client or of a row.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// After a conflict a client writes again under a new timestamp, and does not read again.
@@ -12,17 +12,17 @@ pub enum Bug {
     WriteSkew,
     /// A read for update is locked though the row has been written since.
     ReadOnlyAnomaly,
-    /// The primary commits without looking whether its lock is still there.
+    /// The primary commits without checking that its lock still exists.
     CleanedUpAlive,
     /// A row takes a late prewrite of a transaction that it has rolled back.
     ForgetsRollback,
     /// A read returns what a lock is about to write.
     DirtyRead,
-    /// A reader waits for a lock, however long.
+    /// A reader waits for a lock indefinitely.
     NeverCleansUp,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::LostUpdate.name(),

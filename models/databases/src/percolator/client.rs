@@ -7,18 +7,18 @@ use super::{Bug, Event, Key, Lock, Message, ORACLE, Out, Percolator, Timer, Time
 /// What a transaction does.
 #[data(Copy, Saved)]
 pub enum Program {
-    /// Reads that row, and writes it.
+    /// Reads and writes the given row.
     Deposit(Key),
-    /// Reads both rows, and writes that one.
+    /// Reads both rows and writes the given one.
     Withdraw(Key),
-    /// Reads both rows, and writes both; that one is the primary.
+    /// Reads and writes both rows. The given one is the primary.
     Transfer(Key),
-    /// Reads both rows, that one first.
+    /// Reads both rows, the given one first.
     Report(Key),
 }
 
 impl Program {
-    /// The rows that it reads, in order, and how many of the first of them it writes.
+    /// Returns the rows that the program reads, in order, and how many leading rows it also writes.
     pub fn rows(self) -> (&'static [Key], usize) {
         let from = |key| -> &'static [Key] {
             match key {
@@ -35,10 +35,10 @@ impl Program {
     }
 }
 
-/// A transaction under way.
+/// A transaction in progress.
 #[data]
 pub struct Work {
-    /// What it does.
+    /// Its program.
     pub program: Program,
     /// Its start timestamp, once it has one.
     pub start: Timestamp,
@@ -46,7 +46,7 @@ pub struct Work {
     pub read: Vec<Option<Timestamp>>,
 }
 
-/// What a client remembers.
+/// The state of a client.
 #[data(Default)]
 pub struct Client {
     /// What it waits for.
@@ -57,25 +57,25 @@ pub struct Client {
     pub last: Timestamp,
 }
 
-/// What a client waits for.
+/// The phase of a client.
 #[data(Copy, Default)]
 pub enum Phase {
-    /// A program.
+    /// Waiting for a program.
     #[default]
     Idle,
-    /// Its start timestamp.
+    /// Waiting for a start timestamp.
     Starting,
-    /// The value of a row.
+    /// Waiting for the value of a row.
     Reading(Key),
-    /// That this lock on the row goes away.
+    /// Waiting for this lock on the row to be released.
     Waiting(Key, Lock),
-    /// What the primary of that lock says.
+    /// Waiting for the outcome from that lock's primary.
     CleaningUp(Key, Lock),
-    /// Its lock on the row with that place in its program.
+    /// Waiting to lock the row at this index in its program.
     Prewriting(usize),
-    /// Its commit timestamp.
+    /// Waiting for a commit timestamp.
     Prewritten,
-    /// What its own primary says.
+    /// Waiting for the outcome from its own primary.
     Committing,
 }
 
@@ -159,7 +159,7 @@ impl Percolator {
             (Phase::Prewriting(at), Message::Conflict { start, locked: is_locked })
                 if is_from(locked[at], start) =>
             {
-                if at == 0 && !is_locked && self.slips(Bug::LostUpdate, out) {
+                if at == 0 && !is_locked && self.triggers(Bug::LostUpdate, out) {
                     return self.enter(client, Phase::Starting, out);
                 }
                 client.end(Event::Aborted, out);
@@ -175,12 +175,12 @@ impl Percolator {
                 }
                 client.end(if commit.is_some() { Event::Committed } else { Event::Aborted }, out);
             }
-            // It answers a request that has been answered before.
+            // A duplicate or late response.
             _ => {}
         }
     }
 
-    /// Reads the next row. Behind the last it commits.
+    /// Reads the next row, or starts to commit after the last.
     fn read_on(&self, client: &mut Client, out: &mut Out) {
         let work = client.work.as_ref().expect("who reads has a transaction");
         let (rows, written) = work.program.rows();
@@ -194,12 +194,12 @@ impl Percolator {
         }
     }
 
-    /// Takes the owner of the lock in its way for dead.
-    pub(super) fn lose_patience(&self, client: &mut Client, out: &mut Out) {
+    /// Presumes that the owner of the blocking lock is dead.
+    pub(super) fn on_lock_timeout(&self, client: &mut Client, out: &mut Out) {
         let Phase::Waiting(key, lock) = client.phase else {
             unreachable!("only who waits has any")
         };
-        match self.slips(Bug::NeverCleansUp, out) {
+        match self.triggers(Bug::NeverCleansUp, out) {
             true => self.enter(client, Phase::Reading(key), out),
             false => self.enter(client, Phase::CleaningUp(key, lock), out),
         }

@@ -1,12 +1,12 @@
-//! What must hold of the transactions, and what must be reachable.
+//! The invariants and goals.
 
 use splitbrain::invariants::{Access, Fate, Isolated, Isolation, Transaction};
 use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Observed, broken};
 
 use super::{Client, Event, Key, Percolator, Phase, State, Timestamp};
 
-/// Tells the monitor what a client knows of its transaction.
-fn tell(
+/// Passes what a client knows of its transaction to the monitor.
+fn observe(
     seen: &mut Isolated<Timestamp, Key, Timestamp>,
     observed: &Observed<'_, Percolator>,
 ) -> Held {
@@ -28,7 +28,7 @@ pub(super) fn read_committed() -> Invariant<Percolator> {
         "read-committed",
         "A transaction that commits has read only what others have committed.",
         Isolated::new(Isolation::ReadCommitted),
-        tell,
+        observe,
     )
 }
 
@@ -39,7 +39,7 @@ pub(super) fn snapshot_isolation() -> Invariant<Percolator> {
         "Each transaction reads one snapshot, and of two that overlap and write the same row at \
          most one commits.",
         Isolated::new(Isolation::SnapshotIsolation),
-        tell,
+        observe,
     )
 }
 
@@ -49,11 +49,11 @@ pub(super) fn serializable() -> Invariant<Percolator> {
         "serializable",
         "The transactions that commit seem to run one after the other.",
         Isolated::new(Isolation::Serializable),
-        tell,
+        observe,
     )
 }
 
-/// No lock is in the way for ever.
+/// No lock blocks a transaction forever.
 pub(super) fn transactions_end() -> Invariant<Percolator> {
     Invariant::recovers_despite_loss(
         "transactions-end",
@@ -74,7 +74,7 @@ pub(super) fn transactions_end() -> Invariant<Percolator> {
     )
 }
 
-/// All is well.
+/// The normal case.
 pub(super) fn committed() -> Goal<Percolator> {
     Goal::event(
         "committed",
@@ -95,7 +95,7 @@ pub(super) fn rolled_forward() -> Goal<Percolator> {
     })
 }
 
-/// It had not.
+/// The primary had not committed.
 pub(super) fn rolled_back() -> Goal<Percolator> {
     Goal::event("rolled-back", "A reader rolls back the second lock of another client.", |event| {
         matches!(event, Event::RollsBack(_))

@@ -26,14 +26,16 @@
 //! check that, and show the two anomalies with `--for-update 0`. A published specification of snapshot isolation
 //! shows the read-only anomaly in 12 states; here each request and each answer is a step, so it takes more.
 //!
-//! The invariants see only what clients saw, as `splitbrain serialize` does of a real database. A transaction's
-//! start timestamp is both its name and the value that it writes.
+//! The invariants see only what clients saw, as `splitbrain check-isolation` does for a real
+//! database. A transaction's start timestamp is both its name and the value that it writes.
 //!
 //! Not modelled:
-//! - Bigtable's replication: a row is one node, and keeps everything through a crash. So does the oracle.
-//! - How a reader tells that an owner is dead (Chubby, and a time in the lock): here it may think so at any time.
+//! - Bigtable's replication: a row is one node, and keeps everything through a crash. So does the
+//!   oracle.
+//! - How a reader detects a dead owner (Chubby, and a time in the lock): here it may suspect one at
+//!   any time.
 //! - Observers and notifications (§2.4), and the removal of old versions.
-//! - More than two rows, and reads of ranges.
+//! - More than two rows, and range reads.
 //!
 //! Sources: D. Peng, F. Dabek, *Large-scale Incremental Processing Using Distributed Transactions and
 //! Notifications*, OSDI 2010. A. Fekete, E. O'Neil, P. O'Neil, *A Read-Only Transaction Anomaly Under Snapshot
@@ -59,7 +61,7 @@ pub use scenarios::PercolatorModel;
 pub struct Percolator {
     /// Whether a transaction that writes also locks the rows that it has only read.
     pub for_update: bool,
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -72,14 +74,14 @@ pub const FIRST_CLIENT: NodeId = NodeId(3);
 /// The name of a row.
 #[data(Copy, Saved)]
 pub enum Key {
-    /// The first.
+    /// Row x.
     X,
-    /// The second.
+    /// Row y.
     Y,
 }
 
 impl Key {
-    /// The node that has the row.
+    /// Returns the node that stores the row.
     pub fn node(self) -> NodeId {
         match self {
             Key::X => NodeId(1),
@@ -88,7 +90,7 @@ impl Key {
     }
 }
 
-/// What the oracle hands out, from `t1` on.
+/// A timestamp from the oracle, starting at `t1`.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, serde::Serialize, serde::Deserialize,
 )]
@@ -100,7 +102,7 @@ impl fmt::Debug for Timestamp {
     }
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data]
 pub enum State {
     /// The last timestamp that was handed out.
@@ -111,57 +113,57 @@ pub enum State {
     Client(Client),
 }
 
-/// What clients ask, and are answered. `start` names a transaction.
+/// A request of a client, or its response. `start` identifies a transaction.
 #[data(Copy, Saved)]
-#[expect(missing_docs, reason = "the fields are told with their messages")]
+#[expect(missing_docs, reason = "the fields are described with their messages")]
 pub enum Message {
-    /// Give me a timestamp. The last one that I took tells this request from my earlier ones.
+    /// Requests a timestamp. `after`, the client's previous one, identifies the request.
     GetTimestamp { after: Timestamp },
-    /// Here it is.
+    /// The response to `GetTimestamp`.
     Timestamp { after: Timestamp, now: Timestamp },
-    /// What was committed before I started?
+    /// Reads the last value committed before `start`.
     Get { start: Timestamp },
-    /// This, or nothing.
+    /// The value read, if any.
     Value { start: Timestamp, value: Option<Timestamp> },
-    /// That is not known while this lock is here.
+    /// The read is blocked by `lock`.
     Locked { start: Timestamp, lock: Lock },
-    /// Take this lock.
+    /// Requests a lock.
     Prewrite(Lock),
-    /// It is taken.
+    /// The lock was granted.
     Prewritten { start: Timestamp },
-    /// Somebody else has a lock here, or else you come too late.
+    /// The row is locked by another transaction, or the request came too late.
     Conflict { start: Timestamp, locked: bool },
-    /// To the primary: commit, if my lock is still there.
+    /// Asks the primary to commit, if the lock still exists.
     Commit { start: Timestamp, commit: Timestamp },
-    /// To the primary: roll that transaction back, unless it has committed.
+    /// Asks the primary to roll the transaction back, unless it has committed.
     CleanUp { start: Timestamp },
-    /// The answer to both: it has committed at that timestamp, or it never will.
+    /// The response to `Commit` and `CleanUp`: the commit timestamp, or `None` for an abort.
     Outcome { start: Timestamp, commit: Option<Timestamp> },
-    /// To another row: do with its lock as the primary has done.
+    /// Asks a secondary row to resolve its lock as the primary did.
     Resolve { start: Timestamp, commit: Option<Timestamp> },
 }
 
 /// The timers of a client.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A request is without an answer.
+    /// A request has timed out.
     Retry,
-    /// It has waited long enough for a lock to go.
+    /// The wait for a lock has timed out.
     Patience,
 }
 
-/// What a client tells the outside.
+/// An event that a client emits.
 #[data]
 pub enum Event {
-    /// It begins to prewrite: from now on the transaction may commit.
+    /// The client starts to prewrite. From now on the transaction may commit.
     Prewrites(Work),
-    /// It knows that the transaction has committed.
+    /// The client learned that the transaction committed.
     Committed(Work),
-    /// It knows that the transaction never will.
+    /// The client learned that the transaction aborted.
     Aborted(Work),
-    /// It rolls the lock of another transaction forward.
+    /// The client rolls another transaction's lock forward.
     RollsForward(Timestamp),
-    /// It rolls one back.
+    /// The client rolls another transaction's lock back.
     RollsBack(Timestamp),
 }
 
@@ -211,12 +213,12 @@ impl Protocol for Percolator {
         let State::Client(client) = state else { unreachable!("only clients set timers") };
         match timer {
             Timer::Retry => self.ask(client, out),
-            Timer::Patience => self.lose_patience(client, out),
+            Timer::Patience => self.on_lock_timeout(client, out),
         }
     }
 
-    /// The oracle and the rows keep everything. A client forgets its transaction. Its last timestamp stands
-    /// for whatever tells the answers to a new process from those to the old one.
+    /// The oracle and the rows keep everything. A client forgets its transaction, but keeps its
+    /// last timestamp, which stands in for an ID that distinguishes responses to the old process.
     fn restart(&self, crashed: &State, _: &mut Out) -> State {
         match crashed {
             State::Client(client) => {
@@ -228,8 +230,8 @@ impl Protocol for Percolator {
 }
 
 impl Percolator {
-    /// Whether the protocol has that bug. If so, its line is marked as run.
-    fn slips(&self, bug: Bug, out: &mut Out) -> bool {
+    /// Returns whether `bug` is enabled, and if so marks it as reached.
+    fn triggers(&self, bug: Bug, out: &mut Out) -> bool {
         let has = self.bug == Some(bug);
         if has {
             out.mark(bug.name());

@@ -20,7 +20,7 @@ pub struct Row {
 /// The lock of a transaction on a row.
 #[data(Copy, Saved)]
 pub struct Lock {
-    /// Whose it is.
+    /// The start timestamp of its owner.
     pub start: Timestamp,
     /// The row that decides whether the transaction commits.
     pub primary: Key,
@@ -31,18 +31,18 @@ pub struct Lock {
 /// A lock that was committed.
 #[data(Copy)]
 pub struct Version {
-    /// Whose it was.
+    /// The start timestamp of its writer.
     pub start: Timestamp,
     /// Whether it changed the value, which then is `start`.
     pub writes: bool,
 }
 
 impl Percolator {
-    /// Carries out a request, and says what to answer. One that comes again changes nothing more.
+    /// Handles a request and returns the response. Requests are idempotent.
     pub(super) fn serve(&self, row: &mut Row, request: Message, out: &mut Out) -> Option<Message> {
         match request {
             Message::Get { start } => Some(match row.lock.filter(|lock| lock.start < start) {
-                Some(lock) if lock.writes && self.slips(Bug::DirtyRead, out) => {
+                Some(lock) if lock.writes && self.triggers(Bug::DirtyRead, out) => {
                     Message::Value { start, value: Some(lock.start) }
                 }
                 Some(lock) => Message::Locked { start, lock },
@@ -51,7 +51,7 @@ impl Percolator {
             Message::Prewrite(lock) => Some(self.prewrite(row, lock, out)),
             Message::Commit { start, commit } => {
                 row.resolve(start, Some(commit));
-                if row.commit_of(start).is_none() && self.slips(Bug::CleanedUpAlive, out) {
+                if row.commit_of(start).is_none() && self.triggers(Bug::CleanedUpAlive, out) {
                     row.versions.insert(commit, Version { start, writes: true });
                 }
                 Some(Message::Outcome { start, commit: row.commit_of(start) })
@@ -70,7 +70,7 @@ impl Percolator {
 
     fn prewrite(&self, row: &mut Row, lock: Lock, out: &mut Out) -> Message {
         let start = lock.start;
-        if !lock.writes && row.value_at(start).is_none() && self.slips(Bug::WriteSkew, out) {
+        if !lock.writes && row.value_at(start).is_none() && self.triggers(Bug::WriteSkew, out) {
             return Message::Prewritten { start };
         }
         match row.lock {
@@ -79,8 +79,8 @@ impl Percolator {
             None => {}
         }
         let is_overtaken = row.versions.range(start..).next().is_some()
-            && (lock.writes || !self.slips(Bug::ReadOnlyAnomaly, out));
-        let is_over = row.rolled_back.contains(&start) && !self.slips(Bug::ForgetsRollback, out);
+            && (lock.writes || !self.triggers(Bug::ReadOnlyAnomaly, out));
+        let is_over = row.rolled_back.contains(&start) && !self.triggers(Bug::ForgetsRollback, out);
         if is_overtaken || is_over {
             return Message::Conflict { start, locked: false };
         }

@@ -1,4 +1,4 @@
-//! The scenarios: which programs the clients run, how patient they are, and who crashes.
+//! The scenarios: the clients' programs, their timeouts and the crashes.
 
 use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
@@ -34,7 +34,7 @@ impl Listed for PercolatorModel {
     };
 }
 
-/// What each client runs, one program after the other. Storms draw theirs.
+/// Returns the programs that each client runs in order. Simulations choose theirs at random.
 fn programs(scenario: &str) -> &'static [&'static [Program]] {
     match scenario {
         "counter" => &[&[Deposit(X)], &[Deposit(X)]],
@@ -65,7 +65,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Percolator>, String> {
         .storm(storm())
         .invariant(invariants::read_committed())
         .invariant(invariants::snapshot_isolation());
-    // The scenarios that are about serializability ask for it however they are run.
+    // The scenarios about serializability check it whatever their parameters.
     if for_update || ["on-call", "bank", "storm-for-update"].contains(&ask.scenario) {
         scenario = scenario.invariant(invariants::serializable());
     }
@@ -89,7 +89,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "clean-ups",
-        about: "times that a reader takes the owner of a lock for dead",
+        about: "times that a reader presumes a lock's owner dead",
         default: 1,
         range: 0..=10,
     },
@@ -99,10 +99,10 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "times a node stops", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "number of crashes", default: 0, range: 0..=10 },
     Parameter {
         name: "restarts",
-        about: "times one runs again; without any, only clients stop",
+        about: "number of restarts; with 0, only clients crash",
         default: 0,
         range: 0..=10,
     },
@@ -111,7 +111,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "transfer",
-        about: "A client writes both rows; another reads them, and may take it for dead.",
+        about: "A client writes both rows; another reads them, and may presume the writer dead.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -129,7 +129,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "crash",
-        about: "A client crashes at any point of a transfer, and a reader cleans up behind it.",
+        about: "A client crashes at any point of a transfer, and a reader cleans up after it.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("clean-ups", 2)],
     },
@@ -165,8 +165,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three clients, the rows and the oracle lose messages, are cut off, stand still, \
-                crash and come back.",
+        about: "Three clients, the rows and the oracle lose messages, are partitioned, pause, \
+                crash and restart.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -178,7 +178,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Percolator>> {
     let (storm, for_update) = (ask.scenario.starts_with("storm"), ask.get("for-update") == 1);
     let is = |names: &[&str]| names.contains(&ask.scenario);
@@ -195,10 +195,10 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Percolator>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// In a storm, each client runs at most so many transactions: the monitors keep them all.
+/// The maximum number of transactions per client in a simulation. The monitors keep them all.
 const TRANSACTIONS: u32 = 10;
 
-/// How the simulator runs it.
+/// The simulation settings.
 fn storm() -> Storm<Percolator> {
     Storm::default()
         .lasts(10.s(), 10.s())

@@ -1,20 +1,20 @@
-//! The deliberate mistakes.
+//! The deliberate bugs.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a site.
+/// A deliberate bug of a site.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A coordinator that has waited for long goes on with those who have answered.
+    /// After a timeout, a coordinator proceeds with the sites that have replied.
     NoQuorum,
-    /// The first coordinator takes a vote that is missing for a yes.
+    /// The first coordinator treats a missing vote as a yes.
     SilenceIsConsent,
-    /// A site that comes back in doubt waits to be told.
+    /// A site that restarts in doubt never asks for the outcome.
     WaitsToBeTold,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::NoQuorum.name(),

@@ -4,16 +4,16 @@
 //! In two-phase commit the coordinator may have committed while all others are in doubt, so they
 //! must wait for it. Skeen (1981) puts a phase between the votes and the decision.
 //!
-//! - **Phase 1: they vote.** A participant that votes no aborts. One that votes yes is *in doubt*.
-//! - **Phase 2: pre-commit.** If all have said yes, the coordinator tells them that it means to
-//!   commit. Each site writes that to its log, and acknowledges it.
-//! - **Phase 3: commit.** When a majority has acknowledged, the coordinator commits, and tells
-//!   everybody.
+//! - **Phase 1: vote.** A participant that votes no aborts. One that votes yes is *in doubt*.
+//! - **Phase 2: pre-commit.** If all have voted yes, the coordinator announces its intent to
+//!   commit. Each site logs and acknowledges that.
+//! - **Phase 3: commit.** When a majority has acknowledged, the coordinator commits and broadcasts
+//!   the decision.
 //!
-//! **Termination.** A site in doubt that waits too long takes over, and asks the others for their
-//! states. A site that knows the outcome tells it, and one that may still abort alone does so.
-//! Otherwise the new coordinator waits for the states of a majority. It then runs phases 2 and 3
-//! itself, towards a commit or, with a *pre-abort*, towards an abort (Skeen 1982). Any two
+//! **Termination.** A site in doubt that times out takes over, and asks the others for their
+//! states. A site that knows the outcome replies with it, and one that may still abort unilaterally
+//! does so. Otherwise the new coordinator waits for the states of a majority. It then runs phases 2
+//! and 3 itself, towards a commit or, with a *pre-abort*, towards an abort (Skeen 1982). Any two
 //! majorities share a site, so the new coordinator learns of every attempt that may have succeeded.
 //!
 //! The rule of 1981 needs no majority: it assumes that the network never fails, so a silent site
@@ -21,17 +21,17 @@
 //! is the bug `no-quorum`.
 //!
 //! **Attempts are numbered** (Keidar & Dolev 1998). A takeover that fails halfway may leave a
-//! pre-commit at one site and a pre-abort at another. Skeen's rule of 1982 cannot tell which is the
-//! later. It is safe, but may block though a majority is connected: `down --numbered 0` shows that.
-//! Here each takeover has a ballot. A site that has told its state takes part in no lower ballot,
-//! and the new coordinator repeats the attempt with the highest one. If it finds no attempt, nobody
-//! has committed, and it aborts.
+//! pre-commit at one site and a pre-abort at another. Skeen's rule of 1982 cannot determine which
+//! is later. It is safe, but may block though a majority is connected: `down --numbered 0` shows
+//! that. Here each takeover has a ballot. A site that has reported its state takes part in no lower
+//! ballot, and the new coordinator repeats the attempt with the highest one. If it finds no
+//! attempt, no site has committed, and it aborts.
 //!
 //! **It does not block.** In `down` any one site stays down, and `outcome-known` holds: from every
 //! state, under every schedule, the others decide. Two-phase commit fails that check with
 //! `crash --restarts 0`. A minority still has to wait, as `down --crashes 2` shows.
 //!
-//! After a crash a site goes on from its log. If it finds neither a yes nor a decision there, it
+//! After a crash a site recovers from its log. If it finds neither a yes nor a decision there, it
 //! aborts.
 //!
 //! Not modelled:
@@ -64,10 +64,10 @@ use crate::atomic_commit::{
 /// A coordinator, n0, and participants.
 #[data(Saved)]
 pub struct ThreePhaseCommit {
-    /// Whether a new coordinator goes by the ballots of attempts, or counts them as in Skeen's rule
-    /// of 1982.
+    /// Whether a new coordinator picks the attempt with the highest ballot, rather than counting
+    /// attempts by Skeen's rule of 1982.
     pub numbered: bool,
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -165,7 +165,7 @@ impl Protocol for ThreePhaseCommit {
         }
     }
 
-    /// What comes twice or too late says nothing new: phases and ballots only go forward.
+    /// Duplicate and late messages change nothing, because phases and ballots only advance.
     fn ignores(&self, _me: NodeId, site: &Site, _from: NodeId, message: &Message) -> bool {
         match *message {
             Message::VoteRequest => site.phase != Phase::Working,
@@ -214,7 +214,7 @@ impl AtomicCommit for ThreePhaseCommit {
 
 /// Termination.
 impl ThreePhaseCommit {
-    /// A site has told its state to the one that takes over.
+    /// Handles a site's reply to `StateRequest`.
     fn count_state(&self, site: &mut Site, from: NodeId, state: Option<Attempt>, out: &mut Out) {
         let Role::Polling { states } = &mut site.role else { unreachable!("it ignores states") };
         states.insert(from, state);
@@ -236,7 +236,7 @@ impl ThreePhaseCommit {
     }
 }
 
-/// Where the attempt with the highest ballot went, if there was any.
+/// Returns the direction of the attempt with the highest ballot, if any.
 fn latest(states: &BTreeMap<NodeId, Option<Attempt>>) -> Option<Towards> {
     states.values().flatten().max_by_key(|attempt| attempt.ballot).map(|attempt| attempt.towards)
 }
@@ -281,7 +281,7 @@ impl Site {
         wait(Timer::TakeOver, out);
     }
 
-    /// Whether the site takes part in that ballot. For a higher one it gives up its own.
+    /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
     fn follows(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
             (self.ballot, self.role) = (ballot, Role::Participant);
@@ -306,7 +306,7 @@ impl Site {
         }
     }
 
-    /// Phase 3: a coordinator decides, and tells everybody.
+    /// Phase 3: a coordinator decides, and broadcasts the decision.
     fn announce(&mut self, towards: Towards, out: &mut Out) {
         let (outcome, message) = match towards {
             Towards::Commit => (Phase::Committed, Message::Commit),

@@ -54,13 +54,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "down",
-        about: "Any one site stays down, be it the coordinator, and the others decide.",
+        about: "Any one site stays down, even the coordinator, and the others decide.",
         engine: Engine::Explore,
         settings: &[("crashes", 1)],
     },
     ScenarioInfo {
         name: "crash",
-        about: "A site crashes, and goes on from its log.",
+        about: "A site crashes, and recovers from its log.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -90,7 +90,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three sites lose messages, are cut off, stand still, crash and come back.",
+        about: "Three sites lose messages, are partitioned, pause, crash and restart.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1)],
     },

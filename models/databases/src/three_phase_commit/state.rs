@@ -1,4 +1,4 @@
-//! What sites remember, and what they say to each other.
+//! The state, messages and events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,17 @@ use splitbrain_models::parts::ballot::Ballot;
 
 use crate::atomic_commit::Phase;
 
-/// What a site remembers.
+/// The state of a site.
 #[data]
 pub struct Site {
-    /// How far it is. The first coordinator is in doubt, too, once it has pre-committed.
+    /// Its phase. The first coordinator is in doubt, too, once it has pre-committed.
     pub phase: Phase,
     /// The highest ballot in which it has taken part. That of the first coordinator is
     /// [`Ballot::NONE`].
     pub ballot: Ballot,
     /// The last pre-commit or pre-abort in its log.
     pub attempt: Option<Attempt>,
-    /// What it does under its ballot.
+    /// Its role in that ballot.
     pub role: Role,
 }
 
@@ -26,27 +26,27 @@ pub struct Site {
 pub struct Attempt {
     /// The ballot of the coordinator that made it.
     pub ballot: Ballot,
-    /// Which of the two it is.
+    /// The intended outcome.
     pub towards: Towards,
 }
 
 /// The outcome that a coordinator tries to reach.
 #[data(Copy, Saved)]
 pub enum Towards {
-    /// That all commit.
+    /// All sites commit.
     Commit,
-    /// That all abort.
+    /// All sites abort.
     Abort,
 }
 
-/// What a site does under its ballot.
+/// The role of a site in its ballot.
 #[data]
 pub enum Role {
-    /// It answers.
+    /// It only replies to requests.
     Participant,
     /// The first coordinator waits for votes.
     Counting {
-        /// Who has said yes.
+        /// The participants that have voted yes.
         yes: BTreeSet<NodeId>,
     },
     /// It has taken over, and waits for the states of a majority.
@@ -58,43 +58,43 @@ pub enum Role {
     Attempting {
         /// What it will decide then.
         towards: Towards,
-        /// Who holds the attempt, itself included.
+        /// The sites that hold the attempt, including itself.
         acknowledged: BTreeSet<NodeId>,
     },
 }
 
-/// What sites say to each other.
+/// A message between sites.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// Can you commit?
+    /// Asks a participant for its vote.
     VoteRequest,
-    /// I can, and I shall not abort alone.
+    /// A yes vote, which gives up the right to abort unilaterally.
     Yes,
-    /// I cannot, and have aborted.
+    /// A no vote. The sender has aborted.
     No,
-    /// I take over: how far are you?
+    /// A new coordinator asks for a site's state.
     StateRequest {
         /// The ballot of the new coordinator.
         ballot: Ballot,
     },
-    /// I am in doubt, and take part in no lower ballot.
+    /// The reply of a site in doubt, which promises to take part in no lower ballot.
     State {
         /// The ballot of the request.
         ballot: Ballot,
         /// The last attempt in the site's log.
         attempt: Option<Attempt>,
     },
-    /// All have said yes, and I mean to commit.
+    /// Announces the intent to commit, after all have voted yes.
     PreCommit {
         /// The ballot of the coordinator.
         ballot: Ballot,
     },
-    /// Nobody has committed, and I mean to abort.
+    /// Announces the intent to abort, when no site has committed.
     PreAbort {
         /// The ballot of the coordinator.
         ballot: Ballot,
     },
-    /// Your attempt is in my log.
+    /// Confirms that an attempt is logged.
     Acknowledge {
         /// The ballot of the attempt.
         ballot: Ballot,
@@ -111,8 +111,7 @@ impl Site {
         Site { phase, ballot: Ballot::NONE, attempt: None, role: Role::Participant }
     }
 
-    /// Shows the rounds of its ballots, so that sites which take over for ever are seen to go
-    /// round.
+    /// Exposes the ballot rounds to `terms`, so that endless takeovers are recognised as a cycle.
     pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
         terms.current(&mut self.ballot.round);
         show_round(&mut self.attempt, terms);
@@ -123,7 +122,7 @@ impl Site {
 }
 
 impl Message {
-    /// Shows the rounds of its ballots.
+    /// Exposes the ballot rounds to `terms`.
     pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
         match self {
             Message::State { ballot, attempt } => {

@@ -1,14 +1,14 @@
-//! The deliberate mistakes. Two of them are the paper's own.
+//! The deliberate bugs. Two of them are in the paper itself.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A deliberate mistake of a replica.
+/// A deliberate bug of a replica.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A replica that hears of a later view cuts its log back before it has the new one.
+    /// A replica that learns of a later view truncates its log before it has the new one.
     TransferTruncates,
-    /// A replica that hears of a later view asks only for what is behind its own log.
+    /// A replica that learns of a later view asks only for the entries after its own log.
     TransferKeepsSuffix,
     /// A recovering replica takes part in a view change.
     RecoveringTakesPart,
@@ -20,7 +20,7 @@ pub enum Bug {
     WaitsForNewPrimary,
 }
 
-/// The mistakes as the catalog lists them.
+/// The bugs as the catalog lists them.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::TransferTruncates.name(),

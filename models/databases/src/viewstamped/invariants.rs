@@ -1,4 +1,4 @@
-//! What must hold of the group (§8), and what must be reachable.
+//! The invariants (§8) and goals.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +20,13 @@ impl Counted for Viewstamped {
     }
 }
 
-/// A request in words.
+/// Formats a request.
 fn named(request: &Request) -> String {
     format!("request {} of {}", request.serial.0, request.client)
 }
 
-/// §8.1. The monitor has, by op-number, what a primary has answered, and in which view it did so first.
+/// §8.1. The monitor stores, by op-number, each acknowledged request and the first view in which it
+/// was acknowledged.
 pub(super) fn acknowledged_survive() -> Invariant<Viewstamped> {
     Invariant::history(
         "acknowledged-survive",
@@ -71,7 +72,7 @@ pub(super) fn agreement() -> Invariant<Viewstamped> {
     )
 }
 
-/// What a view change rests on: an old primary finds no majority any more.
+/// View changes rely on this: an old primary can no longer find a majority.
 pub(super) fn views_only_grow() -> Invariant<Viewstamped> {
     Invariant::history(
         "views-only-grow",

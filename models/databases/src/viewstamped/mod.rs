@@ -1,19 +1,21 @@
-//! Viewstamped Replication: a replicated log whose primaries take turns, and which is not on disk.
+//! Viewstamped Replication: an in-memory replicated log whose primaries take turns.
 //!
-//! 2f + 1 replicas go through numbered **views**. The number of a view says who is its **primary**: there
-//! is no election. The others are **backups**. Clients add one to a counter, and are told the total.
+//! 2f + 1 replicas go through numbered **views**. The view number determines the **primary**, so
+//! there is no election. The others are **backups**. Clients increment a counter and get the total.
 //!
-//! - **Normal operation (§4.1).** The primary appends a request to its log and sends `Prepare`. When f
-//!   backups have answered `PrepareOk`, the request is committed: the primary executes it and answers. If a
-//!   client repeats a request, the primary does not append it again.
-//! - **View change (§4.2).** A backup that misses its primary moves to the next view and says
-//!   `StartViewChange`. Whoever hears that from f others hands its log to the new primary in
-//!   `DoViewChange`. The primary waits for f + 1 logs. It takes the longest of those from the latest view,
-//!   and sends it in `StartView`. If the view does not start, the replicas try the next.
-//! - **Recovery (§4.3).** A replica that has crashed has no log, and takes part in nothing. It asks the
-//!   others, waits for f + 1 answers, and takes the log of the primary of the latest view among them.
-//! - **State transfer (§5.2).** A backup that has missed operations, or the start of a view, asks for
-//!   them with `GetState`.
+//! - **Normal operation (§4.1).** The primary appends a request to its log and sends `Prepare`.
+//!   When f backups have replied `PrepareOk`, the request is committed: the primary executes it and
+//!   replies. If a client repeats a request, the primary does not append it again.
+//! - **View change (§4.2).** A backup that times out on its primary moves to the next view and
+//!   sends `StartViewChange`. A replica that receives that from f others sends its log to the new
+//!   primary in `DoViewChange`. The primary waits for f + 1 logs. It takes the longest of those
+//!   from the latest view, and sends it in `StartView`. If the view does not start, the replicas
+//!   try the next.
+//! - **Recovery (§4.3).** A restarted replica has no log, and takes part in nothing. It asks the
+//!   others, waits for f + 1 responses, and takes the log of the primary of the latest view among
+//!   them.
+//! - **State transfer (§5.2).** A backup that has missed operations, or the start of a view, asks
+//!   for them with `GetState`.
 //!
 //! **The model departs from the paper in two places**, because the published protocol loses acknowledged
 //! writes in both.
@@ -32,8 +34,8 @@
 //! in 17 steps:
 //! `explore viewstamped --scenario two-crashes --bug view-forgotten --only acknowledged-survive`.
 //!
-//! The group stops for good if more than f replicas lack a log at the same time. It stays safe, and
-//! `all-catch-up` asks nothing more of it.
+//! The group stops permanently if more than f replicas lack a log at the same time. It stays safe,
+//! and `all-catch-up` does not apply then.
 //!
 //! Not modelled:
 //! - Checkpoints (§5.1), and parts of logs in a view change (§5.3): whole logs are sent.
@@ -65,9 +67,9 @@ pub use state::{Event, Log, Message, Offer, Replica, Source, Status, Timer, View
 /// A group of 2f + 1 replicas.
 #[data(Saved)]
 pub struct Viewstamped {
-    /// How many of them may fail at one time.
+    /// The number of replicas that may fail at the same time.
     pub f: usize,
-    /// The deliberate mistake, if any.
+    /// The deliberate bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -139,7 +141,7 @@ impl Protocol for Viewstamped {
                 self.join(replica, view, Log { entries, ..log }, Source::StateTransfer, out);
             }
 
-            // It cannot speak for that view. Who needs an answer asks again.
+            // The replica is not operating in that view. The sender will retry.
             (_, Message::Recovery { .. } | Message::GetState { .. }) => {}
             // It has not asked for these.
             (_, Message::PrepareOk { .. } | Message::RecoveryResponse { .. }) => {}
@@ -148,7 +150,7 @@ impl Protocol for Viewstamped {
 
     fn on_timeout(&self, replica: &mut Replica, timer: Timer, out: &mut Out) {
         match timer {
-            Timer::Heartbeat => normal::speak(replica, out),
+            Timer::Heartbeat => normal::send_latest(replica, out),
             Timer::GiveUp => self.change_view(replica, View(replica.view.0 + 1), out),
             Timer::Recovery => views::ask_to_recover(replica, out),
         }
@@ -163,7 +165,7 @@ impl Protocol for Viewstamped {
         replica.leads()
     }
 
-    /// What is stale stays so, as long as views only grow.
+    /// A stale message stays stale, as long as views only grow.
     fn ignores(&self, _: NodeId, replica: &Replica, _: NodeId, message: &Message) -> bool {
         !self.has(Bug::ViewForgotten) && self.is_stale(replica, message)
     }
@@ -182,7 +184,7 @@ impl Protocol for Viewstamped {
 }
 
 impl Viewstamped {
-    /// The primary of a view: the replicas take turns.
+    /// Returns the primary of `view`. The replicas take turns.
     pub fn primary(&self, view: View) -> NodeId {
         NodeId::at(view.0 as usize % (2 * self.f + 1))
     }
@@ -226,7 +228,7 @@ fn blank(status: Status) -> Replica {
     }
 }
 
-/// Sets that timer anew, in place of the one that runs.
+/// Starts `timer` and cancels the others.
 fn wait_for(timer: Timer, out: &mut Out) {
     for other in [Timer::Heartbeat, Timer::GiveUp, Timer::Recovery] {
         if other != timer {

@@ -12,7 +12,7 @@ impl Viewstamped {
     pub(super) fn take_request(&self, replica: &mut Replica, request: Request, out: &mut Out) {
         match replica.applied.seen(request.client, request.serial) {
             Seen::Again(total) => return out.emit(Event::Replied(request, total)),
-            // The client has asked for something later, and waits for no answer to this.
+            // The client has moved on to a later request.
             Seen::Old => return,
             Seen::New => {}
         }
@@ -24,7 +24,7 @@ impl Viewstamped {
             out.mark(Bug::RetryAppended.name());
         }
         replica.log.push(request);
-        speak(replica, out);
+        send_latest(replica, out);
     }
 
     /// Step 4: a backup appends operations in order.
@@ -89,8 +89,8 @@ impl Viewstamped {
         self.acknowledge(replica, log.commit, out);
     }
 
-    /// §5.2: a view has started without this replica. Only what it has committed is sure to be in the log
-    /// of that view, so it asks for all behind that.
+    /// §5.2: a view has started without this replica. Only its committed entries are sure to be in
+    /// that view's log, so it asks foreverything after them.
     pub(super) fn ask_for_view(&self, replica: &mut Replica, view: View, out: &mut Out) {
         let mut after = replica.commit;
         match self.bug {
@@ -114,8 +114,8 @@ impl Viewstamped {
         out.send(self.primary(view), Message::GetState { view, after });
     }
 
-    /// A backup has got operations without a `Prepare`. It executes those that are committed, and tells
-    /// the primary that it has the rest.
+    /// Handles operations received without a `Prepare`: executes the committed ones and
+    /// acknowledges the rest.
     pub(super) fn acknowledge(&self, replica: &mut Replica, commit: usize, out: &mut Out) {
         execute(replica, commit, out);
         let (view, op) = (replica.view, replica.log.len());
@@ -125,8 +125,9 @@ impl Viewstamped {
     }
 }
 
-/// Steps 3 and 6: the primary sends its last operation until that is committed, and then says so.
-pub(super) fn speak(replica: &Replica, out: &mut Out) {
+/// Steps 3 and 6: the primary sends `Prepare` for its last operation until that is committed, and
+/// then `Commit`.
+pub(super) fn send_latest(replica: &Replica, out: &mut Out) {
     let (view, op, commit) = (replica.view, replica.log.len(), replica.commit);
     out.broadcast(match replica.log.last() {
         Some(&request) if op > commit => Message::Prepare { view, op, request, commit },

@@ -52,7 +52,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Viewstamped>, String> {
         .invariant(invariants::agreement())
         .invariant(invariants::views_only_grow())
         .invariant(counted::linearizability());
-    // The calm runs from every state cost many times the search itself.
+    // Checking recovery from every state costs many times the search itself.
     if ask.get("calm") == 1 {
         scenario = scenario.invariant(invariants::all_catch_up());
     }
@@ -79,19 +79,19 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "requests",
-        about: "requests, each of a client of its own",
+        about: "requests, each from a different client",
         default: 1,
         range: 1..=9,
     },
     Parameter {
         name: "at",
-        about: "where they are asked, a digit each: 12 is n0, n1; 0 is any primary",
+        about: "replicas that receive them, one digit each: 12 is n0, n1; 0 is any primary",
         default: 0,
         range: 0..=999_999_999,
     },
     Parameter {
         name: "retries",
-        about: "times that the first client asks again",
+        about: "retries of the first client",
         default: 0,
         range: 0..=5,
     },
@@ -103,13 +103,13 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "turns",
-        about: "who gives up on a view, a digit each: 23 is n1, then n2; 0 is any replica",
+        about: "replicas that time out, one digit each: 23 is n1, then n2; 0 is any",
         default: 0,
         range: 0..=999_999_999,
     },
     Parameter {
         name: "heartbeats",
-        about: "times that an idle primary speaks",
+        about: "heartbeats of an idle primary",
         default: 0,
         range: 0..=10,
     },
@@ -121,7 +121,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "calm",
-        about: "1 asks of every state whether all replicas catch up once the faults are over",
+        about: "1 checks from every state that all replicas catch up after faults stop",
         default: 1,
         range: 0..=1,
     },
@@ -172,7 +172,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three replicas and up to three clients lose messages, are cut off, stand still, \
+        about: "Three replicas and up to three clients lose messages, are partitioned, pause, \
                 crash and recover.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1)],
@@ -185,21 +185,21 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Viewstamped>> {
-    let storms = ask.scenario.starts_with("storm");
+    let simulates = ask.scenario.starts_with("storm");
     let changes = ask.get("timeouts") > 0 || ask.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),
         (changes, invariants::carried_over()),
-        (storms || changes && ask.get("heartbeats") > 0, invariants::transferred()),
+        (simulates || changes && ask.get("heartbeats") > 0, invariants::transferred()),
         (ask.get("crashes") > 0, invariants::recovered()),
     ];
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// How the simulator runs it. A majority stays up, for a group that has lost most of its logs does
-/// nothing for the rest of the run.
+/// The simulation settings. A majority stays up, because a group that has lost most of its logs
+/// does nothing for the rest of the run.
 fn storm() -> Storm<Viewstamped> {
     Storm::default()
         .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })

@@ -1,4 +1,4 @@
-//! What a replica remembers (Figure 2), and what replicas say to each other.
+//! The state, messages and events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -18,40 +18,40 @@ impl fmt::Display for View {
     }
 }
 
-/// What a replica remembers.
+/// The state of a replica.
 #[data]
 pub struct Replica {
     /// The view that it is in, or changes to. It is on disk.
     pub view: View,
-    /// What it does there.
+    /// Its status in that view.
     pub status: Status,
     /// The latest view in which it was the primary or a backup.
     pub last_normal: View,
     /// The operations, in order. The length is the paper's op-number.
     pub log: Vec<Request>,
-    /// How many of them it has executed.
+    /// The number of operations that it has executed.
     pub commit: usize,
-    /// The counter, and the client table: what each client was answered last.
+    /// The counter, and the client table: the last reply to each client.
     pub applied: Applied<Total>,
-    /// How often it has recovered, or begun to. It is on disk.
+    /// The number of recoveries that it has started. It is on disk.
     pub nonce: u32,
 }
 
-/// What a replica does. The paper calls the first two *normal*.
+/// The status of a replica. The paper calls the first two *normal*.
 #[data]
 pub enum Status {
     /// It orders requests.
     Primary {
-        /// How far backups have the log, where that is beyond what is committed.
+        /// The op-number that each backup has acknowledged, if it is above the commit-number.
         prepared: BTreeMap<NodeId, usize>,
     },
     /// It copies the primary's log.
     Backup,
     /// It has left the old view, and the new one has not started.
     ViewChange {
-        /// At a backup of the new view: who else has left the old one.
+        /// At a backup of the new view, the other replicas that have left the old one.
         agreed: BTreeSet<NodeId>,
-        /// At its primary: what the others have handed over.
+        /// At the new primary, the logs received from the others.
         offers: BTreeMap<NodeId, Offer>,
     },
     /// It has lost its log in a crash.
@@ -63,7 +63,7 @@ pub enum Status {
     },
 }
 
-/// A log, or the end of one, as it is sent.
+/// A log or a log suffix in a message.
 #[data(Saved)]
 pub struct Log {
     /// The operations.
@@ -72,7 +72,7 @@ pub struct Log {
     pub commit: usize,
 }
 
-/// What a replica hands to the primary of a new view.
+/// The state that a replica sends to the primary of a new view.
 #[data(Saved)]
 pub struct Offer {
     /// The latest view in which it was the primary or a backup.
@@ -81,36 +81,36 @@ pub struct Offer {
     pub log: Log,
 }
 
-/// What replicas say to each other.
+/// A message between replicas.
 #[data(Saved)]
 #[expect(missing_docs, reason = "the fields are those of the sender's `Replica`")]
 pub enum Message {
-    /// Append this request as operation number `op`.
+    /// Asks a backup to append `request` as operation `op`.
     Prepare { view: View, op: usize, request: Request, commit: usize },
-    /// I have all operations up to `op`.
+    /// Acknowledges all operations up to `op`.
     PrepareOk { view: View, op: usize },
-    /// I am still here, and have committed that far.
+    /// The primary's heartbeat, with its commit-number.
     Commit { view: View, commit: usize },
-    /// I have left all earlier views.
+    /// Announces that the sender has left all earlier views.
     StartViewChange { view: View },
-    /// A majority has left them: start this one.
+    /// Asks the new primary to start the view, after a majority has left the earlier ones.
     DoViewChange { view: View, offer: Offer },
     /// The view has started, with this log.
     StartView { view: View, log: Log },
-    /// I have lost my log. Do not answer from an earlier view.
+    /// Requests recovery after a crash, from `view` or a later one.
     Recovery { view: View, nonce: u32 },
-    /// I am in this view. Its primary adds its log.
+    /// Reports the sender's view and, if it is the primary, its log.
     RecoveryResponse { view: View, nonce: u32, log: Option<Log> },
-    /// Send me your log behind operation number `after`.
+    /// Requests the log after operation `after`.
     GetState { view: View, after: usize },
-    /// Here it is.
+    /// The response to `GetState`.
     NewState { view: View, after: usize, log: Log },
 }
 
 /// The names of the timers. A replica has one of them set at any time.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// The primary has been silent for a while, and speaks.
+    /// The heartbeat timer of an idle primary.
     Heartbeat,
     /// The primary is silent, or the view does not start.
     GiveUp,
@@ -118,49 +118,49 @@ pub enum Timer {
     Recovery,
 }
 
-/// What a replica tells the outside.
+/// An event that a replica emits.
 #[data(Copy)]
 pub enum Event {
-    /// It has left its view for that one.
+    /// The replica started a change to this view.
     Changes(View),
-    /// It is the primary of that view, and has chosen its log.
+    /// The replica became the primary of this view, and chose its log.
     Leads(View),
-    /// It is a backup in that view, and has the log.
+    /// The replica became a backup in this view, and has its log.
     Joins(View, Source),
-    /// It has executed a request as the operation of that number.
+    /// The replica executed a request with this op-number.
     Executed(usize, Request),
-    /// It answers a request with the total.
+    /// The replica replied to a request with this total.
     Replied(Request, u32),
 }
 
-/// How a backup has come by the log of its view.
+/// How a backup obtained the log of its view.
 #[data(Copy)]
 pub enum Source {
     /// The primary sent it when the view started.
     StartView,
-    /// The backup missed that, and asked.
+    /// The backup missed `StartView` and requested the log.
     StateTransfer,
     /// The backup had crashed.
     Recovery,
 }
 
 impl Replica {
-    /// Whether it is the primary or a backup of its view.
+    /// Returns whether the replica is the primary or a backup of its view.
     pub fn is_normal(&self) -> bool {
         matches!(self.status, Status::Primary { .. } | Status::Backup)
     }
 
-    /// Whether it is the primary of its view.
+    /// Returns whether the replica is the primary of its view.
     pub fn leads(&self) -> bool {
         matches!(self.status, Status::Primary { .. })
     }
 
-    /// Whether it has lost its log, and not got one since.
+    /// Returns whether the replica is still recovering its log.
     pub fn recovers(&self) -> bool {
         matches!(self.status, Status::Recovering { .. })
     }
 
-    /// Its log behind that operation, to be sent.
+    /// Returns the log after operation `op`.
     pub(super) fn log_after(&self, op: usize) -> Log {
         Log { entries: self.log.iter().skip(op).copied().collect(), commit: self.commit }
     }
@@ -172,7 +172,7 @@ impl Replica {
 }
 
 impl Message {
-    /// The view that it speaks of.
+    /// Returns the view that the message concerns.
     pub fn view(&self) -> View {
         match self {
             Message::Prepare { view, .. }

@@ -9,8 +9,8 @@ use super::{Bug, Event, Log, Message, Offer, Out, Replica, Source, Status, Timer
 use super::{Viewstamped, wait_for};
 
 impl Viewstamped {
-    /// §4.2, step 1: a replica follows another that has left for a later view. That may be one that
-    /// recovers, which cannot go back, and would else wait for ever.
+    /// §4.2, step 1: a replica follows another into a later view. That includes a recovering
+    /// replica, which cannot go back and would otherwise wait forever.
     pub(super) fn hear_of_view_change(
         &self,
         replica: &mut Replica,
@@ -128,7 +128,7 @@ impl Viewstamped {
     }
 }
 
-/// §4.3, step 1, again and again until enough replicas have answered.
+/// §4.3, step 1, repeated until enough replicas have responded.
 pub(super) fn ask_to_recover(replica: &Replica, out: &mut Out) {
     out.broadcast(Message::Recovery { view: replica.view, nonce: replica.nonce });
     wait_for(Timer::Recovery, out);
