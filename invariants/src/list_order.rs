@@ -87,7 +87,7 @@ impl<T: Value> ListOrder<T> {
         Ok(())
     }
 
-    /// Whether the one stands before the other, by what was shown.
+    /// Returns whether the observed lists order `one` before `other`.
     fn is_before(&self, one: &T, other: &T) -> bool {
         self.pairs.binary_search_by(|(first, last)| (first, last).cmp(&(one, other))).is_ok()
     }

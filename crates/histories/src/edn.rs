@@ -344,7 +344,10 @@ fn tagged(tag: &str, value: Datum) -> Datum {
 }
 
 pub(super) fn unclosed(begun: Place, end: char) -> Misread {
-    Misread::at(begun, format!("the value that begins here has no `{end}` at its end; is the file cut off?"))
+    Misread::at(
+        begun,
+        format!("the value that begins here has no `{end}` at its end; is the file cut off?"),
+    )
 }
 
 #[cfg(test)]

@@ -69,9 +69,7 @@ impl FromStr for Hosts {
                 .collect();
             if addresses.iter().any(|address| address.ip().is_unspecified() || address.port() == 0)
             {
-                return Err(wrong(
-                    "is not reachable; name a specific host and port",
-                ));
+                return Err(wrong("is not reachable; name a specific host and port"));
             }
             if hosts.iter().flat_map(|(_, known)| known).any(|known| addresses.contains(known)) {
                 return Err(wrong("is listed twice; give each process a port of its own"));

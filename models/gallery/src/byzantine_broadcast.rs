@@ -2,14 +2,14 @@
 //! Figure 7), after module bcastByz in github.com/tlaplus/Examples at 32a32c7.
 //!
 //! A process echoes the broadcaster's message when it has that message, or when enough others have
-//! echoed it. It accepts the message with still more echoes. A faulty process takes no steps: any
-//! process may hear its echo or not, and that is all the harm it can do.
+//! echoed it. It accepts the message at a higher threshold of echoes. A faulty process takes no
+//! steps: each process may or may not receive its echo, which covers all that it can do.
 //!
-//! Every run ends, so `RelayLtl` is an invariant here: it looks at the states in which the echoes
-//! of correct processes move nobody.
+//! Every run terminates, so `RelayLtl` is checked as an invariant on the states in which the echoes
+//! of correct processes enable no step.
 //!
 //! Not modelled:
-//! - `CorrLtl` and `UnforgLtl`: they speak of the first state. `SpecNoBcast` has the invariant
+//! - `CorrLtl` and `UnforgLtl`: they refer to the initial state. `SpecNoBcast` has the invariant
 //!   `Unforg`.
 
 use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
@@ -20,9 +20,9 @@ use crate::sets::subsets;
 pub struct Broadcast {
     /// `N`.
     pub processes: usize,
-    /// `T`: how many faulty processes the thresholds allow for. It is less than a third of all.
+    /// `T`: the number of faulty processes that the thresholds tolerate, less than a third of all.
     pub tolerated: usize,
-    /// `F`: how many are faulty.
+    /// `F`: the number of faulty processes.
     pub faulty: usize,
     /// Whether the broadcaster may have sent its message: `Spec`, or else `SpecNoBcast`.
     pub broadcasts: bool,
@@ -39,7 +39,7 @@ pub struct State {
 #[data(Compact)]
 pub struct Process {
     stage: Stage,
-    /// Whose echoes it has.
+    /// The processes whose echoes it has received.
     received: SmallSet<usize>,
 }
 
@@ -60,7 +60,8 @@ pub enum Action {
 }
 
 impl Broadcast {
-    /// `UponV1` and `UponNonFaulty`: it has the message, or too many echoes for all to be lies.
+    /// `UponV1` and `UponNonFaulty`: it has the message, or more echoes than faulty processes can
+    /// send.
     fn may_echo(&self, stage: Stage, echoes: usize) -> bool {
         let enough = self.processes - 2 * self.tolerated..self.processes - self.tolerated;
         stage == Stage::Informed || (stage == Stage::Unaware && enough.contains(&echoes))
@@ -87,7 +88,7 @@ impl Transitions for Broadcast {
     type Action = Action;
     const STORAGE: StateStorage<State> = StateStorage::COMPACT;
 
-    /// Any processes are the faulty ones, and the broadcaster has reached any.
+    /// Any set of processes may be faulty, and any set may have the broadcaster's message.
     fn first(&self) -> Vec<State> {
         let all = 0..self.processes;
         let mut first = Vec::new();

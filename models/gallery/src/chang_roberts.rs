@@ -1,11 +1,11 @@
 //! Election on a ring (Chang and Roberts, CACM 1979), after module ChangRoberts in
 //! github.com/tlaplus/Examples at 32a32c7.
 //!
-//! Each candidate sends its identity round the ring. Only the smallest comes back. A node's
-//! identity is its place on the ring, as in MCChangRoberts.
+//! Each candidate sends its ID around the ring, and only the smallest returns. A node's ID is its
+//! position on the ring, as in MCChangRoberts.
 //!
-//! Every run ends, so `Liveness` is an invariant here: it looks at the states in which nothing is
-//! enabled.
+//! Every run terminates, so `Liveness` is checked as an invariant on the states in which no action
+//! is enabled.
 
 use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
 
@@ -22,7 +22,7 @@ pub struct Node {
     /// Whether it is past the label `n0`.
     started: bool,
     standing: Standing,
-    /// The identities that are on their way to it.
+    /// The IDs in flight to this node.
     inbox: SmallSet<usize>,
 }
 
@@ -44,7 +44,7 @@ impl Transitions for ChangRoberts {
     type Action = Action;
     const STORAGE: StateStorage<Vec<Node>> = StateStorage::COMPACT;
 
-    /// Any nodes are initiators. The others have lost from the start.
+    /// Any set of nodes may be the initiators. The others start as `Lost`.
     fn first(&self) -> Vec<Vec<Node>> {
         let node = |initiator| {
             let standing = if initiator { Standing::Candidate } else { Standing::Lost };
@@ -66,8 +66,8 @@ impl Transitions for ChangRoberts {
                 });
                 continue;
             }
-            // `n1`: a node loses to a smaller identity, and passes on everything from then on. A
-            // candidate drops a larger identity, and wins by its own.
+            // `n1`: a node loses to a smaller ID, and forwards everything from then on. A candidate
+            // drops a larger ID, and wins when it receives its own.
             for &id in &node.inbox {
                 enabled.add(Action::Receive { at: me, id }, |ring| {
                     ring[me].inbox.remove(&id);

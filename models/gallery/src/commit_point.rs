@@ -13,7 +13,7 @@ use splitbrain::{Enabled, Scenario, StateStorage, Transitions, data};
 #[data(Copy, Saved)]
 pub struct Mongo {
     pub servers: usize,
-    /// The last term, and the most entries of a log: the state constraint of the published model.
+    /// The maximum term and log length: the state constraint of the published model.
     pub last: u8,
     pub learns: Learns,
     pub symmetry: bool,
@@ -80,7 +80,7 @@ impl Server {
 }
 
 impl Mongo {
-    /// `SYMMETRY`: no server names another, so their sorted list stands for all renamings.
+    /// `SYMMETRY`: no server refers to another, so the sorted list represents all permutations.
     fn add(
         &self,
         enabled: &mut Enabled<'_, Self>,
@@ -112,7 +112,7 @@ impl Transitions for Mongo {
         };
         for (at, server) in servers.iter().enumerate() {
             for (from, other) in servers.iter().enumerate() {
-                // A server copies the next entry of a log that goes on from its own.
+                // A server copies the next entry of a log that extends its own.
                 if server.can_append_from(other) {
                     self.add(enabled, Action::AppendOplog { to: at, from }, |state| {
                         state.servers[at].log.push(other.log[server.log.len()]);
@@ -158,7 +158,7 @@ impl Transitions for Mongo {
     }
 }
 
-/// All states, without the invariant. Where servers learn by heartbeat, that breaks after seven
+/// Returns the state space without the invariant, which learning by heartbeat violates after seven
 /// steps.
 pub fn space(mongo: Mongo) -> Scenario<Mongo> {
     Scenario::of("mongo", mongo)

@@ -24,7 +24,7 @@ use crate::percolator::{self, Percolator};
 use crate::snapshot_store::{self, Store};
 use crate::zab::{self, Zab};
 
-/// Every specification of the gallery.
+/// Returns a catalog of all specifications in the gallery.
 pub fn catalog() -> Catalog {
     Catalog::new()
         .with(entry::<ChangRoberts>())
@@ -43,7 +43,7 @@ pub fn catalog() -> Catalog {
         .with(entry::<Zab>())
 }
 
-/// A specification that says what the catalog lists of it.
+/// A specification with its catalog entry.
 trait Published: Saved {
     const INFO: ModelInfo<Self>;
 }
@@ -112,7 +112,7 @@ impl Published for Ewd840 {
 impl Published for Ring {
     const INFO: ModelInfo<Self> = ModelInfo {
         name: "ewd998",
-        about: "Detection of termination where messages take time.",
+        about: "Termination detection with asynchronous messages.",
         source: "EWD998 in github.com/tlaplus/Examples",
         prose: include_str!("ewd998.rs"),
         parameters: &[constant("nodes", 2, 1..=4, "N: the machines of the ring.")],
@@ -175,7 +175,7 @@ impl Published for Lamport {
 impl Published for Broadcast {
     const INFO: ModelInfo<Self> = ModelInfo {
         name: "byzantine-broadcast",
-        about: "Reliable broadcast among processes that may lie.",
+        about: "Reliable broadcast among Byzantine processes.",
         source: "bcastByz in github.com/tlaplus/Examples",
         prose: include_str!("byzantine_broadcast.rs"),
         parameters: &[
@@ -229,11 +229,11 @@ impl Published for Mongo {
             simulated: ("sync-source", &[("symmetry", 0)]),
         }],
         ..ModelInfo::new(|ask| {
-            let is_mended = ask.scenario == "sync-source" && ask.bug.is_none();
-            let learns = if is_mended { Learns::FromSyncSource } else { Learns::ByHeartbeat };
+            let is_fixed = ask.scenario == "sync-source" && ask.bug.is_none();
+            let learns = if is_fixed { Learns::FromSyncSource } else { Learns::ByHeartbeat };
             let (servers, last) = (get(ask, "servers"), get(ask, "last"));
             let mongo = Self { servers, last, learns, symmetry: is_on(ask, "symmetry") };
-            let is_checked = is_mended || ask.bug.is_some();
+            let is_checked = is_fixed || ask.bug.is_some();
             Ok(if is_checked { commit_point::scenario(mongo) } else { commit_point::space(mongo) })
         })
     };
@@ -263,7 +263,7 @@ impl Published for PaxosCommit {
 impl Published for AtomicCommit {
     const INFO: ModelInfo<Self> = ModelInfo {
         name: "nonblocking-commit",
-        about: "Atomic commit in which all who live decide, whoever dies.",
+        about: "Atomic commit in which all live processes decide, despite crashes.",
         source: "ACP_NB and ACP_SB in github.com/tlaplus/Examples",
         prose: include_str!("nonblocking_commit.rs"),
         parameters: &[constant("participants", 2, 1..=5, "participants: how many there are.")],
@@ -272,7 +272,7 @@ impl Published for AtomicCommit {
             small(
                 "blocking",
                 &[("participants", 3)],
-                "ACP_SB_TLC.cfg: nobody forwards, and some may wait for ever.",
+                "ACP_SB_TLC.cfg: nobody forwards, and some may wait forever.",
             ),
         ],
         bugs: &[BugInfo {
@@ -311,12 +311,7 @@ impl Published for Logless {
                 2..=5,
                 "MaxConfigVersion: the last version of a configuration.",
             ),
-            constant(
-                "view",
-                1,
-                0..=1,
-                "VIEW: 1 takes states for one that differ only in their history.",
-            ),
+            constant("view", 1, 0..=1, "VIEW: 1 merges states that differ only in their history."),
             SYMMETRY,
         ],
         scenarios: &[

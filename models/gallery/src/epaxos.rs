@@ -24,7 +24,7 @@ pub struct EPaxos {
     pub max_ballot: u8,
 }
 
-/// The replica that began it, and how many that one had begun before.
+/// The replica that started the instance, and how many it had started before.
 type Instance = (usize, u8);
 /// A number, and the replica that leads in it.
 type Ballot = (u8, usize);
@@ -33,7 +33,8 @@ type Quorum = SmallSet<usize>;
 #[data(Default, Compact)]
 pub struct State {
     replicas: Vec<Replica>,
-    /// Messages that are on their way. Commits stand apart, for they go to all and stay.
+    /// The messages in flight. Commits are kept separately, because they go to all replicas and are
+    /// never consumed.
     messages: SmallSet<Message>,
     commits: SmallSet<(Instance, Record)>,
     proposed: SmallSet<u8>,
@@ -56,7 +57,7 @@ pub struct Record {
     value: Value,
 }
 
-/// What an instance agrees on. Without a command, it does nothing.
+/// The value that an instance agrees on. Without a command, it is a no-op.
 #[data(Default, Compact)]
 pub struct Value {
     command: Option<u8>,
@@ -93,7 +94,7 @@ pub enum Body {
     TryPreAcceptReply { conflict: Option<Status> },
 }
 
-/// What is done, by which replica, and in which instance.
+/// An action's name, replica and instance.
 #[data(Saved)]
 pub struct Action(Name, usize, Instance);
 
@@ -184,7 +185,7 @@ impl State {
         self.replicas.iter().zip(0..).flat_map(|(it, owner)| (0..it.begun).map(move |n| (owner, n)))
     }
 
-    /// What a replica does with a leader's message.
+    /// Adds the actions by which a replica handles a leader's message.
     fn answer(&self, message: &Message, enabled: &mut Enabled<'_, EPaxos>) {
         let Message { from, to: me, instance, ballot, ref body } = *message;
         let (round, replica) = (Round { me, instance, ballot }, &self.replicas[me]);
@@ -214,7 +215,7 @@ impl State {
             Body::Accept(value) if is_current => {
                 reply(Name::Phase2Reply, Some((Status::Accepted, value)), Body::AcceptReply);
             }
-            // It joins a higher ballot, stops leading, and tells its record.
+            // It joins a higher ballot, stops leading, and reports its record.
             Body::Prepare if old.is_none_or(|old| old.ballot.0 < ballot.0) => {
                 let none =
                     Record { status: Status::NotSeen, ballot: (0, me), value: Value::default() };
@@ -225,7 +226,7 @@ impl State {
                     Body::PrepareReply(old.clone()),
                 );
             }
-            // It pre-accepts a value as it is, unless another instance speaks against that.
+            // It pre-accepts a value unchanged, unless another instance conflicts with it.
             Body::TryPreAccept(value)
                 if old.is_none_or(|old| {
                     old.ballot.0 <= ballot.0 && old.status < Status::Accepted
@@ -337,7 +338,8 @@ impl Round {
         }
     }
 
-    /// `PrepareFinalize`: a new leader goes on from the most advanced record that a quorum tells.
+    /// `PrepareFinalize`: a new leader continues from the most advanced record that a quorum
+    /// reports.
     fn recover(self, state: &State, quorum: &Quorum, enabled: &mut Enabled<'_, EPaxos>) {
         let replies = self.replies(state, |from, body| match body {
             Body::PrepareReply(record) => Some((from, record)),
@@ -382,7 +384,7 @@ impl Round {
                     _ => finish(&|state| self.start_phase1(state, value.command, quorum)),
                 }
             }
-            // Nobody knows the command, so it proposes to do nothing.
+            // No replica knows the command, so it proposes a no-op.
             Status::NotSeen => finish(&|state| self.start_phase1(state, None, quorum)),
         }
     }
@@ -412,8 +414,7 @@ impl Round {
         match conflicts[..] {
             // Without a conflict the value is safe.
             [] => finish(&|state| self.start_phase2(state, &record.value, quorum)),
-            // A conflict that is settled shows that the value was never committed, so it begins
-            // anew.
+            // A settled conflict shows that the value was never committed, so it starts again.
             [.., Status::Accepted | Status::Committed] => {
                 finish(&|state| self.start_phase1(state, record.value.command, quorum));
             }
@@ -426,7 +427,7 @@ impl Round {
         }
     }
 
-    /// It pre-accepts a command behind all instances that it knows, and asks a quorum to do so.
+    /// Pre-accepts a command that depends on all known instances, and asks a quorum to do the same.
     fn start_phase1(self, state: &mut State, command: Option<u8>, quorum: &Quorum) {
         let replica = &mut state.replicas[self.me];
         replica.leads.insert(self.instance);

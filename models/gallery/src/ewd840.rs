@@ -1,8 +1,8 @@
 //! Detection of termination on a ring (Dijkstra, Feijen and van Gasteren, EWD 840), after module
 //! EWD840 in github.com/tlaplus/Examples at 32a32c7.
 //!
-//! Active nodes wake others by messages that arrive at once. Node 0 sends a token round the ring,
-//! downwards, to learn whether all have become passive.
+//! Active nodes wake others with messages that arrive instantly. Node 0 sends a token around the
+//! ring, in descending order, to learn whether all have become passive.
 //!
 //! Not modelled:
 //! - `Liveness`, and the refinement `TDSpec`: they are temporal formulas.
@@ -42,7 +42,7 @@ impl Transitions for Ewd840 {
     type Action = Action;
     const STORAGE: StateStorage<State> = StateStorage::COMPACT;
 
-    /// Any nodes are active, any are black, and a black token is anywhere.
+    /// Any set of nodes may be active, any set black, and a black token may be anywhere.
     fn first(&self) -> Vec<State> {
         let mut first = Vec::new();
         for active in subsets(0..self.nodes) {
@@ -90,7 +90,7 @@ impl Transitions for Ewd840 {
 }
 
 impl State {
-    /// What node 0 concludes.
+    /// Returns whether node 0 concludes that all nodes have terminated.
     fn is_detected(&self) -> bool {
         let is_white = !self.token.black && !self.black.contains(&0);
         self.token.at == 0 && is_white && !self.active.contains(&0)
@@ -99,9 +99,11 @@ impl State {
 
 pub fn scenario(ring: Ewd840) -> Scenario<Ewd840> {
     Scenario::of("ewd840", ring)
-        .always("termination-detection", "Node 0 detects only what is so.", |_, state| {
-            !state.is_detected() || state.active.is_empty()
-        })
+        .always(
+            "termination-detection",
+            "Node 0 detects termination only if it has happened.",
+            |_, state| !state.is_detected() || state.active.is_empty(),
+        )
         .always("inv", "The token has passed no active node, or its round is spoiled.", |_, it| {
             it.active.iter().all(|&node| node <= it.token.at)
                 || it.black.iter().any(|&node| node <= it.token.at)

@@ -1,15 +1,15 @@
 //! Safra's detection of termination on a ring (EWD 998), after module EWD998 in
 //! github.com/tlaplus/Examples at 32a32c7.
 //!
-//! It is EWD 840 with messages that take time. The token adds up what the machines have sent and
-//! received, so machine 0 learns whether any message is still on its way.
+//! This extends EWD 840 to asynchronous messages. The token sums what the machines have sent and
+//! received, so machine 0 learns whether any message is still in flight.
 //!
 //! Not modelled:
 //! - `Inv`, Safra's inductive invariant, and the temporal formulas.
 
 use splitbrain::{Enabled, Scenario, StateStorage, Transitions, data};
 
-/// A ring of that many machines.
+/// A ring with the given number of machines.
 #[data(Saved)]
 pub struct Ring(pub usize);
 
@@ -23,9 +23,9 @@ pub struct State {
 pub struct Machine {
     active: bool,
     black: bool,
-    /// How many messages it sent, less those that it received.
+    /// The number of messages sent minus the number received.
     counter: i8,
-    /// How many are on their way to it.
+    /// The number of messages in flight to it.
     pending: i8,
 }
 
@@ -50,7 +50,7 @@ impl Transitions for Ring {
     type Action = Action;
     const STORAGE: StateStorage<State> = StateStorage::COMPACT;
 
-    /// Any machines are active, any are black, and the token is anywhere.
+    /// Any set of machines may be active, any set black, and the token may be anywhere.
     fn first(&self) -> Vec<State> {
         let machine = |bits: usize, at: usize| {
             let (active, black) = (bits >> (2 * at) & 1 == 1, bits >> (2 * at + 1) & 1 == 1);
@@ -65,8 +65,7 @@ impl Transitions for Ring {
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
         let State { machines, token } = state;
         let first = &machines[0];
-        // Machine 0 begins another round if the last one was spoiled, or left messages on their
-        // way.
+        // Machine 0 starts another round if the last one was spoiled or left messages in flight.
         if token.at == 0 && (token.black || first.black || first.counter + token.sum > 0) {
             enabled.add(Action::InitiateProbe, |state| {
                 state.token = Token { at: self.0 - 1, sum: 0, black: false };
@@ -110,7 +109,7 @@ impl State {
         self.machines.iter().all(|machine| !machine.active && machine.pending == 0)
     }
 
-    /// What machine 0 concludes.
+    /// Returns whether machine 0 concludes that the computation has terminated.
     fn is_detected(&self) -> bool {
         let State { machines, token } = self;
         let first = &machines[0];
@@ -129,7 +128,7 @@ pub fn scenario(machines: usize) -> Scenario<Ring> {
         .node_boundary("counters and messages ≤ 3, token ≤ 9", |_, _, node| {
             node.state.is_small()
         })
-        .always("no-false-alarm", "What is detected is so.", |_, state| {
+        .always("no-false-alarm", "Termination is detected only if it has happened.", |_, state| {
             !state.is_detected() || state.has_terminated()
         })
         .sometimes("detected", "Termination is detected.", |_, state| state.is_detected())

@@ -20,10 +20,10 @@ pub struct Process {
     clock: u8,
     /// By process: the clock of its request, as far as this one knows.
     requests: Vec<Option<u8>>,
-    /// Who has acknowledged its own request.
+    /// The processes that have acknowledged its request.
     acks: SmallSet<usize>,
     critical: bool,
-    /// By sender: what is on its way here.
+    /// The messages in flight to this process, by sender.
     inbox: Vec<VecDeque<Message>>,
 }
 
@@ -57,7 +57,7 @@ impl Transitions for Mutex {
 
     fn next(&self, all: &Vec<Process>, enabled: &mut Enabled<'_, Self>) {
         for (me, process) in all.iter().enumerate() {
-            // A process that has no request stamps one with its clock, and tells all others.
+            // A process without a request stamps one with its clock, and broadcasts it.
             if process.requests[me].is_none() {
                 enabled.add(Action::Request(me), |all| {
                     all[me].requests[me] = Some(process.clock);
@@ -120,7 +120,7 @@ fn broadcast(all: &mut [Process], from: usize, message: Message) {
 }
 
 impl Process {
-    /// Whose request `beats` all others: the lowest stamp, and of equal stamps the lowest process.
+    /// Returns the process whose request `beats` all others: the lowest stamp, then the lowest ID.
     fn earliest(&self) -> Option<usize> {
         let stamped = self.requests.iter().zip(0..).filter(|(stamp, _)| stamp.is_some());
         stamped.min().map(|(_, process)| process)

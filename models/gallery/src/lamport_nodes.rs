@@ -1,9 +1,9 @@
 //! Lamport's mutual exclusion (CACM 1978) once more, as a protocol of nodes that ask, acknowledge
 //! and release over FIFO links.
 //!
-//! The engine keeps the network here, and timers stand for what a process does by itself. It has
-//! the same states as `lamport_mutex.rs`, and as module LamportMutex in github.com/tlaplus/Examples
-//! at 32a32c7.
+//! Here the engine manages the network, and timers stand for a process's spontaneous actions. The
+//! model has the same states as `lamport_mutex.rs`, and as module LamportMutex in
+//! github.com/tlaplus/Examples at 32a32c7.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ pub struct Process {
     clock: u8,
     /// By process: the clock of its request, 0 if there is none.
     requests: Vec<u8>,
-    /// Who acknowledged the own request.
+    /// The processes that have acknowledged its request.
     acks: BTreeSet<NodeId>,
     critical: bool,
 }
@@ -33,7 +33,7 @@ pub enum Message {
     Release,
 }
 
-/// What a process does by itself.
+/// A spontaneous action of a process.
 #[data(Saved)]
 pub enum Action {
     Request,

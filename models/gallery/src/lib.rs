@@ -1,5 +1,5 @@
 //! Published TLA+ specifications, written as transition systems. Each module follows one of them,
-//! and has as many states as TLC finds there. `docs/gallery.md` lists the counts.
+//! and has the same number of states as TLC finds. The tests assert these counts.
 
 pub mod byzantine_broadcast;
 pub mod chang_roberts;

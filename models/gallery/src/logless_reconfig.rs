@@ -25,8 +25,7 @@ pub struct Logless {
     pub max_term: u8,
     pub max_version: u8,
     pub symmetry: bool,
-    /// Whether states count as one that differ only in their history. A search may then miss
-    /// states.
+    /// Whether states that differ only in their history are merged. A search may then miss states.
     pub view: bool,
 }
 
@@ -34,7 +33,7 @@ pub struct Logless {
 pub struct State {
     history: History,
     servers: Vec<Server>,
-    /// The configurations that were committed: the place in the log, and the term.
+    /// The committed configurations, as log index and term.
     committed: SmallSet<(usize, u8)>,
 }
 
@@ -85,7 +84,7 @@ impl Transitions for Logless {
     type State = State;
     type Action = Action;
 
-    /// All servers begin with the same configuration, which has any members.
+    /// All servers start with the same configuration, which may have any nonempty set of members.
     fn first(&self) -> Vec<State> {
         let state = |members| {
             let config = Config { term: 0, version: 1, members };
@@ -156,7 +155,7 @@ impl Transitions for Logless {
 }
 
 impl Logless {
-    /// `SYMMETRY`: the state that stands for all its renamings.
+    /// `SYMMETRY`: returns the least permutation of `state`.
     fn least(&self, state: &State) -> State {
         if !self.symmetry {
             return state.clone();
@@ -173,7 +172,7 @@ impl Logless {
             state
         };
         let order = |a: &State, b: &State| (a.history.whole(), a).cmp(&(b.history.whole(), b));
-        // The least one calls the first leader 0, so the others need no trying.
+        // In the least permutation the first leader is 0, so the others can be skipped.
         let first = state.history.elections.first();
         let mut all = permutations(self.servers);
         all.retain(|names| first.is_none_or(|&(_, leader)| names[leader] == 0));
@@ -181,7 +180,7 @@ impl Logless {
     }
 }
 
-// `VIEW`: a search compares states by these four traits, so it does not see what they leave out.
+// `VIEW`: a search compares states through these four traits, so it ignores what they omit.
 impl History {
     fn whole(&self) -> impl Ord + Hash {
         (&self.elections, &self.logs)

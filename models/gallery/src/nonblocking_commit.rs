@@ -1,12 +1,13 @@
 //! Atomic commitment that does not block (Babaoğlu and Toueg, in Mullender's *Distributed Systems*,
 //! 1993), after modules ACP_SB and ACP_NB in github.com/tlaplus/Examples at 32a32c7.
 //!
-//! A coordinator collects votes and sends its decision. Anybody may die, and the others know when
-//! somebody has. In ACP_SB a participant decides what it is told, and may wait for ever. In ACP_NB
-//! it first forwards the decision to all others, so those who have heard nothing may abort.
+//! A coordinator collects votes and sends its decision. Any process may crash, and the others can
+//! detect that. In ACP_SB a participant decides as soon as it receives the decision, and may wait
+//! forever. In ACP_NB it first forwards the decision to all others, so those that have received
+//! nothing may abort.
 //!
-//! Steps that change nothing are left out. Every run then ends, and `AC5` is an invariant: it looks
-//! at the states in which only deaths are enabled.
+//! Stuttering steps are left out. Every run then terminates, and `AC5` is checked as an invariant
+//! on the states in which only crashes are enabled.
 
 use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
 
@@ -34,7 +35,7 @@ pub struct State {
 #[data(Default, Compact)]
 pub struct Coordinator {
     dead: bool,
-    /// Whom it has asked, whose votes it has, and whom it has sent its decision.
+    /// The participants that it has asked, those that have voted, and those sent the decision.
     asked: SmallSet<usize>,
     votes: SmallSet<usize>,
     told: SmallSet<usize>,
@@ -76,7 +77,7 @@ impl Transitions for AtomicCommit {
     type Action = Action;
     const STORAGE: StateStorage<State> = StateStorage::COMPACT;
 
-    /// Any participants will vote yes.
+    /// Any set of participants may vote yes.
     fn first(&self) -> Vec<State> {
         let participant = |votes_yes| Participant { votes_yes, ..Participant::default() };
         let state = |yes: &SmallSet<usize>| State {
@@ -96,7 +97,7 @@ impl Transitions for AtomicCommit {
             if self.forwards {
                 state.forward(me, enabled);
             } else if participant.decision.is_none() && state.coordinator.told.contains(&me) {
-                // In ACP_SB it decides as soon as it is told.
+                // In ACP_SB it decides as soon as it receives the decision.
                 enabled.add(Action::Decide(me), decide(me, state.coordinator.decision));
             }
             enabled.add(Action::ParDie(me), |state| state.participants[me].dead = true);
@@ -179,7 +180,8 @@ impl State {
         if heard.is_some() && heard != decision && forwarded.len() + 1 == self.participants.len() {
             enabled.add(Action::Decide(me), decide(me, *heard));
         }
-        // It aborts if the coordinator is dead, and no dead process has told a living one anything.
+        // It aborts if the coordinator has crashed, and no crashed process has sent the decision to
+        // a live one.
         let dead = self.participants.iter().filter(|it| it.dead);
         let mut told = dead.flat_map(|it| &it.forwarded).chain(&self.coordinator.told);
         if decision.is_none() && self.coordinator.dead && told.all(|&it| self.participants[it].dead)
@@ -201,7 +203,7 @@ impl State {
     }
 }
 
-/// With the invariants that both modules keep.
+/// Returns the scenario with the invariants that both modules satisfy.
 pub fn safe(commit: AtomicCommit) -> Scenario<AtomicCommit> {
     Scenario::of("atomic-commit", commit)
         .always("ac1", "All who decide, decide the same.", |_, it| {
@@ -222,7 +224,7 @@ pub fn safe(commit: AtomicCommit) -> Scenario<AtomicCommit> {
         .sometimes("commits", "A participant commits.", |_, it| it.has(COMMIT))
 }
 
-/// With `AC5`, too, which only ACP_NB keeps.
+/// Returns the scenario that adds `AC5`, which only ACP_NB satisfies.
 pub fn scenario(commit: AtomicCommit) -> Scenario<AtomicCommit> {
     safe(commit).always("ac5", "In the end all who live have decided.", |commit, state| {
         let is_death = |action: &Action| matches!(action, Action::CoordDie | Action::ParDie(_));

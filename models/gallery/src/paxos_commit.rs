@@ -2,7 +2,7 @@
 //! PaxosCommit in github.com/tlaplus/Examples at 32a32c7.
 //!
 //! Each resource manager has an instance of Paxos, which chooses whether it is prepared. The
-//! instances share three acceptors. A message that was sent stays for ever.
+//! instances share three acceptors. Messages are never removed.
 
 use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
 
@@ -124,7 +124,7 @@ impl PaxosCommit {
         }
     }
 
-    /// What a leader does in one instance, in ballots behind the first.
+    /// Adds the actions of a leader in one instance, for the ballots after the first.
     fn lead(&self, of: u8, state: &State, enabled: &mut Enabled<'_, Self>) {
         for ballot in 1..self.ballots {
             // It may begin any ballot at any time.
@@ -161,7 +161,7 @@ impl State {
     fn accept(&self, acceptor: u8, message: &Message, enabled: &mut Enabled<'_, PaxosCommit>) {
         let at = usize::from(acceptor);
         match *message {
-            // It promises to keep to a higher ballot, and tells its last vote.
+            // It promises a higher ballot, and reports its last vote.
             Message::Phase1a { of, ballot } => {
                 let (highest, voted) = self.acceptors[usize::from(of)][at];
                 if highest < ballot {
@@ -182,7 +182,7 @@ impl State {
         }
     }
 
-    /// The last vote of an acceptor that has promised to keep to a ballot.
+    /// Returns the last vote of an acceptor, if it has promised `ballot`.
     fn promise(&self, of: u8, acceptor: u8, ballot: u8) -> Option<Option<Vote>> {
         self.messages.iter().find_map(|message| match message {
             Message::Phase1b { of: o, acceptor: a, ballot: b, voted }

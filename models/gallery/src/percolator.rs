@@ -3,8 +3,8 @@
 //!
 //! A client prewrites each key, which locks it, and then commits its primary key. That one record
 //! decides the transaction. An optimistic client first reads the keys. A pessimistic one first
-//! locks them, and cleans up locks that are in its way. A request stays for ever, so servers may
-//! serve it again. An answer reaches its client in the same step, or never.
+//! locks them, and cleans up locks that block it. Requests are never removed, so servers may serve
+//! them again. A response reaches its client in the same step, or never.
 //!
 //! Not modelled:
 //! - Clients with keys of their own: each one writes all keys, and key 0 is its primary, as in
@@ -22,8 +22,7 @@ pub struct Percolator {
     pub pessimistic: usize,
 }
 
-/// A timestamp, from 1. It is 0 where there is none. The one at which a transaction starts is its
-/// name.
+/// A timestamp, from 1; 0 means none. A transaction is identified by its start timestamp.
 type Ts = u8;
 
 #[data(Compact)]
@@ -62,7 +61,7 @@ pub struct Key {
     /// The transactions whose values it holds.
     data: SmallSet<Ts>,
     lock: Option<Lock>,
-    /// The write column: when a transaction ended here, which one, and how.
+    /// The write column: the end timestamp, start timestamp and outcome of each transaction.
     writes: SmallSet<(Ts, Ts, Write)>,
 }
 
@@ -229,7 +228,7 @@ impl State {
             {
                 client.reads(key, version);
             }
-            // It asks what became of the transaction whose lock is in its way.
+            // It asks for the status of the transaction whose lock blocks it.
             (Stage::Locking, Answer::KeyIsLocked(lock)) => {
                 let resolving_pessimistic_lock = lock.kind == LockKind::LockKey;
                 self.requests
@@ -295,8 +294,8 @@ impl State {
                 key.commit(start, ts);
                 tell(Outcome::Committed);
             }
-            // The primary key says what became of a transaction. One that has not committed is
-            // rolled back, but a mere lock on a key is just taken away.
+            // The primary key determines a transaction's status. An uncommitted transaction is
+            // rolled back, but a pessimistic lock alone is just removed.
             Request::CheckTxnStatus { resolving_pessimistic_lock: resolving } => {
                 match (own, commit) {
                     (Some(lock), _) if resolving && is_key_lock(lock) => key.lock = None,

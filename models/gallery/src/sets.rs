@@ -1,4 +1,4 @@
-//! The sets that TLA+ has a word for.
+//! Set constructors from TLA+.
 
 use splitbrain::SmallSet;
 
@@ -13,7 +13,7 @@ pub(crate) fn subsets(items: impl IntoIterator<Item = usize>) -> Vec<SmallSet<us
     all
 }
 
-/// `Permutations(0..n-1)`. Each one lists the new name of each number.
+/// `Permutations(0..n-1)`. Each permutation lists the new index of each number.
 pub(crate) fn permutations(n: usize) -> Vec<Vec<usize>> {
     let Some(last) = n.checked_sub(1) else { return vec![Vec::new()] };
     let shorter = permutations(last);

@@ -23,7 +23,7 @@ pub struct State {
     transactions: Vec<Option<Transaction>>,
 }
 
-/// One that is open. What the specification keeps of closed ones is always the same.
+/// An open transaction. The specification resets closed ones to a constant.
 #[data(Compact)]
 pub struct Transaction {
     snapshot: Values,

@@ -5,8 +5,8 @@
 //! a quorum. In *synchronization* its followers take that history. In *broadcast* it proposes
 //! transactions, and commits those that a quorum has. Links deliver in order until they time out.
 //!
-//! The specification records its last action, so states differ by that, too. The published runs use
-//! `SYMMETRY`. Here each step then renames the servers, so read traces without it.
+//! The specification records its last action, so states also differ by that. The published runs use
+//! `SYMMETRY`. Here that permutes the servers after each step, so turn it off to read traces.
 //!
 //! Not modelled:
 //! - `FilterNonexistentMessage`: the invariant `expected` fails as soon as it would be enabled.
@@ -37,8 +37,8 @@ type Zxid = (u8, u8);
 pub struct State {
     servers: Vec<Server>,
     oracle: Option<usize>,
-    /// For the invariants: epochs with their leaders, who proposed what in which epoch, and whether
-    /// a server met what the protocol rules out.
+    /// History variables for the invariants: the leader of each epoch, the proposals, and whether a
+    /// server reached a case that the protocol rules out.
     leaders: SmallSet<(u8, usize)>,
     proposals: SmallSet<(usize, u8, Zxid, u8)>,
     surprised: bool,
@@ -91,15 +91,15 @@ pub struct Transaction {
     acks: SmallSet<usize>,
 }
 
-/// What is on its way from a server, and what a leader knows of it.
+/// The messages in flight from a server, and what a leader knows about it.
 #[data(Default, Compact)]
 pub struct Peer {
     inbox: VecDeque<Message>,
     learner: bool,
-    /// By `CEPOCH`, `ACKEPOCH` and `ACKLD`: whether that came, and whether the peer has stayed
-    /// connected since.
+    /// For each of `CEPOCH`, `ACKEPOCH` and `ACKLD`: whether it arrived, and whether the peer has
+    /// stayed connected since.
     heard: [Option<bool>; 3],
-    /// What it said in the first two.
+    /// The contents of its `CEPOCH` and `ACKEPOCH`.
     accepted_epoch: u8,
     current_epoch: u8,
     history: Vec<Transaction>,
@@ -122,7 +122,7 @@ pub enum Message {
     Commit(Zxid),
 }
 
-/// What is done, and by which server with which other one. Where it acts alone, it is named twice.
+/// An action's name, the acting server and its peer. A server that acts alone appears twice.
 #[data(Copy, Saved, Compact)]
 pub struct Action(Name, usize, usize);
 
@@ -162,7 +162,7 @@ impl Transitions for Zab {
             enabled.add(Action(name, i, j), |state| {
                 change(state);
                 state.last = Some(Action(name, i, j));
-                // `SYMMETRY`: of the renamings that put these two first, the least stands for all.
+                // `SYMMETRY`: keep the least of the permutations that put these two servers first.
                 let some = renamings.iter().filter(|names| names[i] == 0 && names[j] <= 1);
                 if let Some(least) = some.map(|names| state.renamed(names)).min() {
                     *state = least;
@@ -199,7 +199,7 @@ impl Transitions for Zab {
             }
             for (j, (other, peer)) in state.servers.iter().zip(&server.peers).enumerate() {
                 let may_follow = (server.role, other.role) == (Role::Leading, Role::Following);
-                // A follower connects to the leader that the oracle names, and tells its epoch.
+                // A follower connects to the leader that the oracle names, and sends its epoch.
                 if may_follow && !peer.learner && other.leader.is_none() && state.oracle == Some(i)
                 {
                     add(Name::Connect, i, j, &|state| {
@@ -246,7 +246,7 @@ impl State {
                 let message = Message::NewEpoch(me.accepted_epoch);
                 self.send_all(i, to, &message);
             }
-            // A follower accepts that epoch and tells its history, unless it has accepted a higher
+            // A follower accepts that epoch and sends its history, unless it has accepted a higher
             // one.
             Message::NewEpoch(epoch) if epoch < me.accepted_epoch => self.disconnect(j, i),
             Message::NewEpoch(epoch) => {
@@ -453,8 +453,8 @@ impl Server {
         self.peers.iter_mut().for_each(|peer| peer.inbox.clear());
     }
 
-    /// A leader notes an answer. It says whether that one completes a quorum, and who gets the next
-    /// message: nobody before a quorum, then all who have answered, and later each who answers.
+    /// Records a reply at the leader. Returns whether it completes a quorum, and who gets the next
+    /// message: no one before a quorum, then all that have replied, and after that only the sender.
     fn hear(&mut self, answer: usize, j: usize) -> (bool, Vec<usize>) {
         let has_quorum =
             |me: &Server| me.is_quorum(me.peers.iter().flat_map(|it| it.heard[answer]).count());
@@ -535,7 +535,7 @@ pub fn scenario(zab: Zab) -> Scenario<Zab> {
         .always("primary-order", "Servers commit in the order of epochs and counts.", |_, state| {
             state.servers.iter().all(|server| server.delivered().is_sorted())
         })
-        .always("primary-integrity", "A leader broadcasts behind all earlier commits.", |_, it| {
+        .always("primary-integrity", "A leader broadcasts after all earlier commits.", |_, it| {
             let broadcasts = |server: &&Server| server.phase == Phase::Broadcast;
             it.servers.iter().filter(broadcasts).all(|follower| {
                 follower.leader.map(|at| &it.servers[at]).filter(broadcasts).is_none_or(|leader| {

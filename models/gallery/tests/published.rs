@@ -1,5 +1,5 @@
-//! The specifications have as many states as TLC finds, at the same depth. `docs/gallery.md` says
-//! where each count is published. TLC's depth counts the first state.
+//! Checks that the specifications have the state counts and depths that TLC finds. The gallery's
+//! page in the manual cites the source of each count. TLC's depth includes the initial state.
 
 use splitbrain::Undisturbed;
 use splitbrain::catalog::Request;
@@ -26,7 +26,7 @@ fn explored(what: &str) -> ExploreReport {
     model.explore(&request, &Limits::default(), &mut Undisturbed).expect("it makes sense")
 }
 
-/// Each holds with so many states, and at that depth where one is known. The page says the same.
+/// Checks that each scenario passes with the given state count and depth, and that the docs agree.
 fn count(rows: &[(&str, &str, Option<u32>)]) {
     for &(what, states, depth) in rows {
         let all = explored(what);
@@ -125,8 +125,8 @@ fn other_constants_give_the_counts_of_tlc() {
     ]);
 }
 
-/// The first three are published with their specifications. TLC finds the fourth, too, in as many
-/// steps. The last two have more liars than `T`.
+/// The first three are published with their specifications. TLC finds the fourth in the same number
+/// of steps. The last two have more than `T` faulty processes.
 #[test]
 fn what_is_known_to_break_breaks() {
     for (what, invariant, steps) in [

@@ -71,9 +71,7 @@ impl Buggy {
                 }
                 (Some(Bug::LeaderIsShy), _) if is_elected => continue,
                 (Some(Bug::HintIsZero), Message::Rejected { hint, .. }) => *hint = Index(0),
-                (Some(Bug::CommitIsNotSent), Message::Append { commit, .. }) => {
-                    *commit = Index(0)
-                }
+                (Some(Bug::CommitIsNotSent), Message::Append { commit, .. }) => *commit = Index(0),
                 (Some(Bug::AnswersTwice), Message::Appended { .. }) => {
                     out.send(to, message.clone())
                 }

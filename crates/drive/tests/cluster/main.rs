@@ -1,7 +1,7 @@
 //! Raft, and a protocol that is smaller, on real sockets, clocks and files.
 
-mod logs;
 mod buggy;
+mod logs;
 mod saved;
 
 use std::io::{Read, Write};
@@ -35,12 +35,7 @@ struct Cluster {
 
 impl Cluster {
     fn start(ports: &[TcpListener], addresses: &[SocketAddr], folder: &Path) -> Cluster {
-        Cluster::of(
-            &Buggy { raft: Raft::new(Total(0)), bug: None },
-            ports,
-            addresses,
-            folder,
-        )
+        Cluster::of(&Buggy { raft: Raft::new(Total(0)), bug: None }, ports, addresses, folder)
     }
 
     fn of(
@@ -51,7 +46,8 @@ impl Cluster {
     ) -> Cluster {
         let (sender, answers) = channel();
         let server = |(at, port): (usize, &TcpListener)| {
-            let (me, port, sender) = (NodeId::at(at), port.try_clone().expect("it"), sender.clone());
+            let (me, port, sender) =
+                (NodeId::at(at), port.try_clone().expect("it"), sender.clone());
             let driver = Driver::new(server.clone(), me, port, addresses).expect("its place");
             let driver = driver.log(folder.join(format!("{me}.jsonl"))).expect("its own log");
             let driver = driver.file(folder.join(me.to_string())).expect("its own file");

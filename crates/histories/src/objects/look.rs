@@ -185,9 +185,9 @@ pub(super) fn look_and_count(
         (Object::Counter, Some(Datum::Int(initial))) => {
             look_at(object, &mut Counters { initial: *initial }, atoms, calls, may_go_on)
         }
-        (Object::Counter, Some(other)) => Err(Misread::whole(format!(
-            "a counter needs an integer as --initial, found {other}"
-        ))),
+        (Object::Counter, Some(other)) => {
+            Err(Misread::whole(format!("a counter needs an integer as --initial, found {other}")))
+        }
         (_, Some(_)) => Err(Misread::whole(format!(
             "a {} begins free or empty; --initial is for registers, key-value stores, counters and \
              banks",

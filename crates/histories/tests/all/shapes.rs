@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use splitbrain_histories::objects::{Object, Options};
 
-use super::workloads::{Rng, Operation, Outcome, history};
+use super::workloads::{Operation, Outcome, Rng, history};
 use super::{checked, verdict};
 
 #[derive(Clone, Copy, PartialEq, Debug)]

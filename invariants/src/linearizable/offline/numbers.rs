@@ -94,7 +94,7 @@ impl<S: Specification> Numbers<S> {
     }
 }
 
-/// What a search asks of the values behind its numbers.
+/// The interface through which the search evaluates interned values.
 pub(super) trait Values {
     /// What the operation does to the state.
     fn apply(&mut self, state: u32, operation: u32) -> Effect;

@@ -122,7 +122,7 @@ impl Origins {
 #[derive(Default)]
 struct Makers {
     name: usize,
-    /// Whether it is there at first.
+    /// Whether it is the initial value.
     initially: bool,
     writes: Vec<usize>,
     /// With their beginnings.

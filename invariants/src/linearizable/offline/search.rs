@@ -398,7 +398,7 @@ impl<'a> Search<'a> {
         rivals
     }
 
-    /// Adds the operations that have taken effect in a frame up to where it stands, in that order.
+    /// Appends the operations linearized so far in `frame` to `order`.
     fn add_placed(&self, frame: &Frame, order: &mut Vec<usize>) {
         let (mut at, by_own) = (Some(frame.chosen.0), frame.chosen.1);
         let mut way = Vec::new();

@@ -347,7 +347,7 @@ proptest! {
     }
 }
 
-/// What a specification says of its operations is true of every state that a few of them lead to.
+/// Checks `reads_only`, `observes` and `related` in the states that a few operations reach.
 fn claims_are_true<S: Specification>(initial: &S, operations: &[S::Operation]) {
     let mut states = vec![initial.clone()];
     let mut next = 0;

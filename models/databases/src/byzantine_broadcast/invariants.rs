@@ -108,7 +108,7 @@ pub(super) fn all_delivered() -> Goal<System> {
 pub(super) fn left_out() -> Goal<System> {
     Goal::nodes(
         "left-out",
-        "A node delivers, though it received nothing from the sender.",
+        "A node delivers, though the sender has told it nothing.",
         |_, nodes| {
             honest(nodes)
                 .any(|(_, process)| process.delivered.is_some() && process.echoed.is_none())
@@ -120,7 +120,7 @@ pub(super) fn left_out() -> Goal<System> {
 pub(super) fn outvoted() -> Goal<System> {
     Goal::nodes(
         "outvoted",
-        "A node delivers a value other than the one it received from the sender.",
+        "A node delivers another value than the sender has told it.",
         |_, nodes| {
             let mut both = honest(nodes).filter_map(|(_, it)| it.delivered.zip(it.echoed));
             both.any(|(delivered, echoed)| delivered != echoed)
@@ -132,7 +132,7 @@ pub(super) fn outvoted() -> Goal<System> {
 pub(super) fn one_echo_short() -> Goal<System> {
     Goal::nodes(
         "one-echo-short",
-        "Every honest node has the echoes of its half and of the sender, and none is ready.",
+        "Every honest node has the echoes of its half and of the liar, and none is ready.",
         |_, nodes| honest(nodes).all(|(_, process)| process.echoes.len() == 3),
     )
 }

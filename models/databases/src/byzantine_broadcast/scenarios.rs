@@ -120,7 +120,12 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=3,
     },
-    Parameter { name: "values", about: "values that Byzantine nodes may send", default: 2, range: 1..=2 },
+    Parameter {
+        name: "values",
+        about: "values that Byzantine nodes may send",
+        default: 2,
+        range: 1..=2,
+    },
     Parameter {
         name: "lies",
         about: "Byzantine messages that are delivered; 0 for any number",

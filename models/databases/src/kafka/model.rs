@@ -48,12 +48,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=8,
     },
-    Parameter {
-        name: "repeats",
-        about: "Number of retransmissions.",
-        default: 0,
-        range: 0..=8,
-    },
+    Parameter { name: "repeats", about: "Number of retransmissions.", default: 0, range: 0..=8 },
     Parameter { name: "crashes", about: "Number of broker crashes.", default: 0, range: 0..=8 },
     Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=8 },
     Parameter {

@@ -118,7 +118,7 @@ impl Protocol for ThreePhaseCommit {
             (Phase::InDoubt, Message::PreAbort { ballot }) => {
                 site.acknowledge(Attempt { ballot, towards: Towards::Abort }, out);
             }
-            // Somebody has taken over. Without this site nobody has pre-committed, and nobody will.
+            // Another site has taken over. Without this site's vote, no pre-commit is possible.
             (
                 _,
                 Message::StateRequest { .. } | Message::PreCommit { .. } | Message::PreAbort { .. },

@@ -89,12 +89,7 @@ const PARAMETERS: &[Parameter] = &[
         default: 0,
         range: 0..=999_999_999,
     },
-    Parameter {
-        name: "retries",
-        about: "retries of the first client",
-        default: 0,
-        range: 0..=5,
-    },
+    Parameter { name: "retries", about: "retries of the first client", default: 0, range: 0..=5 },
     Parameter {
         name: "timeouts",
         about: "times that any replica gives up on a view; `turns` replaces it",

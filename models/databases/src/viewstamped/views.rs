@@ -45,7 +45,8 @@ impl Viewstamped {
         }
     }
 
-    /// §4.2, step 2. The new primary needs no such count: whoever hands it a log has left the old view.
+    /// §4.2, step 2. The new primary needs no such count: any replica that sends it a log has left
+    /// the old view.
     pub(super) fn note_agreed(&self, replica: &mut Replica, from: NodeId, out: &mut Out) {
         let Status::ViewChange { agreed, .. } = &mut replica.status else {
             unreachable!("the message has begun a view change, or is stale");

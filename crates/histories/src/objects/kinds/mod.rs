@@ -138,10 +138,7 @@ fn needed<'a>(call: &'a Call, what: &str) -> Result<&'a Datum, Misread> {
     match &call.value {
         Datum::Nil => Err(Misread::at(
             call.begun,
-            format!(
-                "a {} needs a value, {what}, other than nil; write it with the invoke",
-                call.f
-            ),
+            format!("a {} needs a value, {what}, other than nil; write it with the invoke", call.f),
         )),
         value => Ok(value),
     }

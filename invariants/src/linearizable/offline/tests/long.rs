@@ -106,8 +106,8 @@ fn reads_and_writes(values: u64) -> impl FnMut(&mut Rng, usize) -> RegisterOpera
     }
 }
 
-/// Looks at a simulated history, which holds, and at the same with one answer altered, which does
-/// not: it is that answer that has no place. Says how many states either took.
+/// Checks that a simulated history passes, and that altering one response makes it fail there.
+/// Returns the number of states visited for each.
 fn both_ways<S: Product>(
     initial: &S,
     simulated: &Simulated,
@@ -181,9 +181,7 @@ fn ten_thousand_operations_on_a_hundred_keys_hold_until_an_answer_is_altered() {
                 match rng.below(4) {
                     0 | 1 => Get(key),
                     2 => Put(key, rng.below(5)),
-                    _ => {
-                        CompareAndSwap { key, expected: Some(rng.below(5)), new: rng.below(5) }
-                    }
+                    _ => CompareAndSwap { key, expected: Some(rng.below(5)), new: rng.below(5) },
                 }
             },
             |output| match output {

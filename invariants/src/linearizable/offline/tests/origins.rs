@@ -1,4 +1,4 @@
-//! Histories whose values say where they come from: without a search, the answers are those of the search.
+//! Checks that deciding a history by the origins of its values agrees with the search.
 
 use super::super::blocks::by_origins;
 use super::super::search;
@@ -205,7 +205,7 @@ fn a_key_that_is_hard_hides_no_other_one() {
     use RegisterOperation::{Read, Write};
     type Store = Keyed<char, Register<u8>>;
     let mut history: Of<Store> = History::new();
-    // Each value is written twice at once, so that nothing says where it comes from.
+    // Each value is written twice concurrently, so its origin is ambiguous.
     let hard: Vec<usize> =
         (0..30).map(|at| history.invoke(at, ('a', Write(at as u8 / 2)))).collect();
     hard.into_iter().for_each(|number| history.answer(number, RegisterOutput::Written));
@@ -221,7 +221,7 @@ fn a_key_that_is_hard_hides_no_other_one() {
     assert!(
         matches!(&parts[1].linearization.placement, Placement::Impossible(one) if one.operation == read)
     );
-    // Whoever wants to know of each part goes on.
+    // `linearize_parts` continues after the first violation.
     let parts = linearize_parts(|_| store.clone(), &history, &mut |states| states < 3 * TURN / 2);
     assert!(parts[0].linearization.states > TURN);
 }
