@@ -1,8 +1,9 @@
 //! Interrupting a long computation, such as one call of a monitor.
 //!
-//! A loop that can run for long calls [`poll`] in each iteration. A caller that has a time limit runs
-//! the computation with [`Interrupt::run`]. When the limit is reached, `poll` unwinds the stack to that
-//! call, so an interrupted computation never returns a result that could be taken for an answer.
+//! A loop that can run for long calls [`poll`] in each iteration. A caller that has a time limit
+//! runs the computation with [`Interrupt::run`]. When the limit is reached, `poll` unwinds the
+//! stack to that call, so an interrupted computation never returns a result that could be taken for
+//! an answer.
 //!
 //! ```
 //! use splitbrain_invariants::interrupt::{Interrupt, poll};
@@ -47,8 +48,8 @@ thread_local! {
 pub struct Interrupt(Option<Condition>);
 
 impl Interrupt {
-    /// Returns an interrupt that fires when `condition` returns a reason, such as "out of time". The
-    /// condition is evaluated often and from any thread, so it should be cheap.
+    /// Returns an interrupt that fires when `condition` returns a reason, such as "out of time".
+    /// The condition is evaluated often and from any thread, so it should be cheap.
     pub fn when(condition: impl Fn() -> Option<String> + Send + Sync + 'static) -> Interrupt {
         Interrupt(Some(Arc::new(condition)))
     }
@@ -58,8 +59,8 @@ impl Interrupt {
         self.0.as_ref().and_then(|condition| condition())
     }
 
-    /// Runs `work` on this thread until it returns or the interrupt fires. Inside another `run`, this
-    /// interrupt replaces the outer one, unless it is the default.
+    /// Runs `work` on this thread until it returns or the interrupt fires. Inside another `run`,
+    /// this interrupt replaces the outer one, unless it is the default.
     ///
     /// Whatever `work` was changing may be left half changed. In a program built with
     /// `panic = "abort"`, work that has started is never interrupted.
@@ -87,8 +88,8 @@ impl fmt::Debug for Interrupt {
     }
 }
 
-/// Unwinds to the enclosing [`Interrupt::run`] if its interrupt has fired. Does nothing outside of one.
-/// Most calls only decrement a thread-local counter.
+/// Unwinds to the enclosing [`Interrupt::run`] if its interrupt has fired. Does nothing outside of
+/// one. Most calls only decrement a thread-local counter.
 #[inline]
 pub fn poll() {
     let due = POLLS_LEFT.try_with(|left| {
@@ -115,8 +116,8 @@ fn check() {
     }
 }
 
-/// Returns whether a payload from `catch_unwind` comes from [`poll`]. Code that catches panics should
-/// pass such a payload on with `resume_unwind`.
+/// Returns whether a payload from `catch_unwind` comes from [`poll`]. Code that catches panics
+/// should pass such a payload on with `resume_unwind`.
 pub fn is_interrupt(payload: &(dyn Any + Send)) -> bool {
     payload.is::<Unwinding>()
 }

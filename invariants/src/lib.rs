@@ -27,7 +27,10 @@
 //! | [`Isolated`] | transactions are serializable, or have a weaker [`Isolation`] | databases |
 //! | [`serialize`] | the same, for a complete history | records of real databases |
 //!
-//! [`Linearizable`] and [`linearize`] check against a sequential [`Specification`]: a [`Register`], a [`CasRegister`], a [`VersionedRegister`], a [`KeyValue`] store, an appendable [`Document`], a [`Lock`], a [`FencedLock`], a [`Mutex`], a [`Counter`], a [`Sum`], a [`Queue`], an [`UnorderedQueue`], a [`Set`], a [`Bank`], one of these per key ([`Keyed`]), or your own.
+//! [`Linearizable`] and [`linearize`] check against a sequential [`Specification`]: a [`Register`],
+//! a [`CasRegister`], a [`VersionedRegister`], a [`KeyValue`] store, an appendable [`Document`], a
+//! [`Lock`], a [`FencedLock`], a [`Mutex`], a [`Counter`], a [`Sum`], a [`Queue`], an
+//! [`UnorderedQueue`], a [`Set`], a [`Bank`], one of these per key ([`Keyed`]), or your own.
 //!
 //! ```
 //! use splitbrain_invariants::{Agreement, Held, Monotonic};

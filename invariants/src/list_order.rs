@@ -142,7 +142,7 @@ mod tests {
         assert_ne!(shown(&["abcd"]).0, shown(&["abc", "abd"]).0, "the last two may be swapped");
     }
 
-    /// An order that agrees with all lists is looked for among all there are.
+    /// Compares the monitor with a brute-force search over all orders.
     #[test]
     fn it_holds_where_there_is_such_an_order() {
         let orders = ["abc", "acb", "bac", "bca", "cab", "cba"];

@@ -51,7 +51,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
     ///
     /// # Errors
     ///
-    /// The value is below the key's last: "n1: 3 was observed after 5".
+    /// Fails if the value is less than the previous one: "n1: 3 was observed after 5".
     pub fn observe(&mut self, key: K, value: V) -> Held {
         self.observe_when(key, value, |last, value| last <= value, "")
     }
@@ -60,7 +60,8 @@ impl<K: Value, V: Value> Monotonic<K, V> {
     ///
     /// # Errors
     ///
-    /// The value is not above the key's last: "n1: 5 was observed after 5, not above it".
+    /// Fails if the value is not greater than the previous one: "n1: 5 was observed after 5, not
+    /// above it".
     pub fn observe_strictly(&mut self, key: K, value: V) -> Held {
         self.observe_when(key, value, |last, value| last < value, ", not above it")
     }

@@ -6,8 +6,8 @@ use std::fmt;
 use splitbrain::serde::de::{self, DeserializeSeed, Deserializer, Visitor};
 use splitbrain::serde::ser::{self, Serialize, Serializer};
 
-/// Wraps a value, a serializer, a deserializer or one of their helpers, and wraps whatever passes through
-/// it in turn. The keys of maps stay as they are: in JSON they are strings.
+/// Wraps a value, a serializer, a deserializer or one of their helpers, and wraps whatever passes
+/// through it in turn. The keys of maps stay as they are: in JSON they are strings.
 pub(crate) struct Explicit<T>(pub(crate) T);
 
 impl<T: Serialize + ?Sized> Serialize for Explicit<&T> {

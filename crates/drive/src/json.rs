@@ -1,8 +1,9 @@
 //! Messages and states as JSON that reads back as what was written.
 //!
-//! A checked protocol copies its values, so a value that changes in serialization would be a bug that no
-//! check can find. A pair is written as the plain array `[label, value]` if that loses nothing, and
-//! otherwise as `{"explicit_options": [label, value]}` with the options of [`Explicit`].
+//! A checked protocol copies its values, so a value that changes in serialization would be a bug
+//! that no check can find. A pair is written as the plain array `[label, value]` if that loses
+//! nothing, and otherwise as `{"explicit_options": [label, value]}` with the options of
+//! [`Explicit`].
 
 use std::fmt::Debug;
 use std::io::{self, Error, ErrorKind};
@@ -32,7 +33,8 @@ where
         let pair = serde_json::to_string(&Explicit(&(label, value)));
         pair.map(|pair| format!("{{\"{EXPLICIT}\":{pair}}}"))
     };
-    // Fields with `#[serde(skip)]` are lost on purpose, so values that serde cannot distinguish are equal.
+    // Fields with `#[serde(skip)]` are lost on purpose, so values that serde cannot distinguish are
+    // equal.
     let is_same = |read: &T| {
         read == value || explicit(read).is_ok_and(|read| explicit(value).is_ok_and(|it| it == read))
     };

@@ -1,4 +1,5 @@
-//! Messages between nodes: lines of JSON, each with its sender, over one connection for each direction.
+//! Messages between nodes: lines of JSON, each with its sender, over one connection for each
+//! direction.
 
 use std::fmt::Debug;
 use std::io::{self, BufRead, BufReader, Error, ErrorKind, Read, Write};

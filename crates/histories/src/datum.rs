@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-/// A value. The readers put numbers, instants and UUIDs in a canonical form, so `==` compares values
-/// and not spellings.
+/// A value. The readers put numbers, instants and UUIDs in a canonical form, so `==` compares
+/// values and not spellings.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Datum {
     /// `null`, `nil`.

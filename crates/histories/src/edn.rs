@@ -23,7 +23,7 @@ impl<'a> Reader<'a> {
         Reader { rest: text, place: Place { line: 1, column: 1 }, depth: 1 }
     }
 
-    /// The next value and where it begins; nothing at the end of the text.
+    /// Returns the next value and its position, or `None` at the end of the text.
     pub(super) fn value(&mut self) -> Result<Option<(Place, Datum)>, Misread> {
         self.skip_blanks()?;
         let place = self.place;
@@ -101,7 +101,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a value that must be there, one level deeper. Every recursion of the reader passes here.
+    /// Reads a value that must be there, one level deeper. Every recursion of the reader passes
+    /// here.
     fn inner(&mut self, expected: impl fmt::Display) -> Result<Datum, Misread> {
         if self.depth == MAX_DEPTH {
             return Err(Misread::too_deep(self.place));

@@ -1,5 +1,5 @@
-//! Operations written as one record each, with a start and an end, as programs that use Porcupine keep
-//! them.
+//! Operations written as one record each, with a start and an end, as programs that use Porcupine
+//! keep them.
 
 use std::collections::BTreeMap;
 
@@ -193,7 +193,8 @@ impl Records {
         if ended.is_some() { self.push(end) } else { Ok(()) }
     }
 
-    /// Records the fields of a whole operation that nothing reads, and refuses one that appears twice.
+    /// Records the fields of a whole operation that nothing reads, and refuses one that appears
+    /// twice.
     fn check_fields(
         &mut self,
         operation: &Datum,
@@ -212,8 +213,8 @@ impl Records {
         Ok(())
     }
 
-    /// Finds the clients whose whole operations overlap. Such a name identifies no session: Go writes
-    /// `ClientId` 0 where none was set.
+    /// Finds the clients whose whole operations overlap. Such a name identifies no session: Go
+    /// writes `ClientId` 0 where none was set.
     pub(super) fn find_shared_clients(&mut self) {
         let mut spans: BTreeMap<&Process, Vec<_>> = BTreeMap::new();
         for two in self.records.windows(2) {

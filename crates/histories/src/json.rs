@@ -170,7 +170,7 @@ impl<'de> Visitor<'de> for ParsedVisitor {
     }
 }
 
-/// Reads a value so that long numbers keep their digits: two ids of 128 bits are not one.
+/// Parses a value without rounding, so that distinct 128-bit IDs stay distinct.
 fn unrounded(text: &str) -> serde_json::Result<Datum> {
     if text.starts_with('[') {
         let items = serde_json::from_str::<Vec<&RawValue>>(text)?.into_iter();

@@ -18,9 +18,10 @@
 
 #![warn(missing_docs)]
 
-// `edn`, `json`, `number` and `datum` know values and no histories. `log` finds events in logs, `intervals`
-// splits whole operations into events, `time` reads their times, and `function` knows the spellings of names.
-// `record` turns each event into a typed record, and later stages see only those.
+// `edn`, `json`, `number` and `datum` know values and no histories. `log` finds events in logs,
+// `intervals` splits whole operations into events, `time` reads their times, and `function` knows
+// the spellings of names. `record` turns each event into a typed record, and later stages see only
+// those.
 pub mod calls;
 mod datum;
 mod edn;
@@ -38,8 +39,8 @@ use std::fmt;
 
 pub use datum::Datum;
 
-/// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each tag and
-/// each `#_` adds a level.
+/// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each
+/// tag and each `#_` adds a level.
 pub const MAX_DEPTH: usize = 128;
 
 /// Parses one value in EDN.

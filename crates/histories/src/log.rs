@@ -1,5 +1,5 @@
-//! Jepsen's `history.txt`, and what it prints while it runs: a line for each event, with its process,
-//! type, function, value and error, after whatever a logger puts in front.
+//! Jepsen's `history.txt`, and what it prints while it runs: a line for each event, with its
+//! process, type, function, value and error, after whatever a logger puts in front.
 
 use std::borrow::Cow;
 

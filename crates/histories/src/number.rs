@@ -94,7 +94,8 @@ fn ratio(text: &str) -> Option<Datum> {
     })
 }
 
-/// Rounds to the nearest double, unless the number has more digits than a double would be printed with.
+/// Rounds to the nearest double, unless the number has more digits than a double would be printed
+/// with.
 fn double(text: &str) -> Option<Datum> {
     let exact = Decimal::parse(text)?;
     let fits = |double: &f64| double.is_normal() && exact.digits.len() <= DIGITS_OF_A_DOUBLE;

@@ -134,7 +134,7 @@ pub(crate) struct Record {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Records {
     pub(crate) records: Vec<Record>,
-    /// Events of the nemesis, and lines of a log, which are no operations.
+    /// The number of nemesis events and log lines that were skipped.
     pub(crate) skipped: usize,
     /// The names of the fields that were ignored.
     pub ignored: BTreeSet<String>,
@@ -180,8 +180,8 @@ impl Records {
         Records { whole: true, ..Records::default() }.fill(text, &mut || true)
     }
 
-    /// Like [`read_transactions`](Records::read_transactions), but calls `may_go_on` for each event and
-    /// returns `None` as soon as that returns `false`.
+    /// Like [`read_transactions`](Records::read_transactions), but calls `may_go_on` for each event
+    /// and returns `None` as soon as that returns `false`.
     pub fn read_transactions_while(
         text: &str,
         may_go_on: &mut dyn FnMut() -> bool,
@@ -328,7 +328,8 @@ impl Records {
         self.faults.push(Fault { place, behind: self.records.len(), index, time });
     }
 
-    /// Adds a record. Outside a history of transactions, a transaction stands for its one operation.
+    /// Adds a record. Outside a history of transactions, a transaction stands for its one
+    /// operation.
     pub(crate) fn push(&mut self, mut record: Record) -> Result<(), Misread> {
         let is_bare_end =
             record.kind != Type::Invoke && matches!(record.value, None | Some(Datum::Nil));

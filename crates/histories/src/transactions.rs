@@ -140,8 +140,8 @@ impl Transactions {
         Transactions::assemble(records, initial, &mut || true)
     }
 
-    /// Like [`of`](Transactions::of), but calls `may_go_on` for each transaction and returns `None` as soon
-    /// as that returns `false`.
+    /// Like [`of`](Transactions::of), but calls `may_go_on` for each transaction and returns `None`
+    /// as soon as that returns `false`.
     pub fn of_while(
         records: Records,
         initial: Option<&Datum>,
@@ -168,7 +168,8 @@ impl Transactions {
                 ),
             }));
         }
-        // No verdict depends on the order. The search is quick where it is near that of the commits.
+        // No verdict depends on the order. The search is quick where it is near that of the
+        // commits.
         let mut order: Vec<(Option<i128>, usize)> =
             all.iter().map(|events| events.as_ref().and_then(|it| it.last.time)).zip(0..).collect();
         if order.iter().all(|(time, _)| time.is_some()) {
@@ -182,7 +183,8 @@ impl Transactions {
             is_unordered: ranks.is_none(),
             skipped,
         };
-        // Either the clock of such a process stepped back, or its events are out of order in the file.
+        // Either the clock of such a process stepped back, or its events are out of order in the
+        // file.
         let mut disordered = BTreeSet::new();
         if let Some((ranks, Some("time"))) = &ranks {
             let mut latest = BTreeMap::new();
@@ -198,7 +200,8 @@ impl Transactions {
             Misread::unless(may_go_on())?;
             let part = events.take_independent_key()?;
             let (Events { last, span, .. }, next) = (&events, sessions.len());
-            // Jepsen checks the parts of an independent history separately, so no session spans two.
+            // Jepsen checks the parts of an independent history separately, so no session spans
+            // two.
             let session = *sessions.entry((last.process.clone(), part.clone())).or_insert(next);
             let rank = |at: usize| ranks.as_ref().map(|(ranks, _)| ranks[at]);
             let has_invoke = events.invoke.is_some() || last.kind == Type::Invoke;
@@ -265,8 +268,8 @@ impl Transactions {
     /// transactions by their indices in [`listings`](Transactions::listings).
     ///
     /// # Errors
-    /// The history does not show whose write a read saw, or it shows no anomaly but lacks the sessions or
-    /// the times that the level considers.
+    /// The history does not show whose write a read saw, or it shows no anomaly but lacks the
+    /// sessions or the times that the level considers.
     pub fn judge(
         &self,
         level: Isolation,
@@ -371,7 +374,8 @@ impl Transactions {
 }
 
 impl Events {
-    /// Removes the key from values of the form `[key transaction]`, which `jepsen.independent` writes.
+    /// Removes the key from values of the form `[key transaction]`, which `jepsen.independent`
+    /// writes.
     fn take_independent_key(&mut self) -> Result<Option<Datum>, Misread> {
         let take = |record: &mut Record| {
             let (key, value) = record.value.as_ref()?.pair()?;
@@ -448,7 +452,8 @@ fn paired(
     Ok(all)
 }
 
-/// Returns the operations that an event lists. In an independent history, each key is paired with `part`.
+/// Returns the operations that an event lists. In an independent history, each key is paired with
+/// `part`.
 fn operations(
     record: &mut Record,
     part: Option<&Datum>,

@@ -1,7 +1,7 @@
 //! Message transport between processes over timely, and detection of lost processes.
 //!
-//! One thread, the carrier, talks to timely. It sends heartbeats while the search is busy, so that a
-//! socket is silent only when its machine is gone.
+//! One thread, the carrier, talks to timely. It sends heartbeats while the search is busy, so that
+//! a socket is silent only when its machine is gone.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};

@@ -66,8 +66,8 @@ fn is_local(address: IpAddr) -> bool {
     UdpSocket::bind((address, 0)).is_ok()
 }
 
-/// Connects from one of the `own` addresses, because the peer accepts only listed ones. The system would
-/// choose the source by its routes.
+/// Connects from one of the `own` addresses, because the peer accepts only listed ones. The system
+/// would choose the source by its routes.
 fn connect_from(own: &[SocketAddr], to: SocketAddr) -> Option<TcpStream> {
     let connect = |from: &SocketAddr| -> io::Result<TcpStream> {
         let socket = Socket::new(Domain::for_address(to), Type::STREAM, None)?;

@@ -5,8 +5,8 @@ mod compact;
 
 use proc_macro::{TokenStream, TokenTree};
 
-/// Derives what every type of a protocol needs: `Clone`, `PartialEq`, `Eq`, `PartialOrd`, `Ord`, `Hash` and
-/// `Debug`.
+/// Derives what every type of a protocol needs: `Clone`, `PartialEq`, `Eq`, `PartialOrd`, `Ord`,
+/// `Hash` and `Debug`.
 ///
 /// - `#[data(Saved)]` also derives serde's traits. A protocol's configuration, messages, timers and
 ///   inputs need them, because they are saved in files.

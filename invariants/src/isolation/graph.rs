@@ -3,9 +3,9 @@
 //!
 //! - Levels up to read atomic have no `rw` edges. Read atomic adds the `ww` edges that atomic
 //!   visibility requires.
-//! - Under snapshot isolation a transaction is two nodes, its snapshot and its commit. `ww` and `wr`
-//!   lead from a commit to a snapshot, and `rw` from a snapshot to a commit. So no path has two `rw` in
-//!   a row.
+//! - Under snapshot isolation a transaction is two nodes, its snapshot and its commit. `ww` and
+//!   `wr` lead from a commit to a snapshot, and `rw` from a snapshot to a commit. So no path has
+//!   two `rw` in a row.
 //! - Where transactions are serializable, the two are one.
 //! - Session order and real-time order lead from a commit to a snapshot. Real time passes through a
 //!   chain of nodes, one for each completion, which keeps the number of edges linear.

@@ -13,24 +13,24 @@ pub enum Isolation {
     /// This is Adya's PL-1: there is no cycle of `ww` dependencies.
     ReadUncommitted,
     /// Each read sees a state that was committed before its transaction commits. This is Adya's
-    /// PL-2: there are no aborted or intermediate reads, and no cycle of `ww` and `wr` dependencies.
-    /// As in Elle, a transaction need not see its own writes.
+    /// PL-2: there are no aborted or intermediate reads, and no cycle of `ww` and `wr`
+    /// dependencies. As in Elle, a transaction need not see its own writes.
     ReadCommitted,
     /// In addition, a transaction sees its own writes, reads one version of each key, and after
     /// reading from another transaction reads nothing older than that transaction's other writes.
     ReadAtomic,
-    /// There is no cycle of dependencies. This is Adya's PL-2.99. Without predicate reads it differs
-    /// from [`Serializable`](Isolation::Serializable) only in that, as in Elle, a transaction need
-    /// not see its own writes.
+    /// There is no cycle of dependencies. This is Adya's PL-2.99. Without predicate reads it
+    /// differs from [`Serializable`](Isolation::Serializable) only in that, as in Elle, a
+    /// transaction need not see its own writes.
     RepeatableRead,
-    /// All reads of a transaction see one snapshot, and between the snapshot and the commit no other
-    /// transaction commits a write of a key that it writes. Every cycle has two `rw` dependencies in
-    /// a row (Cerone and Gotsman, 2016).
+    /// All reads of a transaction see one snapshot, and between the snapshot and the commit no
+    /// other transaction commits a write of a key that it writes. Every cycle has two `rw`
+    /// dependencies in a row (Cerone and Gotsman, 2016).
     SnapshotIsolation,
     /// Snapshot isolation, where a snapshot includes the earlier transactions of its session.
     StrongSessionSnapshotIsolation,
-    /// Snapshot isolation, where a snapshot includes every transaction that completed before its own
-    /// transaction began.
+    /// Snapshot isolation, where a snapshot includes every transaction that completed before its
+    /// own transaction began.
     StrongSnapshotIsolation,
     /// The transactions appear to run one after the other. This is Adya's PL-3.
     Serializable,

@@ -1,9 +1,9 @@
 //! Isolation of transactions, from read uncommitted to strict serializable.
 //!
 //! `level` defines the levels. `versions` finds the writer of each value that was read, and the
-//! anomalies of single reads. `graph` builds the dependencies and finds their cycles. `search` orders
-//! the writes whose order no read shows. `anomaly` describes what was found. Only this file knows the
-//! types of keys and values.
+//! anomalies of single reads. `graph` builds the dependencies and finds their cycles. `search`
+//! orders the writes whose order no read shows. `anomaly` describes what was found. Only this file
+//! knows the types of keys and values.
 
 mod anomaly;
 mod graph;
@@ -66,15 +66,16 @@ pub struct Transaction<N, K, V> {
 
 /// When a transaction ran. A field that is `None` orders nothing.
 ///
-/// Only a transaction that is [`Fate::Committed`] precedes others: one of unknown outcome may commit
-/// at any later time.
+/// Only a transaction that is [`Fate::Committed`] precedes others: one of unknown outcome may
+/// commit at any later time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Timing {
     /// The session, and a number that increases with each transaction of that session.
     pub session: Option<(usize, usize)>,
     /// When the client began the transaction.
     pub begun: Option<usize>,
-    /// When the client learned the outcome. The transaction precedes those that began strictly later.
+    /// When the client learned the outcome. The transaction precedes those that began strictly
+    /// later.
     pub ended: Option<usize>,
 }
 
@@ -165,8 +166,9 @@ pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
 /// Checks one history against any number of levels, including those that consider sessions and real
 /// time. See [`serialize`] for the method.
 ///
-/// Both methods call `may_go_on` often and stop when it returns `false`. Its argument is `None` during
-/// the passes over the history, and the number of steps during the search for an order of the writes.
+/// Both methods call `may_go_on` often and stop when it returns `false`. Its argument is `None`
+/// during the passes over the history, and the number of steps during the search for an order of
+/// the writes.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
@@ -191,8 +193,8 @@ pub struct IsolationChecker<'a, N> {
 }
 
 impl<'a, N: Debug> IsolationChecker<'a, N> {
-    /// Indexes a history. `timings` has an entry for each transaction, or is empty. Returns `None` if
-    /// it was stopped.
+    /// Indexes a history. `timings` has an entry for each transaction, or is empty. Returns `None`
+    /// if it was stopped.
     pub fn new<K: Ord + Debug, V: Ord + Debug>(
         history: &'a [Transaction<N, K, V>],
         timings: &'a [Timing],

@@ -11,7 +11,7 @@ use super::*;
 use definition::{Definition, after};
 
 type One = Transaction<usize, char, u32>;
-/// A register is a list of which reads see the last value.
+/// Each key is a list. A read of a register sees its last value.
 type Store = BTreeMap<char, Vec<u32>>;
 
 const LEVELS: [Isolation; 3] = [ReadCommitted, SnapshotIsolation, Serializable];
@@ -44,7 +44,8 @@ fn judged(history: &[One], level: Isolation) -> Serialization {
     serialize(history, level, &mut |_| true).expect("values of their own")
 }
 
-/// Two writes of x and two of y, with a reader each. No read shows their orders, and none of the four fits.
+/// Two writes of x and two of y, with a reader each. No read shows their orders, and none of the
+/// four fits.
 const NO_ORDER: &str = "wx1 wa1 | wx2 wb1 | wy1 wc1 | wy2 wd1 | rx1 rc1 rd1 | rx2 rc1 rd1 \
                         | ry1 ra1 rb1 | ry2 ra1 rb1";
 
@@ -280,7 +281,8 @@ fn verdicts_on_random_histories_are_those_of_the_definition() {
     assert!(found.len() >= 12, "most kinds of anomaly are among them: {found:?}");
 }
 
-/// Times near the order of the commits. A session is a sequence of transactions that do not overlap.
+/// Times near the order of the commits. A session is a sequence of transactions that do not
+/// overlap.
 fn timed(history: &[One], rng: &mut Rng) -> Vec<Timing> {
     let (spread, mut free_from) = (1 + rng.below(12), Vec::new());
     let timing = |one: &One| {
@@ -361,7 +363,7 @@ fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
     }
 }
 
-/// The history without an order, shuffled, and with up to two reads less.
+/// Uses `NO_ORDER`, shuffled and with up to two reads removed.
 #[test]
 fn verdicts_that_take_a_search_are_those_of_the_definition() {
     let (mut rng, mut refuted) = (Rng(2), 0);

@@ -39,7 +39,7 @@ pub(super) struct Versions<'a, N> {
     pub(super) is_update: Vec<bool>,
     /// Each read-modify-write: the transaction, the version read and the version written.
     updates: Vec<(usize, usize, usize)>,
-    /// The first transaction that read two versions of a key, and these.
+    /// The first transaction that read two versions of a key, with both versions.
     unrepeated: Option<(usize, usize, usize)>,
 }
 
@@ -101,8 +101,8 @@ impl<'a, N: Debug> Versions<'a, N> {
     }
 
     /// Finds the version that each read saw, and the order of versions that lists show. Read
-    /// committed forbids every anomaly found here, except that a transaction may miss its own writes
-    /// unless `reads_own_writes` is set.
+    /// committed forbids every anomaly found here, except that a transaction may miss its own
+    /// writes unless `reads_own_writes` is set.
     pub(super) fn read(&mut self, reads_own_writes: bool, may_go_on: Poll<'_>) -> Result<(), Halt> {
         let history = self.history;
         let mut longest: Vec<(usize, &[usize])> = vec![(0, &[]); history.keys.len()];
@@ -183,8 +183,8 @@ impl<'a, N: Debug> Versions<'a, N> {
         format!("{} read {} in {}", self.name(reader), self.value(value), self.key(value))
     }
 
-    /// Returns the version by another transaction that a read shows, if it shows one. `own` holds the
-    /// reader's earlier writes to the key, of which the read may show the first few.
+    /// Returns the version by another transaction that a read shows, if it shows one. `own` holds
+    /// the reader's earlier writes to the key, of which the read may show the first few.
     fn version_seen(
         &mut self,
         reader: usize,
@@ -342,7 +342,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         format!("{:?}", self.history.transactions[transaction].name)
     }
 
-    /// The key of a version, in words.
+    /// Formats the key of a version.
     pub(super) fn key(&self, version: usize) -> String {
         format!("key {:?}", self.history.keys[self.key_of(version)])
     }
@@ -351,7 +351,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         format!("{:?}", self.history.values[value].1)
     }
 
-    /// The last few of these values.
+    /// Formats the last few of `values`.
     fn list(&self, values: &[usize]) -> String {
         const SHOWN: usize = 12;
         let (left_out, last) = values.split_at(values.len().saturating_sub(SHOWN));

@@ -105,8 +105,8 @@ pub(super) enum Failure<R> {
     TooMany,
 }
 
-/// Returns the configurations, in normal form, after a client stops waiting: it receives `output`, or
-/// abandons its operation if that is `None`.
+/// Returns the configurations, in normal form, after a client stops waiting: it receives `output`,
+/// or abandons its operation if that is `None`.
 pub(super) fn advance<S: Searchable>(
     configurations: &[Of<S>],
     client: usize,
@@ -343,7 +343,8 @@ fn drop_subsumed<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'
     }
     S::sort(configurations);
     configurations.dedup();
-    // Those before `kept` stay, those from `at` on are still to be tested, and the rest are dropped.
+    // Those before `kept` stay, those from `at` on are still to be tested, and the rest are
+    // dropped.
     let mut kept = 0;
     for at in 0..configurations.len() {
         poll();
@@ -402,10 +403,11 @@ struct Search<'a, S: Searchable> {
     client: usize,
     output: &'a S::Output,
     known: &'a Known<'a, S>,
-    /// Configurations in which the client's operation has not changed the state, without those that
-    /// an earlier one covers: breadth first, so the earlier have more operations open.
+    /// The configurations in which the client's operation has not changed the state, except
+    /// subsumed ones. The order is breadth first, so earlier ones have more operations open.
     reached: Vec<Of<S>>,
-    /// Configurations in which the client's operation is done with the output, likewise.
+    /// The configurations in which the client's operation returned the output, except subsumed
+    /// ones.
     explained: Vec<Of<S>>,
     /// Other outputs that the operation could have had. Complete if nothing explains the response.
     possible: Vec<S::Output>,
@@ -423,7 +425,7 @@ impl<'a, S: Searchable> Search<'a, S> {
         }
     }
 
-    /// The configurations after the response, if it has this output; none if it cannot have it.
+    /// Returns the configurations after the response. Empty if its output is impossible.
     fn explain(&mut self, configurations: &[Of<S>]) -> Vec<Of<S>> {
         for configuration in configurations {
             match &configuration.entries[self.client] {
@@ -445,7 +447,8 @@ impl<'a, S: Searchable> Search<'a, S> {
         std::mem::take(&mut self.explained)
     }
 
-    /// The client's operation may have had one of these outputs already, and can still take effect.
+    /// Starts from a configuration in which the client's operation is open, and may already have
+    /// returned one of `outputs`.
     fn begin(&mut self, configuration: &Of<S>, outputs: &[S::Output]) {
         let among_them = outputs.binary_search(self.output).is_ok();
         if among_them {

@@ -44,8 +44,8 @@ impl<T: Value> Append for Vec<T> {
 
 /// A value that can be written, appended to and deleted. Appending to no value is a write.
 ///
-/// *Source.* The key-value store of MIT's course on distributed systems, as Porcupine checks it; the
-/// operations it has in common with a [`Register`](super::Register) and a
+/// *Source.* The key-value store of MIT's course on distributed systems, as Porcupine checks it;
+/// the operations it has in common with a [`Register`](super::Register) and a
 /// [`KeyValue`](super::KeyValue) store mean the same there.
 ///
 /// ```

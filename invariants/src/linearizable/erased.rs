@@ -1,8 +1,9 @@
 //! The monitor's search on numbers in place of an object's values.
 //!
 //! Generic code is compiled in the crate that names the object, usually without optimisation. So a
-//! large search replaces states, operations and outputs by numbers and runs in the crate that called
-//! [`install_search`]. Only the conversion and the object's own methods stay in the user's crate.
+//! large search replaces states, operations and outputs by numbers and runs in the crate that
+//! called [`install_search`]. Only the conversion and the object's own methods stay in the user's
+//! crate.
 //!
 //! Every function on numbers is generic or `#[inline]`. Any other would be compiled in this crate,
 //! which a user's profile does not optimise either.
@@ -27,8 +28,8 @@ static SOLVER: OnceLock<Solver> = OnceLock::new();
 /// Up to this many configurations times open operations, converting costs more than searching.
 const SMALL: usize = 4;
 
-/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes all
-/// monitors use that copy. This changes only their speed. `splitbrain` calls it.
+/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes
+/// all monitors use that copy. This changes only their speed. `splitbrain` calls it.
 #[inline]
 pub fn install_search() {
     SOLVER.get_or_init(|| solve);
@@ -58,7 +59,8 @@ pub(super) enum Kind {
     Output,
 }
 
-/// Lists of states, operations and outputs, addressed by position. A value may occur more than once.
+/// Lists of states, operations and outputs, addressed by position. A value may occur more than
+/// once.
 pub(super) trait Values {
     fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering;
     /// Appends the state after the operation and its output, and returns their positions.

@@ -1,5 +1,5 @@
-//! Linearizability: every operation seems to take effect at one instant between its invocation
-//! and its response.
+//! Linearizability: every operation appears to take effect atomically between its invocation and
+//! its response.
 
 mod bank;
 mod cas_register;
@@ -160,7 +160,7 @@ pub trait Product: Specification {
 /// the model must filter out late responses to a client's *earlier* operations, for example by
 /// request ID.
 ///
-/// **If clients retry, use [`LinearizableRequests`].** This monitor takes every `invoke` for a new
+/// **If clients retry, use [`LinearizableRequests`].** This monitor treats every `invoke` as a new
 /// operation, so it accepts a system that applies a retried request twice.
 ///
 /// # State

@@ -10,8 +10,7 @@ use crate::sorted::sort;
 pub(super) struct Possible<S: Specification, C> {
     /// The clients that wait, in their order, and their operations where these still matter.
     pub(super) waiting: Vec<(C, Option<S::Operation>)>,
-    /// In order, none of them dispensable, at least one. Their entries are in the order of
-    /// `waiting`.
+    /// Sorted and nonempty, and none subsumes another. Their entries are in the order of `waiting`.
     pub(super) configurations: Vec<Of<S>>,
 }
 
@@ -45,12 +44,12 @@ impl<S: Specification, C: Value> Possible<S, C> {
         Possible { waiting: Vec::new(), configurations: vec![Configuration::new(initial)] }
     }
 
-    /// Where the client is among those that wait, or would be.
+    /// Returns the index of `client` among the waiting clients, or its insertion point.
     pub(super) fn place(&self, client: &C) -> Result<usize, usize> {
         self.waiting.binary_search_by(|(waiting, _)| waiting.cmp(client))
     }
 
-    /// A client that does not wait asks for the operation.
+    /// Records an invocation by a client that is not waiting.
     pub(super) fn invoke(&mut self, at: usize, client: C, operation: S::Operation) {
         self.waiting.insert(at, (client, Some(operation)));
         for configuration in &mut self.configurations {

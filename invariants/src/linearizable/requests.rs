@@ -10,12 +10,12 @@ use crate::{Held, Value, broken};
 /// operation, which takes effect at most once.
 ///
 /// A request is identified by its client and its number. It starts with its first
-/// [`invoke`](Self::invoke) and ends with its first [`respond`](Self::respond). Later responses to it
-/// are ignored, as a client would ignore them.
+/// [`invoke`](Self::invoke) and ends with its first [`respond`](Self::respond). Later responses to
+/// it are ignored, as a client would ignore them.
 ///
-/// A client waits only for its request with the highest number. It has abandoned any earlier one that
-/// is unanswered: that may still take effect once, and a late response to it is ignored. To check
-/// requests that are outstanding at the same time, give each its own client.
+/// A client waits only for its request with the highest number. It has abandoned any earlier one
+/// that is unanswered: that may still take effect once, and a late response to it is ignored. To
+/// check requests that are outstanding at the same time, give each its own client.
 ///
 /// ```
 /// use splitbrain_invariants::{Counter, CounterOperation::Increment, LinearizableRequests};

@@ -15,7 +15,7 @@ pub(super) struct Object<S> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Asked<S: Specification> {
     New(S::Operation),
-    /// What took effect before, and answered this.
+    /// An operation that took effect earlier, with this output.
     Past(S::Output),
     /// A client's operation, and its output if it took effect earlier without changing the state.
     PerhapsPast(usize, S::Operation, S::Output),

@@ -2,8 +2,8 @@
 
 use super::Specification;
 
-/// The state of an object, as the search sees it: a [`Specification`] itself, or a number that stands
-/// for one ([`erased`](super::erased)).
+/// The state of an object, as the search sees it: a [`Specification`] itself, or a number that
+/// stands for one ([`erased`](super::erased)).
 pub(super) trait Searchable: Clone + Ord {
     type Operation: Clone + Ord;
     type Output: Clone + Ord;

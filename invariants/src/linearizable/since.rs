@@ -159,14 +159,14 @@ fn work_into<S: Specification, C: Value>(
     events[..until].iter().zip(&answers.of_events).take_while(|one| work(*one)).count()
 }
 
-/// A client, what it asked if that still matters, and what it was answered.
+/// A client, its operation if that still matters, and its response.
 type Told<'a, S, C> =
     (&'a C, Option<&'a <S as Specification>::Operation>, &'a <S as Specification>::Output);
 
 /// The time of a response that cannot be linearized, the response, and the possible outputs.
 type Misplaced<'a, S, C> = (usize, Told<'a, S, C>, Vec<<S as Specification>::Output>);
 
-/// A history, and what its answered operations are to the clients, by their numbers.
+/// A history, with the client and response of each completed operation, by number.
 type Converted<'a, S, C> =
     (History<Asked<S>, Option<<S as Specification>::Output>>, Vec<(usize, Told<'a, S, C>)>);
 

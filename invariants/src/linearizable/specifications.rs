@@ -309,8 +309,8 @@ impl<H: Value> Specification for Lock<H> {
 
 /// A [`Lock`] that numbers its grants: each new holder gets the next fencing token, from 1.
 ///
-/// The count of grants is part of the state, so a scope with this object is finite only if the
-/// grants are.
+/// The number of grants is part of the state, so the state space is finite only if the grants are
+/// bounded.
 ///
 /// *Source.* Burrows, *The Chubby Lock Service* (2006), §2.4 (sequencers and lock generation
 /// numbers).

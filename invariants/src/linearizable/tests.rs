@@ -31,7 +31,7 @@ fn after<S: Specification>(initial: S, history: &[Event<S>]) -> Linearizable<S> 
     monitor
 }
 
-/// A monitor that lists no possibilities before it has to, and then only few of them.
+/// A monitor that buffers events by default, and lists configurations only within a small budget.
 struct Late<S: Specification> {
     possible: Possible<S, u32>,
     since: Since<S, u32>,
@@ -489,7 +489,7 @@ fn counters_of_many_abandoned_increments_stay_small() {
     assert_eq!(monitor.respond(0, 12), Ok(()));
 }
 
-/// They have more orders than could be listed, until they are answered.
+/// Sixteen concurrent operations have too many orders to list until their responses arrive.
 #[test]
 fn sixteen_clients_that_are_answered_in_any_order_are_followed() {
     use CounterOperation::{Increment, Read};

@@ -5,7 +5,8 @@ use crate::Value;
 
 /// A register whose outputs include a version: 0 initially, incremented by each write.
 ///
-/// *Source.* The versions of a key in etcd, as Jepsen's tests of etcd check them (`VersionedRegister`).
+/// *Source.* The versions of a key in etcd, as Jepsen's tests of etcd check them
+/// (`VersionedRegister`).
 ///
 /// ```
 /// use splitbrain_invariants::{

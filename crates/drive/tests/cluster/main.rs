@@ -53,7 +53,7 @@ impl Cluster {
             let driver = driver.file(folder.join(me.to_string())).expect("its own file");
             let started = driver.start(move |event| {
                 if let Event::Replied { serial, output, .. } = event {
-                    // The test may have what it wants, and be gone.
+                    // The test may already have finished.
                     let _ = sender.send((serial.0, output));
                 }
             });
@@ -122,7 +122,7 @@ fn addresses_have_to_be_near_and_in_their_place() {
     let ((mut ports, mut addresses), protocol) = (ports(), Raft::new(Total(0)));
     let misplaced = Driver::new(protocol.clone(), NodeId(1), ports.remove(0), &addresses);
     assert!(misplaced.unwrap_err().to_string().starts_with("n1 listens at 127.0.0.1:"));
-    // Of all addresses that are not loopback, the one that leads here.
+    // The only non-loopback address that refers to this machine.
     addresses[2].set_ip([0, 0, 0, 0].into());
     let far = Driver::new(protocol, NodeId(1), ports.remove(0), &addresses);
     assert!(far.unwrap_err().to_string().contains("is not a loopback address"));
@@ -161,7 +161,7 @@ fn a_node_has_timers_a_clock_and_messages_from_itself() {
     let ((mut ports, addresses), (sender, events)) = (ports(), channel());
     let driver = Driver::new(Diary, NodeId(0), ports.remove(0), &addresses).expect("its place");
     let node = driver.tick(1.ms()).start(move |entry| {
-        // The test may have what it wants.
+        // The test may already have finished.
         let _ = sender.send(entry);
     });
     let node = node.expect("a thread");
@@ -172,7 +172,7 @@ fn a_node_has_timers_a_clock_and_messages_from_itself() {
     assert!(entries.iter().all(|[written, read]| written <= read), "{entries:?}");
 }
 
-/// It writes numbers to itself, and takes them in their order.
+/// Sends itself numbers out of order, and defers each until its turn.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Sorter;
 

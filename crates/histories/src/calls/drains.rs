@@ -1,7 +1,7 @@
 //! Expands drains into dequeues.
 //!
-//! A drain is not atomic. It dequeues its values in order, and ends with a dequeue that finds the queue
-//! empty. Other operations may take effect in between.
+//! A drain is not atomic. It dequeues its values in order, and ends with a dequeue that finds the
+//! queue empty. Other operations may take effect in between.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -22,7 +22,8 @@ pub(crate) struct Turn {
     pub(crate) is_last: bool,
 }
 
-/// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `most` values.
+/// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `most`
+/// values.
 fn dequeues(call: &Call, drain: usize, most: usize) -> Result<Vec<Call>, Misread> {
     let wrong = |what: String| Err(Misread::at(call.ended.unwrap_or(call.begun), what));
     let dequeue = Call { function: Function::Dequeue, end: End::Unknown, ..call.clone() };
@@ -56,8 +57,8 @@ fn dequeues(call: &Call, drain: usize, most: usize) -> Result<Vec<Call>, Misread
 impl Calls {
     /// Replaces each drain with its dequeues.
     pub(super) fn without_drains(self) -> Result<Calls, Misread> {
-        // By key: how many values the first drain of unknown outcome may have taken. It may take them at
-        // any later time, so later drains of unknown outcome add nothing.
+        // By key: how many values the first drain of unknown outcome may have taken. It may take
+        // them at any later time, so later drains of unknown outcome add nothing.
         let mut enqueued: BTreeMap<&Option<Datum>, usize> = BTreeMap::new();
         for call in self.calls.iter().filter(|call| call.function == Function::Enqueue) {
             *enqueued.entry(&call.key).or_default() += 1;
@@ -77,8 +78,8 @@ impl Calls {
                 calls.calls.push(call.clone());
             }
             let added = first..calls.calls.len();
-            // If nothing else starts or ends during a drain, its dequeues need not be open together,
-            // which keeps the search linear.
+            // If nothing else starts or ends during a drain, its dequeues need not be open
+            // together, which keeps the search linear.
             if matches!(call.end, End::Ok(Some(Datum::List(_))))
                 && self.events.get(at + 1) == Some(&event)
             {

@@ -20,8 +20,8 @@ pub struct Options {
     pub nil_is_unknown: bool,
     /// Whether to sort the events by `index`, or else by `time`.
     pub sort: bool,
-    /// What `"ok": false` means. By default a cas, an acquire or a release was refused, and any other
-    /// operation has an unknown outcome.
+    /// What `"ok": false` means. By default a cas, an acquire or a release was refused, and any
+    /// other operation has an unknown outcome.
     pub ok_false: Option<OkFalse>,
     /// Whether a cas, an acquire, a release or a dequeue that failed without an error was refused.
     pub fail_is_refusal: bool,
@@ -37,8 +37,8 @@ pub struct Checked {
     pub answers: Answers,
     /// The number of operations, where a drain counts once for each value that it returned.
     pub operations: usize,
-    /// Why the history must not pass although the search found an order: an equally plausible reading
-    /// of the file is not linearizable. Names the flag that decides.
+    /// Why the history must not pass although the search found an order: an equally plausible
+    /// reading of the file is not linearizable. Names the flag that decides.
     pub ambiguity: Option<String>,
     /// What else a user should know, including other readings with another result.
     pub notes: Vec<String>,
@@ -46,9 +46,9 @@ pub struct Checked {
 
 /// Reads a history and checks it for linearizability.
 ///
-/// `may_go_on` is called often, with `None` while the history is read and with the number of visited
-/// states during the search. If it returns `false`, the result is `None` in the first case and
-/// [`Told::Inconclusive`] in the second.
+/// `may_go_on` is called often, with `None` while the history is read and with the number of
+/// visited states during the search. If it returns `false`, the result is `None` in the first case
+/// and [`Told::Inconclusive`] in the second.
 ///
 /// # Errors
 /// The text is not a history of the object.

@@ -105,8 +105,8 @@ pub struct Looked {
     pub told: Told,
 }
 
-/// How many answers were compared with the specification. An *answer* is a response that depends on the
-/// state of the object; the acknowledgement of a write is none.
+/// The number of answers that were compared with the specification. An *answer* is a response that
+/// depends on the state of the object, unlike the acknowledgement of a write.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Answers {
@@ -133,8 +133,8 @@ impl Answers {
     }
 }
 
-/// Checks a history against an object. [`check`](super::check()) also reads the history, and counts the
-/// answers that were ignored.
+/// Checks a history against an object. [`check`](super::check()) also reads the history, and counts
+/// the answers that were ignored.
 ///
 /// `initial` is the initial value of a register, a counter or a bank. With `nil_is_unknown`, a read
 /// of nil carries no information. `may_go_on` is called periodically with the number of visited

@@ -34,8 +34,8 @@ impl Records {
         Ok(())
     }
 
-    /// Returns whether two events have one index. Indices then number operations, or the events of each
-    /// client, and do not order the history.
+    /// Returns whether two events have one index. Indices then number operations, or the events of
+    /// each client, and do not order the history.
     fn repeats_indices(&self) -> bool {
         let mut indices: Vec<i64> = self.records.iter().filter_map(|record| record.index).collect();
         indices.sort_unstable();
@@ -59,10 +59,12 @@ impl Records {
         Err(Misread::at(second.place, what))
     }
 
-    /// Sorts the events by time. Operations that touch are concurrent: at one time, starts come first.
+    /// Sorts the events by time. Operations that touch are concurrent: at one time, starts come
+    /// first.
     ///
-    /// The events of one process are also ordered by the file. A single sequence can keep that order for
-    /// one process without ordering any others, so it is kept if only one process needs it.
+    /// The events of one process are also ordered by the file. A single sequence can keep that
+    /// order for one process without ordering any others, so it is kept if only one process needs
+    /// it.
     pub(super) fn sort_by_time(&mut self) {
         self.records.sort_by_key(|record| record.time);
         let mut turns: BTreeMap<Process, usize> = BTreeMap::new();
@@ -108,9 +110,9 @@ impl Records {
             && (self.records.iter().any(|one| one.index.is_none()) || self.repeats_indices())
     }
 
-    /// Returns a rank for each event that increases with real time, and the field that gave it. The order
-    /// of the file is used unless `index` or `time` contradicts it. Returns `None` if the contradiction
-    /// cannot be resolved.
+    /// Returns a rank for each event that increases with real time, and the field that gave it. The
+    /// order of the file is used unless `index` or `time` contradicts it. Returns `None` if the
+    /// contradiction cannot be resolved.
     pub(crate) fn ranks(&self) -> Option<(Vec<usize>, Option<&'static str>)> {
         let index: fn(&Record) -> Option<i128> = |record| record.index.map(i128::from);
         let time: fn(&Record) -> Option<i128> = |record| record.time;
@@ -225,7 +227,7 @@ fn disorder(first: &Record, second: &Record, field: &str) -> Misread {
     Misread::at(
         second.place,
         format!(
-            "by its `{field}` this event comes before that of line {}, but is after it in the file; sort \
+            "by its `{field}` this event precedes that of line {}, but follows it in the file; sort \
              the history with --sort",
             first.place.line
         ),

@@ -13,9 +13,10 @@ use crate::Misread;
 pub enum Finding {
     /// The history satisfies the level.
     Holds,
-    /// It does not.
+    /// The history violates the level.
     Violated(Anomaly),
-    /// The search for an order of the writes was stopped. Holds the number of keys whose order is open.
+    /// The search for an order of the writes was stopped. Holds the number of keys whose order is
+    /// open.
     Open(usize),
     /// The check was stopped before that search.
     Stopped,
@@ -38,8 +39,8 @@ impl Findings {
 
     /// Returns the result at `level`, which may follow from the result at another level.
     ///
-    /// An anomaly comes from the weakest violated level. The levels beside the main line from serializable
-    /// through snapshot isolation to read committed supply it only if they must.
+    /// A reported anomaly comes from the weakest violated level. Serializable, snapshot isolation
+    /// and read committed are preferred over the other levels.
     pub fn at(&self, level: Isolation) -> &Finding {
         use Isolation::{ReadAtomic, ReadUncommitted, RepeatableRead};
         let violated = self.checked.iter().filter(|(other, found)| {

@@ -1,5 +1,5 @@
-//! Seeded linearizable histories of each object. The objects are modelled here again, so that the test
-//! does not depend on the specifications that it checks.
+//! Seeded linearizable histories of each object. The objects are modelled here again, so that the
+//! test does not depend on the specifications that it checks.
 
 use std::collections::BTreeSet;
 

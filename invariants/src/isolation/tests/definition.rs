@@ -107,7 +107,8 @@ impl Definition<'_> {
         let is_read =
             |at: &usize| one.fate == Fate::Committed && read(&one.accesses[*at]).is_some();
         let reads: Vec<usize> = (0..one.accesses.len()).filter(is_read).collect();
-        // Whether a read sees a state and the writes among the first `own` accesses of its transaction.
+        // Whether a read sees a state and the writes among the first `own` accesses of its
+        // transaction.
         let sees = |at: usize, state: usize, own: usize| {
             let (key, seen) = read(&one.accesses[at]).expect("a read");
             let own = &one.accesses[..own];

@@ -1,12 +1,13 @@
 //! The verdicts that Elle's tests publish: `list_append_test.clj` and `rw_register_test.clj` of
-//! <https://github.com/jepsen-io/elle> at `ccdee6f`. The histories are in the notation of [`history`].
+//! <https://github.com/jepsen-io/elle> at `ccdee6f`. The histories are in the notation of
+//! [`history`].
 
 use super::super::Isolation::{self, *};
 use super::super::{Phenomenon, Timing};
 use super::{compare, history};
 
-/// Returns the anomaly at `level`. `sessions` has a digit for each transaction, and the transactions
-/// run one after the other; if it is empty, they are all concurrent.
+/// Returns the anomaly at `level`. `sessions` has a digit for each transaction, and the
+/// transactions run one after the other; if it is empty, they are all concurrent.
 fn anomaly(text: &str, sessions: &str, level: Isolation) -> Option<&'static str> {
     let history = history(text);
     let timing = |at: usize| match sessions.as_bytes().get(at) {

@@ -37,8 +37,8 @@ impl Agreed {
 }
 
 impl<N: Debug> Versions<'_, N> {
-    /// Orders the committed appends as far as all reads agree on their order. A read may be dirty, so
-    /// it creates no dependency and does not prove that a writer committed.
+    /// Orders the committed appends as far as all reads agree on their order. A read may be dirty,
+    /// so it creates no dependency and does not prove that a writer committed.
     pub(in super::super) fn read_uncommitted(&mut self, may_go_on: Poll<'_>) -> Result<(), Halt> {
         let history = self.history;
         let mut agreed = vec![Agreed::default(); history.keys.len()];

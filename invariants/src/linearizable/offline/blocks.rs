@@ -152,7 +152,7 @@ impl Blocks {
         Some(order)
     }
 
-    /// The first place in an order that an operation may have.
+    /// Returns the earliest position in `order` that real time allows for an operation.
     fn earliest(&self, number: usize, order: &[usize]) -> usize {
         let begun = self.times[number].0;
         order.iter().rposition(|one| self.times[*one].1 < begun).map_or(0, |before| before + 1)
@@ -258,7 +258,7 @@ impl Blocks {
         Some(())
     }
 
-    /// The states in which the operation may have found the object, where the others have that order.
+    /// Returns the states in which `operation` could take effect within `placed`, with its outputs.
     fn situations<S: Specification>(
         &self,
         initial: &S,

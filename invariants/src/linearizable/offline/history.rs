@@ -157,7 +157,7 @@ impl<O, R> History<O, R> {
 }
 
 impl<O: Clone, R: Clone> History<O, R> {
-    /// The operations with these numbers, and the events they had.
+    /// Returns the sub-history of the given operations, keeping their event indices.
     pub(super) fn only(&self, numbers: &[usize]) -> Self {
         let operations = numbers.iter().map(|&number| self.operations[number].clone());
         History { operations: operations.collect(), events: self.events }

@@ -91,9 +91,9 @@ pub struct Part<S: Product> {
 /// takes a few hundred bytes.
 ///
 /// *Source.* Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*
-/// (1990), §2. The search is Wing and Gong's, *Testing and Verifying Concurrent Objects* (1993), with
-/// what Lowe, *Testing for Linearizability* (2017), made of it: operations take effect just in time,
-/// when a response cannot be explained without them, and no configuration is looked at twice.
+/// (1990), §2. The search is Wing and Gong's, *Testing and Verifying Concurrent Objects* (1993),
+/// with what Lowe, *Testing for Linearizability* (2017), made of it: operations take effect just in
+/// time, when a response cannot be explained without them, and no configuration is looked at twice.
 ///
 /// # The search
 ///

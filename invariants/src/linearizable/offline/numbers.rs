@@ -10,7 +10,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 struct Index(BTreeSet<(u64, u32)>);
 
 impl Index {
-    /// Which of the values with that hash it is, if it is any.
+    /// Returns the number of the value with `hash` for which `same` is true.
     #[inline(never)]
     fn find(&self, hash: u64, same: &dyn Fn(u32) -> bool) -> Option<u32> {
         let alike = self.0.range((hash, 0)..=(hash, u32::MAX));
@@ -58,7 +58,7 @@ impl<T: Eq + Hash> Numbered<T> {
 pub(super) struct Effect {
     /// The state after it.
     pub(super) state: u32,
-    /// What it answers.
+    /// The output.
     pub(super) output: u32,
 }
 
@@ -70,7 +70,7 @@ pub(super) struct Numbers<S: Specification> {
 }
 
 impl<S: Specification> Numbers<S> {
-    /// Nothing but the initial state, which is number 0.
+    /// Creates a table that contains only the initial state, as number 0.
     pub(super) fn new(initial: &S) -> Self {
         let mut states = Numbered::new();
         states.number(initial.clone());

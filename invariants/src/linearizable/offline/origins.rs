@@ -125,7 +125,7 @@ struct Makers {
     /// Whether it is the initial value.
     initially: bool,
     writes: Vec<usize>,
-    /// With their beginnings.
+    /// The appends, each as its invocation time and operation number.
     appends: Vec<(usize, usize)>,
 }
 
@@ -144,7 +144,7 @@ impl<'a, V: Value> Pieces<'a, V> {
         self.makers.entry(piece).or_insert_with(|| Makers { name, ..Makers::default() })
     }
 
-    /// Whether a value can be taken apart in several ways: where a piece begins with another one.
+    /// Returns whether one piece is a prefix of another, so that a value may split in several ways.
     fn are_ambiguous(&self) -> bool {
         let pieces: Vec<&V> = self.makers.keys().filter_map(|piece| *piece).collect();
         pieces.windows(2).any(|two| (self.behind)(two[1], two[0]).is_some())

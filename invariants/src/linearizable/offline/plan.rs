@@ -11,13 +11,13 @@ pub(super) struct Finished {
     /// Its number in the history.
     pub(super) number: usize,
     pub(super) operation: u32,
-    /// What it answered, if that is compared.
+    /// Its output, if that is compared.
     pub(super) expects: Option<u32>,
-    /// Whether it can have answered that only without changing the state.
+    /// Whether that output implies that the state is unchanged.
     pub(super) observes: bool,
     pub(super) invoked: usize,
     pub(super) ended: usize,
-    /// Its place among the operations open at the same time.
+    /// A slot number that is unique among concurrent operations.
     pub(super) slot: u32,
 }
 
@@ -30,7 +30,7 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// How many of them were invoked before that event.
+    /// Returns how many members were invoked before `event`.
     pub(super) fn available(&self, event: usize) -> u32 {
         let available = self.members.partition_point(|(invoked, _)| *invoked < event);
         u32::try_from(available).expect("fewer than four billion operations")
@@ -42,7 +42,7 @@ impl Kind {
     }
 }
 
-/// A history, prepared.
+/// A history indexed for the search.
 #[derive(Default)]
 pub(super) struct Plan {
     /// In the order of their invocations.
@@ -127,13 +127,13 @@ impl Plan {
         }
     }
 
-    /// The finished operations that are open just before that one ends, in the order of their ends:
-    /// it is the first of them.
+    /// Returns the completed operations that are open just before `response`, in order of
+    /// completion. The responding operation is first.
     pub(super) fn open_at(&mut self, response: usize) -> Vec<usize> {
         let finished = &self.finished;
         let ended = finished[self.responses[response]].ended;
         let open = |(slot, begun): &mut (Vec<usize>, usize)| {
-            // The search goes from one response to the next, or back: it is never far.
+            // The search moves one response at a time, so these loops are short.
             while slot.get(*begun).is_some_and(|&at| finished[at].invoked < ended) {
                 *begun += 1;
             }

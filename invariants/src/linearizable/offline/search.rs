@@ -1,5 +1,5 @@
-//! The search for an order: response by response, depth first; before each response breadth first
-//! over the operations that take effect just in time for it.
+//! The offline search: depth first over the responses and, for each response, breadth first over
+//! the operations that take effect just in time for it.
 
 use super::numbers::{Effects, Values};
 use super::plan::{Finished, Plan};
@@ -8,26 +8,26 @@ use super::seen::{Configuration, Seen, Slots, Used};
 /// A configuration and the step that led to it.
 struct Node {
     configuration: Configuration,
-    /// The node before, of the same response.
+    /// The parent node, in the same frame.
     from: Option<usize>,
-    /// The numbers of the operations that took effect between the two, in that order.
+    /// The numbers of the operations linearized since the parent, in order.
     placed: Vec<usize>,
-    /// Whether the search went on from here by way of the answered operation already.
+    /// Whether the responding operation has already been tried at this node.
     tried: bool,
 }
 
 /// What is tried next at a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
-    /// The answered operation takes effect.
+    /// The responding operation takes effect.
     Own,
     /// A rival at this index or later takes effect, directly followed by the responding operation.
     Before(usize),
-    /// Any of the rivals does.
+    /// Any rival takes effect.
     Any,
 }
 
-/// What may take effect before a response, besides the operation it answers.
+/// The operations that may take effect before the responding one.
 struct Rivals {
     finished: Vec<usize>,
     /// The kinds, and how many of each have been invoked.
@@ -37,15 +37,16 @@ struct Rivals {
 /// The search at one response.
 struct Frame {
     response: usize,
-    /// The finished operations that are open, the one that is answered first.
+    /// The completed operations that are open, starting with the responding one.
     open: Vec<usize>,
-    /// Found out when they are needed.
+    /// Computed on first use.
     rivals: Option<Rivals>,
     nodes: Vec<Node>,
-    /// The node looked at, and how far.
+    /// The index of the current node. `stage` is the progress within it.
     next: usize,
     stage: Stage,
-    /// The node the search went on from, and whether by way of the answered operation.
+    /// The node from which the search continued, and whether it linearized the responding
+    /// operation.
     chosen: (usize, bool),
 }
 
@@ -62,7 +63,7 @@ struct Best {
     standing: usize,
 }
 
-/// What one step of a frame leads to.
+/// The result of one step of a frame.
 enum Step {
     /// The response is explained, leaving this configuration for the next one.
     Explained(Configuration),
@@ -72,7 +73,7 @@ enum Step {
     Exhausted,
 }
 
-/// What a search ends with.
+/// The result of a search.
 pub(super) enum Found {
     Order(Vec<usize>),
     Nothing {
@@ -80,10 +81,10 @@ pub(super) enum Found {
         operation: usize,
         /// The order that explains the most.
         placed: Vec<usize>,
-        /// The states it may have found, and what it would have answered there.
+        /// The states in which it could have taken effect, with its output in each.
         situations: Vec<(u32, u32)>,
     },
-    /// The number of the furthest operation whose response was looked at.
+    /// The number of the furthest operation whose response was reached.
     GaveUp(usize),
 }
 
@@ -93,7 +94,7 @@ pub(super) struct Search<'a> {
     plan: Plan,
     seen: Seen,
     pub(super) states: u64,
-    /// The furthest response looked at.
+    /// The furthest response reached.
     furthest: usize,
 }
 
@@ -185,7 +186,7 @@ impl<'a> Search<'a> {
         Some(Node { configuration, from, placed, tried: false })
     }
 
-    /// Goes on with a frame.
+    /// Advances `frame` by one step.
     fn step(&mut self, frame: &mut Frame) -> Step {
         let Some(node) = frame.nodes.get(frame.next) else { return Step::Exhausted };
         let done = node.configuration.done.has(self.own(frame).slot);
@@ -278,7 +279,7 @@ impl<'a> Search<'a> {
         self.look_at(response, open, configuration, Some(frame.next), vec![number])
     }
 
-    /// How many rivals there are.
+    /// Returns the number of rivals, computing them on first use.
     fn rivals(&self, frame: &mut Frame) -> usize {
         let rivals = match frame.rivals.take() {
             Some(rivals) => rivals,
@@ -289,8 +290,8 @@ impl<'a> Search<'a> {
         number
     }
 
-    /// The configuration after a rival takes effect at the node looked at, and the number of its
-    /// operation, if it can.
+    /// Linearizes a rival at the current node, if possible. Returns the new configuration and the
+    /// operation's number.
     fn take(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
         let rivals = frame.rivals.as_ref().expect("they were counted");
         match rivals.finished.get(rival) {
@@ -304,8 +305,7 @@ impl<'a> Search<'a> {
 
     /// The configuration after a finished operation takes effect, and the operation's number.
     ///
-    /// Of equal operations with equal answers the one that ends first takes effect first: in any
-    /// order they can change places.
+    /// Equal operations with equal outputs are symmetric, so the first to complete goes first.
     fn take_finished(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
         let configuration = &frame.nodes[frame.next].configuration;
         let one = &self.plan.finished[rival];
@@ -333,8 +333,8 @@ impl<'a> Search<'a> {
     /// The configuration after an operation of unknown outcome takes effect, and the operation's
     /// number.
     ///
-    /// One that changes nothing need not have happened. Where an equal operation that has ended can
-    /// take its place, that one does: it has to be placed in any case.
+    /// One that changes nothing can be omitted. An equal completed operation is preferred, because
+    /// it must be linearized anyway.
     fn take_unknown(
         &mut self,
         frame: &Frame,

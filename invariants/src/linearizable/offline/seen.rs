@@ -47,7 +47,7 @@ impl Slots {
 /// The number of linearized operations of unknown outcome, by kind.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Used {
-    /// In the kinds' order, none that is zero.
+    /// Pairs of kind and count, sorted by kind, without zero counts.
     taken: Vec<(u32, u32)>,
     /// A bit per kind, modulo 64, which rejects most subset tests quickly.
     bits: u64,
@@ -69,7 +69,7 @@ impl Used {
         }
     }
 
-    /// Whether everything that was taken here was taken there, too.
+    /// Returns whether this multiset is a subset of `other`.
     fn within(&self, other: &Used) -> bool {
         if self.bits & !other.bits != 0 || self.taken.len() > other.taken.len() {
             return false;
@@ -84,7 +84,7 @@ impl Used {
     }
 }
 
-/// What may have happened up to some response.
+/// A state of the search before some response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Configuration {
     pub(super) state: u32,
@@ -93,7 +93,7 @@ pub(super) struct Configuration {
     pub(super) used: Used,
 }
 
-/// The configurations looked at, each before some response.
+/// The visited configurations, by response.
 ///
 /// A configuration subsumes an otherwise equal one that has used more operations of unknown
 /// outcome, so only the minimal ones are kept.

@@ -1,5 +1,5 @@
-//! The search against the definition and against the monitor, on histories small enough to try
-//! every order; and on histories as long as it is made for.
+//! Checks the search against the definition and the monitor on small histories, and runs it on long
+//! ones.
 
 use super::super::tests::Rng;
 use super::super::*;
@@ -16,11 +16,11 @@ type Of<S> = History<<S as Specification>::Operation, <S as Specification>::Outp
 /// What happens to a process in a random history.
 #[derive(Clone, Debug)]
 enum Turn {
-    /// It is answered with this output, by its place among the outputs; if it is idle it asks.
+    /// The process receives the output with this index or, if idle, invokes an operation.
     Answer(usize),
-    /// Its operation ends, and nobody looks at the answer.
+    /// Its operation completes with an unknown output.
     End,
-    /// It gives up on what it asked for.
+    /// It abandons its operation.
     GiveUp,
     /// Its operation turns out to have had no effect.
     Fail,
@@ -118,7 +118,7 @@ fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> boo
 /// Checks that the search and the monitor agree. The monitor does not know future responses, so it
 /// may report a violation later. Failed operations are omitted, and every completion has an output.
 fn against_the_monitor<S: Specification>(initial: &S, history: &Of<S>) {
-    /// What was asked, or which operation ends and with what answer.
+    /// An invocation, or the number and output of a completed operation.
     type Told<S> = Result<<S as Specification>::Operation, (usize, <S as Specification>::Output)>;
     let mut events: Vec<(usize, u64, Told<S>)> = Vec::new();
     for (number, one) in history.operations().iter().enumerate() {
@@ -310,7 +310,7 @@ proptest! {
         let found = |placement: &_| matches!(placement, Placement::Found { .. });
         let all = parts.iter().all(|part| found(&part.linearization.placement));
         prop_assert_eq!(found(&whole.placement), all);
-        // The first response that has no place in the whole is the first that has none in its part.
+        // The first violating response of the whole history is also the first of its part.
         let first = parts.iter().filter_map(|part| match &part.linearization.placement {
             Placement::Impossible(unplaceable) => Some(unplaceable.operation),
             Placement::Found { .. } | Placement::GaveUp { .. } => None,
@@ -323,7 +323,7 @@ proptest! {
         prop_assert_eq!(first, of_whole);
     }
 
-    /// What the parts of a product answer does not depend on each other.
+    /// The parts of a product do not affect each other's outputs.
     #[test]
     fn objects_of_different_keys_are_independent(operations in vec((0..3_u8, 0..16_usize), 0..20)) {
         let (initial, of_queue, _) = queue();

@@ -1,4 +1,4 @@
-//! How close the normal form is to the smallest there is: monitors against the minimal automaton.
+//! Compares the monitors' normal form with the minimal automaton.
 
 use super::Event::{Abandon, Invoke, Respond};
 use super::*;

@@ -33,7 +33,7 @@ pub(crate) fn scenario<P: AtomicCommit>(ask: &Ask<'_>, protocol: P) -> Scenario<
     let takeovers = ask.count("takeovers");
     let scenario = Scenario::new(ask.scenario, protocol, sites);
     let participants = scenario.node_ids().skip(1).collect();
-    // There is only one transaction, so many short simulations work best.
+    // There is only one transaction, so short simulations work best.
     let kinds = FaultKinds { clocks: false, ..FaultKinds::ALL };
     let scenario = scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..sites])

@@ -21,8 +21,9 @@
 //! links. Here messages can be lost, so nodes retransmit. A node persists its messages first,
 //! because one that forgot its echo could echo another value and so act as an extra Byzantine node.
 //!
-//! The book asks for five properties. Its *consistency* is `agreement` here; `integrity`, `validity` and
-//! `totality` keep their names. The fifth, that no node delivers twice, is part of `integrity`.
+//! The book asks for five properties. Its *consistency* is `agreement` here; `integrity`,
+//! `validity` and `totality` keep their names. The fifth, that no node delivers twice, is part of
+//! `integrity`.
 //!
 //! **Byzantine nodes** are provided by the engine (`Scenario::with_liars`); the protocol code is
 //! always honest. A scenario has as many as the protocol claims to tolerate. They may send every
@@ -42,9 +43,10 @@
 //! - Byzantine nodes that never stop: they may fall silent at any moment, and all must deliver
 //!   after that.
 //!
-//! Sources: G. Bracha, *Asynchronous Byzantine Agreement Protocols*, Information and Computation 75(2), 1987.
-//! The rules and the names are those of C. Cachin, R. Guerraoui, L. Rodrigues, *Introduction to Reliable and
-//! Secure Distributed Programming*, 2011, algorithm 3.18, *Authenticated Double-Echo Broadcast*.
+//! Sources: G. Bracha, *Asynchronous Byzantine Agreement Protocols*, Information and Computation
+//! 75(2), 1987. The rules and the names are those of C. Cachin, R. Guerraoui, L. Rodrigues,
+//! *Introduction to Reliable and Secure Distributed Programming*, 2011, algorithm 3.18,
+//! *Authenticated Double-Echo Broadcast*.
 
 mod bugs;
 mod invariants;
@@ -65,7 +67,7 @@ pub struct ByzantineBroadcast {
 /// The node that broadcasts.
 pub const SENDER: NodeId = NodeId(0);
 
-/// What is broadcast.
+/// A value that can be broadcast.
 #[data(Copy, Saved)]
 pub enum Value {
     /// What an honest sender is asked to broadcast.

@@ -90,13 +90,13 @@ fn liars(ask: &Ask<'_>, nodes: usize, tolerated: usize) -> Result<Vec<NodeId>, S
 
 /// Starts after the sender has sent A to n1 and n2, and B to n3 and n4. No node should deliver.
 fn split(scenario: Scenario<System>) -> Scenario<System> {
-    let tells = |(node, value)| {
+    let sends = |(node, value)| {
         let lie = TimerOrLie::Lie { from: SENDER, message: Message::Send(value) };
         Step::new(NodeId(node), Act::Timeout(lie))
     };
     let halves = [(1, Value::A), (2, Value::A), (3, Value::B), (4, Value::B)];
     scenario
-        .after("the sender has told two nodes A, and two B", halves.map(tells).to_vec())
+        .after("the sender has told two nodes A, and two B", halves.map(sends).to_vec())
         .node_boundary("a node hears only of the value that it has echoed", |_, _, node| {
             node.state.honest().is_none_or(|process| {
                 let mut votes = process.echoes.iter().chain(&process.readies);
@@ -207,7 +207,7 @@ fn goals(sender_lies: bool, values: &[Value]) -> Vec<Goal<System>> {
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
 
-/// The simulation settings. There is only one broadcast, so many short runs work best.
+/// The simulation settings. There is only one broadcast, so short runs work best.
 fn storm() -> Storm<ByzantineBroadcast> {
     Storm::default().lasts(500.ms(), 1.s()).kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
 }

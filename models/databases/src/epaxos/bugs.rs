@@ -16,7 +16,7 @@ pub enum Bug {
     CycleAsCommitted,
     /// A replica answers a read from its own counter.
     LocalReads,
-    /// A replica does not recover a dependency of which no message has reached it.
+    /// A replica never recovers a dependency for which it has received no message.
     WaitsForUnseen,
 }
 

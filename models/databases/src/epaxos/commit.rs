@@ -19,7 +19,8 @@ impl Replica {
         out.broadcast(Message::PreAccept { instance, ballot, proposal });
     }
 
-    /// Adds the interfering commands that the replica knows of to a proposal, and votes for the result.
+    /// Adds the interfering commands that the replica knows of to a proposal, and votes for the
+    /// result.
     pub(super) fn pre_accept(
         &mut self,
         instance: Instance,

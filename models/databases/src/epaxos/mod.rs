@@ -33,10 +33,11 @@
 //! 4. A no-op interferes with every command, as in EPaxos* (Ryabinin et al. 2025). Until it is
 //!    committed, a later ballot may bring back the command that it replaced.
 //!
-//! The search finds `one-ballot` in 16 steps with two recoveries. Sutra's trace has 24 steps with four. In
-//! that trace a replica sends `Prepare` to itself in a step of its own, and the old vote comes from a
-//! recovery, not from the slow path. The old vote also overtakes the new one, though a tie is enough. Random
-//! faults seldom bring all that together, so `storm-busy` has many commands and bad links.
+//! The search finds `one-ballot` in 16 steps with two recoveries. Sutra's trace has 24 steps with
+//! four. In that trace a replica sends `Prepare` to itself in a step of its own, and the old vote
+//! comes from a recovery, not from the slow path. The old vote also overtakes the new one, though a
+//! tie is enough. Random faults seldom bring all that together, so `storm-busy` has many commands
+//! and bad links.
 //!
 //! Not modelled:
 //! - The smaller fast quorum of §4.4, which matters from five replicas on. It needs a longer
@@ -45,10 +46,10 @@
 //! - Reconfiguration (§4.7): a replica restarts with its log and its old identity.
 //! - Proactive catch-up: a replica that missed an instance learns of it through a later one.
 //!
-//! Sources: I. Moraru, D. G. Andersen, M. Kaminsky, *There Is More Consensus in Egalitarian Parliaments*,
-//! SOSP 2013. P. Sutra, *On the correctness of Egalitarian Paxos*, arXiv:1906.10917, 2019, with the trace in
-//! `otrack/on-epaxos-correctness`. F. Ryabinin, A. Gotsman, P. Sutra, *Making Democracy Work: Fixing and
-//! Simplifying Egalitarian Paxos*, OPODIS 2025.
+//! Sources: I. Moraru, D. G. Andersen, M. Kaminsky, *There Is More Consensus in Egalitarian
+//! Parliaments*, SOSP 2013. P. Sutra, *On the correctness of Egalitarian Paxos*, arXiv:1906.10917,
+//! 2019, with the trace in `otrack/on-epaxos-correctness`. F. Ryabinin, A. Gotsman, P. Sutra,
+//! *Making Democracy Work: Fixing and Simplifying Egalitarian Paxos*, OPODIS 2025.
 
 mod bugs;
 mod commit;
@@ -153,8 +154,8 @@ impl Protocol for EPaxos {
         self.begin_prepare(replica, instance, out);
     }
 
-    /// A leader that works on a command does not take it again. Another replica does, and the command is
-    /// then executed in the first of its instances.
+    /// A leader that works on a command does not take it again. Another replica does, and the
+    /// command is then executed in the first of its instances.
     fn accepts(&self, me: NodeId, replica: &Replica, command: &Command) -> bool {
         let own = replica.pending().filter(|(instance, _)| instance.leader == me);
         own.filter_map(|(_, record)| record.proposal()).all(|it| it.command != Some(*command))

@@ -70,8 +70,8 @@ impl EPaxos {
         }
     }
 
-    /// Line 32. A fast quorum lacks one replica, so f of f + 1 have its vote. With the leader those f are
-    /// a majority that had nothing to add, so the vote is safe even if it was not committed.
+    /// Line 32. A fast quorum lacks one replica, so f of f + 1 have its vote. With the leader those
+    /// f are a majority that had nothing to add, so the vote is safe even if it was not committed.
     fn perhaps_fast<'a>(&self, votes: &[&'a Vote], out: &mut Out) -> Option<&'a Vote> {
         let counts = |vote: &&Vote| match self.bug {
             Some(Bug::AnyPreAccept) => vote.ballot.round == 0,

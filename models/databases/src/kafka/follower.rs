@@ -62,7 +62,7 @@ impl Broker {
         }
     }
 
-    /// Drops the records from that offset on.
+    /// Truncates the log at `offset`.
     fn cut(&mut self, offset: usize, out: &mut Out) {
         if offset < self.log.end() {
             self.log.0.truncate(offset);

@@ -148,7 +148,7 @@ impl Broker {
         }
     }
 
-    /// Up to which offset that follower has the log, if it has fetched in this epoch.
+    /// Returns the last fetch offset of `follower` in this epoch.
     fn fetched(&self, follower: NodeId) -> Option<usize> {
         let Role::Leader { fetched, .. } = &self.role else { return None };
         fetched.get(&follower).copied()

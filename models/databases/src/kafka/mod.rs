@@ -205,7 +205,7 @@ impl Protocol for Kafka {
         }
     }
 
-    /// Epochs and versions only grow, and a node acts by the newest that it has heard of.
+    /// Epochs and versions only grow, and a node acts on the newest that it has seen.
     fn ignores(&self, _me: NodeId, state: &State, _from: NodeId, message: &Message) -> bool {
         let (State::Controller(known) | State::Broker(Broker { partition: known, .. })) = state;
         match message {
@@ -233,7 +233,7 @@ impl Protocol for Kafka {
 }
 
 impl Kafka {
-    /// A broker hears of a newer state of the partition.
+    /// Handles a newer state of the partition.
     fn hear_of(&self, broker: &mut Broker, partition: Partition, out: &mut Out) {
         let before = std::mem::replace(&mut broker.partition, partition);
         if broker.partition.epoch == before.epoch {
@@ -274,7 +274,7 @@ impl Broker {
             Role::Leader { proposed: Some(isr), .. } => {
                 out.send(CONTROLLER, Message::AlterIsr { version, isr: isr.clone() });
             }
-            // Followers come to the leader.
+            // A leader has nothing to request.
             Role::Leader { proposed: None, .. } => {}
             Role::Truncating => out.send(leader, Message::OffsetForEpoch { epoch, last }),
             Role::Follower => out.send(leader, Message::Fetch { epoch, offset, last }),

@@ -62,7 +62,7 @@ fn goals(ask: &Ask<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
     reachable.into_iter().filter_map(|(is, goal)| (is || is_storm).then_some(goal)).collect()
 }
 
-/// Bugs appear around elections, so many short runs work best.
+/// Bugs appear around elections, so short runs work best.
 fn storm(brokers: u8) -> Storm<Kafka> {
     Storm::default()
         .lasts(3.s(), 1.s())

@@ -38,22 +38,22 @@ pub struct Partition {
 pub struct Log(pub Vec<Epoch>);
 
 impl Log {
-    /// The offset of the next record.
+    /// Returns the offset of the next record.
     pub fn end(&self) -> usize {
         self.0.len()
     }
 
-    /// The offset at which the records of that epoch and of all earlier ones end.
+    /// Returns the end offset of the records up to and including `epoch`.
     pub fn end_of(&self, epoch: Epoch) -> usize {
         self.0.partition_point(|written| *written <= epoch)
     }
 
-    /// The epoch of the record before that offset; 0 if there is no such record.
+    /// Returns the epoch of the record before `offset`, or 0 if there is none.
     pub fn epoch_before(&self, offset: usize) -> Epoch {
         offset.checked_sub(1).and_then(|last| self.0.get(last)).copied().unwrap_or_default()
     }
 
-    /// The epoch of the last record; 0 if there is none.
+    /// Returns the epoch of the last record, or 0 if there is none.
     pub fn last_epoch(&self) -> Epoch {
         self.epoch_before(self.end())
     }

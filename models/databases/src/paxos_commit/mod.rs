@@ -113,7 +113,7 @@ impl Protocol for PaxosCommit {
             (_, Message::Phase2b { ballot }) if ballot == site.ballot => {
                 self.count_acceptance(site, from, out);
             }
-            // It has not asked under that ballot.
+            // The site is not leading that ballot.
             (_, Message::Phase1b { .. } | Message::Phase2b { .. }) => {}
             (_, Message::Commit) => site.decide(Phase::Committed, out),
             (_, Message::Abort) => site.decide(Phase::Aborted, out),
@@ -222,7 +222,8 @@ impl PaxosCommit {
         }
     }
 
-    /// What a majority has accepted is chosen. A leader that crashed counts no more.
+    /// A value accepted by a majority is chosen. A leader that has crashed no longer counts
+    /// replies.
     fn count_acceptance(&self, site: &mut Site, from: NodeId, out: &mut Out) {
         let Role::Proposing { commits, accepted } = &mut site.role else { return };
         accepted.insert(from);

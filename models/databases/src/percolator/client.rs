@@ -49,7 +49,7 @@ pub struct Work {
 /// The state of a client.
 #[data(Default)]
 pub struct Client {
-    /// What it waits for.
+    /// Its phase.
     pub phase: Phase,
     /// Its transaction, unless it is idle.
     pub work: Option<Work>,

@@ -1,30 +1,32 @@
 //! Percolator: transactions over rows on different servers, with snapshot isolation and without a
 //! coordinator.
 //!
-//! A server changes one row at a time, and keeps its old versions. An **oracle** hands out timestamps that
-//! only grow (§2.3). All the rest is done by the **clients** (§2.2, Figure 6):
+//! A server changes one row at a time, and keeps its old versions. An **oracle** hands out
+//! timestamps that only grow (§2.3). All the rest is done by the **clients** (§2.2, Figure 6):
 //!
-//! - **Read.** A transaction takes a start timestamp, and reads the last versions that were committed before
-//!   it. A lock of an older transaction may still become such a version, so the reader waits.
-//! - **Prewrite.** It locks each row that it writes. It aborts if the row is locked, or has been written since
-//!   it started. The first lock is the *primary*, and the others point to it.
-//! - **Commit.** It takes a commit timestamp, and turns the primary lock into a version, if that lock is still
-//!   there. This one change commits the transaction. The other locks follow.
-//! - **Clean up.** A client that crashes or aborts leaves its locks behind. A reader that has waited too long
-//!   asks the primary row. If the transaction has committed there, the reader rolls the lock *forward*. Otherwise
-//!   it erases the primary lock, and then rolls the other one *back*. The owner may only be slow: then its commit
-//!   finds no lock, and fails.
+//! - **Read.** A transaction takes a start timestamp, and reads the last versions that were
+//!   committed before it. A lock of an older transaction may still become such a version, so the
+//!   reader waits.
+//! - **Prewrite.** It locks each row that it writes. It aborts if the row is locked, or has been
+//!   written since it started. The first lock is the *primary*, and the others point to it.
+//! - **Commit.** It takes a commit timestamp, and turns the primary lock into a version, if that
+//!   lock is still there. This one change commits the transaction. The other locks follow.
+//! - **Clean up.** A client that crashes or aborts leaves its locks behind. A reader that has
+//!   waited too long asks the primary row. If the transaction has committed there, the reader rolls
+//!   the lock *forward*. Otherwise it erases the primary lock, and then rolls the other one *back*.
+//!   The owner may only be slow: then its commit finds no lock, and fails.
 //!
-//! Requests are repeated here until they are answered, so a prewrite may come late. As in TiKV, a row therefore
-//! remembers which transactions it has rolled back.
+//! Requests are repeated here until they are answered, so a prewrite may come late. As in TiKV, a
+//! row therefore remembers which transactions it has rolled back.
 //!
-//! **What snapshot isolation allows.** Two transactions may each write what the other has only read: *write
-//! skew*, which `skew` reaches. And a transaction that only reads may see a state that no serial order has,
-//! though the others alone are serializable: the *read-only anomaly* of Fekete, O'Neil and O'Neil. With
-//! `--for-update 1` a transaction that writes also locks the rows that it has only read, as `SELECT … FOR UPDATE`
-//! does in TiDB. Then all transactions are serializable, and readers still lock nothing. `on-call` and `bank`
-//! check that, and show the two anomalies with `--for-update 0`. A published specification of snapshot isolation
-//! shows the read-only anomaly in 12 states; here each request and each answer is a step, so it takes more.
+//! **What snapshot isolation allows.** Two transactions may each write what the other has only
+//! read: *write skew*, which `skew` reaches. And a transaction that only reads may see a state that
+//! no serial order has, though the others alone are serializable: the *read-only anomaly* of
+//! Fekete, O'Neil and O'Neil. With `--for-update 1` a transaction that writes also locks the rows
+//! that it has only read, as `SELECT … FOR UPDATE` does in TiDB. Then all transactions are
+//! serializable, and readers still lock nothing. `on-call` and `bank` check that, and show the two
+//! anomalies with `--for-update 0`. A published specification of snapshot isolation shows the
+//! read-only anomaly in 12 states; here each request and each answer is a step, so it takes more.
 //!
 //! The invariants see only what clients saw, as `splitbrain check-isolation` does for a real
 //! database. A transaction's start timestamp is both its name and the value that it writes.
@@ -37,9 +39,9 @@
 //! - Observers and notifications (§2.4), and the removal of old versions.
 //! - More than two rows, and range reads.
 //!
-//! Sources: D. Peng, F. Dabek, *Large-scale Incremental Processing Using Distributed Transactions and
-//! Notifications*, OSDI 2010. A. Fekete, E. O'Neil, P. O'Neil, *A Read-Only Transaction Anomaly Under Snapshot
-//! Isolation*, SIGMOD Record, 2004. will62794/snapshot-isolation-spec.
+//! Sources: D. Peng, F. Dabek, *Large-scale Incremental Processing Using Distributed Transactions
+//! and Notifications*, OSDI 2010. A. Fekete, E. O'Neil, P. O'Neil, *A Read-Only Transaction Anomaly
+//! Under Snapshot Isolation*, SIGMOD Record, 2004. will62794/snapshot-isolation-spec.
 
 mod bugs;
 mod client;

@@ -90,13 +90,13 @@ impl Percolator {
 }
 
 impl Row {
-    /// What a transaction with that start reads.
+    /// Returns the value visible to a transaction that started at `start`.
     fn value_at(&self, start: Timestamp) -> Option<Timestamp> {
         let mut earlier = self.versions.range(..start).map(|(_, version)| version);
         earlier.rfind(|version| version.writes).map(|version| version.start)
     }
 
-    /// When a transaction has committed here.
+    /// Returns the commit timestamp of a transaction in this row, if any.
     fn commit_of(&self, start: Timestamp) -> Option<Timestamp> {
         self.versions.range(start..).find(|(_, it)| it.start == start).map(|(commit, _)| *commit)
     }

@@ -69,7 +69,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Percolator>, String> {
     if for_update || ["on-call", "bank", "storm-for-update"].contains(&ask.scenario) {
         scenario = scenario.invariant(invariants::serializable());
     }
-    // Nothing ends without the oracle and the rows.
+    // No transaction can finish without the oracle and the rows.
     if ask.get("restarts") == 0 {
         scenario = scenario.may_crash(clients.clone());
     }

@@ -132,7 +132,7 @@ impl Protocol for ThreePhaseCommit {
             (_, Message::Acknowledge { ballot }) if ballot == site.ballot => {
                 site.count_acknowledgement(from, out);
             }
-            // It has not asked under that ballot.
+            // The site is not leading that ballot.
             (_, Message::State { .. } | Message::Acknowledge { .. }) => {}
         }
     }
@@ -296,7 +296,8 @@ impl Site {
         }
     }
 
-    /// Phase 2 ends when a majority holds the attempt. A coordinator that crashed counts no more.
+    /// Phase 2 ends when a majority holds the attempt. A coordinator that has crashed no longer
+    /// counts replies.
     fn count_acknowledgement(&mut self, from: NodeId, out: &mut Out) {
         let Role::Attempting { towards, acknowledged } = &mut self.role else { return };
         acknowledged.insert(from);

@@ -17,35 +17,37 @@
 //! - **State transfer (§5.2).** A backup that has missed operations, or the start of a view, asks
 //!   for them with `GetState`.
 //!
-//! **The model departs from the paper in two places**, because the published protocol loses acknowledged
-//! writes in both.
+//! **The model departs from the paper in two places**, because the published protocol loses
+//! acknowledged writes in both.
 //!
-//! *A replica keeps its log until the new one has come.* In §5.2 a replica that hears of a later view cuts
-//! its log back to what it knows to be committed, and then asks for the rest. If the view changes again
-//! before the answer comes, its short log counts as the latest, and wins. That is the bug
-//! `transfer-truncates`. The search finds it in 11 steps. Vanlightly's trace has 23 (24 states): there a
-//! replica executes and sends in steps of their own, a view is skipped, and only a gap of two more requests
-//! starts the transfer. Here any message of the new primary starts it.
+//! *A replica keeps its log until the new one has come.* In §5.2 a replica that hears of a later
+//! view cuts its log back to what it knows to be committed, and then asks for the rest. If the view
+//! changes again before the answer comes, its short log counts as the latest, and wins. That is the
+//! bug `transfer-truncates`. The search finds it in 11 steps. Vanlightly's trace has 23 (24
+//! states): there a replica executes and sends in steps of their own, a view is skipped, and only a
+//! gap of two more requests starts the transfer. Here any message of the new primary starts it.
 //!
-//! *A replica keeps the number of its view on disk*, as the original protocol did (§8.2), and recovers into
-//! no earlier view. In §4.3 a replica keeps nothing, so it can forget that it has left a view (Michael et
-//! al. 2017, §6). That is the bug `view-forgotten`. Both engines find the replica that goes back. The bug
-//! loses a write only after two crashes, when a whole recovery overtakes some messages. A search finds that
-//! in 17 steps:
-//! `explore viewstamped --scenario two-crashes --bug view-forgotten --only acknowledged-survive`.
+//! *A replica keeps the number of its view on disk*, as the original protocol did (§8.2), and
+//! recovers into no earlier view. In §4.3 a replica keeps nothing, so it can forget that it has
+//! left a view (Michael et al. 2017, §6). That is the bug `view-forgotten`. Both engines find the
+//! replica that goes back. The bug loses a write only after two crashes, when a whole recovery
+//! overtakes some messages. A search finds that in 17 steps: `explore viewstamped --scenario
+//! two-crashes --bug view-forgotten --only acknowledged-survive`.
 //!
 //! The group stops permanently if more than f replicas lack a log at the same time. It stays safe,
 //! and `all-catch-up` does not apply then.
 //!
 //! Not modelled:
 //! - Checkpoints (§5.1), and parts of logs in a view change (§5.3): whole logs are sent.
-//! - Witnesses, batches and fast reads (§6): they save work, and every request goes through the log here.
+//! - Witnesses, batches and fast reads (§6): they save work, and every request goes through the log
+//!   here.
 //! - Reconfiguration (§7): the group is fixed.
 //! - Clients that crash (§4.5): a client never uses a number twice.
 //!
-//! Sources: B. Liskov, J. Cowling, *Viewstamped Replication Revisited*, MIT-CSAIL-TR-2012-021, 2012.
-//! J. Vanlightly, the specifications and the trace in `Vanlightly/vsr-tlaplus`. E. Michael, D. R. K. Ports,
-//! N. Kr. Sharma, A. Szekeres, *Recovering Shared Objects Without Stable Storage*, DISC 2017.
+//! Sources: B. Liskov, J. Cowling, *Viewstamped Replication Revisited*,
+//! MIT-CSAIL-TR-2012-021, 2012. J. Vanlightly, the specifications and the trace in
+//! `Vanlightly/vsr-tlaplus`. E. Michael, D. R. K. Ports, N. Kr. Sharma, A. Szekeres, *Recovering
+//! Shared Objects Without Stable Storage*, DISC 2017.
 
 mod bugs;
 mod invariants;
@@ -193,7 +195,8 @@ impl Viewstamped {
         self.bug == Some(bug)
     }
 
-    /// Whether the message belongs to a view, a view change or a recovery that is over for the replica.
+    /// Whether the message belongs to a view, a view change or a recovery that is over for the
+    /// replica.
     fn is_stale(&self, replica: &Replica, message: &Message) -> bool {
         let is_changing = matches!(replica.status, Status::ViewChange { .. });
         match message {

@@ -16,7 +16,8 @@ impl Viewstamped {
             Seen::Old => return,
             Seen::New => {}
         }
-        // The client table has what was executed. What may still be lost in a view change is in the log.
+        // The client table has what was executed. What may still be lost in a view change is in the
+        // log.
         if replica.log.iter().skip(replica.commit).any(|logged| *logged == request) {
             if !self.has(Bug::RetryAppended) {
                 return;
@@ -83,7 +84,7 @@ impl Viewstamped {
 
     /// §5.2, in the same view: the answer may overlap with what has come meanwhile.
     pub(super) fn fill_gap(&self, replica: &mut Replica, after: usize, log: Log, out: &mut Out) {
-        // It was asked for before a crash, and leaves a gap now.
+        // A response to a request from before a crash would leave a gap.
         let Some(known) = replica.log.len().checked_sub(after) else { return };
         replica.log.extend(log.entries.into_iter().skip(known));
         self.acknowledge(replica, log.commit, out);

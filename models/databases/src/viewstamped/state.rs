@@ -165,7 +165,7 @@ impl Replica {
         Log { entries: self.log.iter().skip(op).copied().collect(), commit: self.commit }
     }
 
-    /// What it brings to a view change.
+    /// Returns the state that the replica contributes to a view change.
     pub(super) fn offer(&self) -> Offer {
         Offer { last_normal: self.last_normal, log: self.log_after(0) }
     }

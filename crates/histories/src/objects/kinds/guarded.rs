@@ -10,14 +10,15 @@ use crate::calls::Turn;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(in crate::objects) enum Guard<R> {
     None,
-    /// The object refused the operation, and the record does not say what it found. This output stands
-    /// for every refusal.
+    /// The object refused the operation, and the record does not say what it found. This output
+    /// stands for every refusal.
     Refused(R),
     /// The operation is part of a drain.
     Turn(Turn),
 }
 
-/// An object, and the progress of each drain. The output is `None` for a dequeue that is out of turn.
+/// An object, and the progress of each drain. The output is `None` for a dequeue that is out of
+/// turn.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(in crate::objects) struct Guarded<S> {
     object: S,

@@ -66,7 +66,7 @@ pub(super) struct Asked<S: Specification> {
     pub(super) text: String,
 }
 
-/// A kind of object that histories are of.
+/// A kind of object that a history can be checked against.
 pub(super) trait Kind {
     type Spec: Product<Key = Atom>;
 

@@ -134,7 +134,7 @@ impl Kind for UnorderedQueues {
     }
 }
 
-/// The first of the values that wait.
+/// Formats the first few elements of a queue.
 fn some_of<'a>(waiting: impl ExactSizeIterator<Item = &'a Atom>, atoms: &Atoms) -> String {
     const SHOWN: usize = 5;
     let more = waiting.len().saturating_sub(SHOWN);

@@ -66,7 +66,8 @@ impl Kind for Sets {
             Some(Datum::Set(values) | Datum::List(values)) => {
                 let mut members = BTreeSet::new();
                 for value in values {
-                    // No state has a member twice, so a duplicate becomes a member that no state has.
+                    // No state has a member twice, so a duplicate becomes a member that no state
+                    // has.
                     if !members.insert(atoms.atom(value)) {
                         members.insert(atoms.atom(&Datum::Name(format!("{value} again"))));
                     }

@@ -129,7 +129,7 @@ impl Kind for VersionedRegisters {
     }
 }
 
-/// As histories write it.
+/// Formats a version and a value as histories do.
 fn versioned(version: u64, value: Option<Atom>, atoms: &Atoms) -> String {
     format!("[{version} {}]", atoms.text(value))
 }

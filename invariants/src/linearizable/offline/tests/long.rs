@@ -62,8 +62,8 @@ impl Simulated {
     }
 }
 
-/// The history with one answer changed, and whose it is: that of the first operation from the given one
-/// on that `other` has another answer for.
+/// Changes the first output, from operation `from` on, for which `other` has an alternative.
+/// Returns the new history and the number of that operation.
 pub(super) fn altered<S: Specification>(
     history: &Of<S>,
     from: usize,
@@ -209,7 +209,7 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
     let states = both_ways::<Keyed<(), Queue<usize>>>(
         &Keyed::new(Queue::default()),
         &Simulated { lost: 0, ..simulated },
-        // It is mostly short: which of two that were put in at once comes first shows soon.
+        // Keep the queue short, so that the order of concurrent enqueues is soon revealed.
         |rng, at| match rng.below(3) {
             0 | 1 => ((), QueueOperation::Dequeue),
             _ => ((), QueueOperation::Enqueue(at)),
@@ -235,8 +235,8 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
     assert!(states.0 < 10_000 && states.1 < 10_000, "lock: {states:?}");
 }
 
-/// What the search answers on five hundred simulated histories, every other one with an answer altered:
-/// how many hold, how many states were visited, and a number that another order would change.
+/// Checks 500 simulated histories, half of them with an altered output. Returns how many pass, the
+/// number of visited states, and a hash of the orders found.
 fn answers<S: Specification>(
     initial: &S,
     mut ask: impl FnMut(&mut Rng, usize) -> S::Operation,
@@ -269,7 +269,7 @@ fn answers<S: Specification>(
     (holding, states, orders)
 }
 
-/// How fast the search is must change none of these.
+/// Optimisations of the search must not change these values.
 #[test]
 fn random_histories_have_their_verdicts_their_orders_and_their_counts_of_states() {
     let register = answers(&Register::new(0), reads_and_writes(3), |output| match output {

@@ -28,7 +28,7 @@ impl Decided {
                 let explained = history.is_explained_until(end, initial, &one.placed);
                 assert_eq!(explained, Ok(()), "{history:?}");
                 assert!(!one.situations.is_empty());
-                // With any of those answers it would have had a place.
+                // Any of the reported outputs makes the operation linearizable.
                 for (_, output) in &one.situations {
                     let answer = |_: &_| Some(output.clone());
                     let (better, at) =
@@ -47,7 +47,7 @@ impl Decided {
     }
 }
 
-/// Thousands of short histories, in most of which answers were exchanged for others.
+/// Compares both methods on many short random histories, most with altered outputs.
 fn random_ones<S: Specification>(
     initial: &S,
     ask: impl Fn(&mut Rng, usize) -> S::Operation,
@@ -70,7 +70,7 @@ fn random_ones<S: Specification>(
     decided
 }
 
-/// The letter of an operation: a value that no other one writes.
+/// Returns a letter that only operation `at` writes.
 fn letter(at: usize) -> String {
     char::from(b'a' + at as u8).to_string()
 }
@@ -78,7 +78,7 @@ fn letter(at: usize) -> String {
 #[test]
 fn what_values_say_is_what_a_search_finds() {
     use DocumentOperation::{Append, Delete, Read, Write};
-    // One text of the first letters, of which each may be there or not, in two orders.
+    // A random subset of the first letters, possibly reversed.
     let text = |rng: &mut Rng| {
         let letters = (0..5).filter(|_| rng.below(2) == 0).map(letter);
         let mut letters: Vec<String> = letters.collect();
@@ -161,7 +161,7 @@ fn fifty_clients_that_append_all_at_once_are_decided_in_a_few_visits_for_each_op
             };
             (key, asked)
         });
-        // A read of each third key misses what it began with.
+        // In every third key, one read loses its first piece.
         let mut broken = Vec::new();
         for key in [0, 3, 6, 9] {
             let from = history.operations().iter().enumerate().skip(operations / 2);

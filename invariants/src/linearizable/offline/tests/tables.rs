@@ -1,8 +1,8 @@
-//! Histories written by hand, good and bad.
+//! Tables of valid and invalid histories.
 
 use super::*;
 
-/// An operation written down: process, operation, its beginning and its end, by events.
+/// An operation: its process, the operation, its invocation event and its completion.
 type Row<S> = (
     u64,
     <S as Specification>::Operation,
@@ -10,7 +10,7 @@ type Row<S> = (
     Option<(usize, Option<<S as Specification>::Output>)>,
 );
 
-/// A sentence, a history, and which row of it has no place.
+/// A description, a history, and the row that cannot be linearized.
 type Case<'a, S> = (&'a str, Vec<Row<S>>, Option<usize>);
 
 /// The history of rows whose events are all different.
@@ -36,7 +36,7 @@ fn history<S: Specification>(rows: &[Row<S>]) -> Of<S> {
     history
 }
 
-/// Where the search stops: the row that has no place, or nothing.
+/// Checks the row at which the search fails, if any, for each case.
 fn check<S: Specification>(initial: &S, table: &[Case<'_, S>]) {
     for (sentence, rows, expected) in table {
         let history = history::<S>(rows);
