@@ -1,8 +1,9 @@
 //! The monitor's search on numbers in place of an object's values.
 //!
 //! Generic code is compiled in the crate that names the object, usually without optimisation. So a
-//! large search replaces states, operations and outputs by numbers and runs in the crate that called
-//! [`install_search`]. Only the conversion and the object's own methods stay in the user's crate.
+//! large search replaces states, operations and outputs by numbers and runs in the crate that
+//! called [`install_search`]. Only the conversion and the object's own methods stay in the user's
+//! crate.
 //!
 //! Every function on numbers is generic or `#[inline]`. Any other would be compiled in this crate,
 //! which a user's profile does not optimise either.
@@ -27,8 +28,8 @@ static SOLVER: OnceLock<Solver> = OnceLock::new();
 /// Up to this many configurations times open operations, converting costs more than searching.
 const SMALL: usize = 4;
 
-/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes all
-/// monitors use that copy. This changes only their speed. `splitbrain` calls it.
+/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes
+/// all monitors use that copy. This changes only their speed. `splitbrain` calls it.
 #[inline]
 pub fn install_search() {
     SOLVER.get_or_init(|| solve);
@@ -58,7 +59,8 @@ pub(super) enum Kind {
     Output,
 }
 
-/// Lists of states, operations and outputs, addressed by position. A value may occur more than once.
+/// Lists of states, operations and outputs, addressed by position. A value may occur more than
+/// once.
 pub(super) trait Values {
     fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering;
     /// Appends the state after the operation and its output, and returns their positions.
@@ -361,7 +363,7 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
 #[cfg(test)]
 mod tests {
     use super::super::possible::Possible;
-    use super::super::tests::Draws;
+    use super::super::tests::Rng;
     use super::*;
     use crate::sorted::sort;
     use crate::{CasRegister, CasRegisterOperation, KeyValue, KeyValueOperation};
@@ -378,7 +380,7 @@ mod tests {
 
     /// Runs both searches at each event of random histories, and compares their results.
     fn compare<S: Specification>(initial: &S, operations: &[S::Operation]) {
-        let mut draws = Draws(7);
+        let mut rng = Rng(7);
         let (mut large, mut unexplained) = (0, 0);
         for _ in 0..60 {
             let mut possible = Possible::<S, usize>::new(initial.clone());
@@ -387,21 +389,21 @@ mod tests {
                 if possible.configurations.len() > 12 {
                     break;
                 }
-                let client = draws.below(4);
+                let client = rng.below(4);
                 let at = match possible.place(&client) {
                     Ok(at) => at,
                     Err(at) => {
-                        possible.invoke(at, client, draws.one_of(operations));
+                        possible.invoke(at, client, rng.one_of(operations));
                         continue;
                     }
                 };
                 // A plausible output: that of the client's operation, perhaps after another one.
-                let mut state = draws.one_of(&possible.configurations).state;
-                let mut output = state.apply(&draws.one_of(operations));
+                let mut state = rng.one_of(&possible.configurations).state;
+                let mut output = state.apply(&rng.one_of(operations));
                 if let Some(operation) = &possible.waiting[at].1 {
                     output = state.apply(operation);
                 }
-                let output = Some(&output).filter(|_| draws.below(8) > 0);
+                let output = Some(&output).filter(|_| rng.below(8) > 0);
                 let mut later = Later { answers: Vec::new(), most: u64::MAX };
                 let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
                 let before = &possible.configurations;

@@ -1,4 +1,4 @@
-//! What the object may be, as far as its clients have been answered.
+//! The configurations that are consistent with the responses so far.
 
 use super::configuration::{Configuration, Entry, Failure, Known, Of, advance};
 use super::{Specification, erased};
@@ -10,15 +10,13 @@ use crate::sorted::sort;
 pub(super) struct Possible<S: Specification, C> {
     /// The clients that wait, in their order, and their operations where these still matter.
     pub(super) waiting: Vec<(C, Option<S::Operation>)>,
-    /// In order, none of them dispensable, at least one. Their entries are in the order of
-    /// `waiting`.
+    /// Sorted and nonempty, and none subsumes another. Their entries are in the order of `waiting`.
     pub(super) configurations: Vec<Of<S>>,
 }
 
-/// What is known of later answers, and how much may be done.
+/// The responses known from later events, and the search budget.
 pub(super) struct Later<'a, R> {
-    /// What the waiting clients will be answered, in their order, where it has happened already; empty
-    /// where nothing has.
+    /// The future response of each waiting client, if known. May be empty if none is.
     pub(super) answers: Vec<Option<&'a R>>,
     /// How many configurations may be made or compared.
     pub(super) most: u64,
@@ -32,7 +30,7 @@ impl<R> Later<'_, R> {
     }
 }
 
-/// What came of looking for an explanation.
+/// The result of a search for configurations that explain a response.
 pub(super) enum Explained<R> {
     Yes,
     /// These are the only answers possible.
@@ -46,12 +44,12 @@ impl<S: Specification, C: Value> Possible<S, C> {
         Possible { waiting: Vec::new(), configurations: vec![Configuration::new(initial)] }
     }
 
-    /// Where the client is among those that wait, or would be.
+    /// Returns the index of `client` among the waiting clients, or its insertion point.
     pub(super) fn place(&self, client: &C) -> Result<usize, usize> {
         self.waiting.binary_search_by(|(waiting, _)| waiting.cmp(client))
     }
 
-    /// A client that does not wait asks for the operation.
+    /// Records an invocation by a client that is not waiting.
     pub(super) fn invoke(&mut self, at: usize, client: C, operation: S::Operation) {
         self.waiting.insert(at, (client, Some(operation)));
         for configuration in &mut self.configurations {
@@ -59,13 +57,12 @@ impl<S: Specification, C: Value> Possible<S, C> {
         }
     }
 
-    /// A client stops waiting. Where that leaves too many possibilities, nothing changes, and the answer
-    /// is no.
+    /// Abandons a client's operation. Returns `false` and changes nothing if over budget.
     pub(super) fn abandon(&mut self, at: usize, later: &mut Later<'_, S::Output>) -> bool {
         self.end(at, None, later).is_ok()
     }
 
-    /// A client is answered. Where that is not explained, nothing changes.
+    /// Records a response. Changes nothing unless it is explained.
     pub(super) fn respond(
         &mut self,
         at: usize,

@@ -1,16 +1,16 @@
-//! States, operations and outputs as numbers. Each value is kept once and compared by value once, and
-//! the search, which sees numbers alone, is compiled once for all objects.
+//! Interning of states, operations and outputs. The search sees only numbers, so it is compiled
+//! once for all specifications.
 
 use super::super::Specification;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-/// Where a value is found again: the numbers of those that have its hash.
+/// The numbers of the values with each hash.
 #[derive(Default)]
 struct Index(BTreeSet<(u64, u32)>);
 
 impl Index {
-    /// Which of the values with that hash it is, if it is any.
+    /// Returns the number of the value with `hash` for which `same` is true.
     #[inline(never)]
     fn find(&self, hash: u64, same: &dyn Fn(u32) -> bool) -> Option<u32> {
         let alike = self.0.range((hash, 0)..=(hash, u32::MAX));
@@ -23,7 +23,7 @@ impl Index {
     }
 }
 
-/// Values that have numbers, in the order in which they were met.
+/// Values, numbered in order of first occurrence.
 struct Numbered<T> {
     values: Vec<T>,
     index: Index,
@@ -58,7 +58,7 @@ impl<T: Eq + Hash> Numbered<T> {
 pub(super) struct Effect {
     /// The state after it.
     pub(super) state: u32,
-    /// What it answers.
+    /// The output.
     pub(super) output: u32,
 }
 
@@ -70,7 +70,7 @@ pub(super) struct Numbers<S: Specification> {
 }
 
 impl<S: Specification> Numbers<S> {
-    /// Nothing but the initial state, which is number 0.
+    /// Creates a table that contains only the initial state, as number 0.
     pub(super) fn new(initial: &S) -> Self {
         let mut states = Numbered::new();
         states.number(initial.clone());
@@ -94,7 +94,7 @@ impl<S: Specification> Numbers<S> {
     }
 }
 
-/// What a search asks of the values behind its numbers.
+/// The interface through which the search evaluates interned values.
 pub(super) trait Values {
     /// What the operation does to the state.
     fn apply(&mut self, state: u32, operation: u32) -> Effect;
@@ -117,11 +117,10 @@ impl<S: Specification> Values for Numbers<S> {
     }
 }
 
-/// What operations do to states, each asked for once.
+/// A cache of the effects of operations on states.
 pub(super) struct Effects<'a> {
     pub(super) values: &'a mut dyn Values,
-    /// For each state those of the operations asked for there, in the operations' order: few for
-    /// each, and looked up far more often than added to.
+    /// For each state, a short list sorted by operation. Lookups far outnumber insertions.
     known: Vec<Vec<(u32, Effect)>>,
 }
 

@@ -1,5 +1,5 @@
-//! What a search needs to know of a history: which operations ended, in which order, and which of
-//! them are open at the same time; and which may take effect at any later time.
+//! A history indexed for the search: the completed operations, their order and overlap, and the
+//! operations of unknown outcome.
 
 use super::super::Specification;
 use super::history::{History, Outcome};
@@ -11,18 +11,18 @@ pub(super) struct Finished {
     /// Its number in the history.
     pub(super) number: usize,
     pub(super) operation: u32,
-    /// What it answered, if that is compared.
+    /// Its output, if that is compared.
     pub(super) expects: Option<u32>,
-    /// Whether it can have answered that only without changing the state.
+    /// Whether that output implies that the state is unchanged.
     pub(super) observes: bool,
     pub(super) invoked: usize,
     pub(super) ended: usize,
-    /// Its place among the operations open at the same time.
+    /// A slot number that is unique among concurrent operations.
     pub(super) slot: u32,
 }
 
-/// Equal operations of unknown outcome. It makes no difference which of them take effect, but that
-/// they were invoked: so the earliest do.
+/// Equal operations of unknown outcome. They are symmetric once invoked, so the earliest is used
+/// first.
 pub(super) struct Kind {
     pub(super) operation: u32,
     /// The events of their invocations, in order, and their numbers in the history.
@@ -30,19 +30,19 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// How many of them were invoked before that event.
+    /// Returns how many members were invoked before `event`.
     pub(super) fn available(&self, event: usize) -> u32 {
         let available = self.members.partition_point(|(invoked, _)| *invoked < event);
         u32::try_from(available).expect("fewer than four billion operations")
     }
 
-    /// The number in the history of the one that is taken to effect behind that many others.
+    /// Returns the history number of the member at index `behind`.
     pub(super) fn member(&self, behind: u32) -> usize {
         self.members[behind as usize].1
     }
 }
 
-/// A history, prepared.
+/// A history indexed for the search.
 #[derive(Default)]
 pub(super) struct Plan {
     /// In the order of their invocations.
@@ -52,8 +52,7 @@ pub(super) struct Plan {
     pub(super) kinds: Vec<Kind>,
     /// Which kind an operation is.
     kind_of: BTreeMap<u32, usize>,
-    /// For each slot the finished operations that have it, one after the other, and how many of them had
-    /// begun where it was looked at last.
+    /// For each slot, its completed operations in order, and how many had begun at the last lookup.
     slots: Vec<(Vec<usize>, usize)>,
 }
 
@@ -66,7 +65,7 @@ impl Plan {
         for (number, one) in history.operations().iter().enumerate() {
             let (expects, observes, ended) = match &one.outcome {
                 Outcome::NeverHappened => continue,
-                // Nobody can tell whether it has been done.
+                // It has no observable effect.
                 Outcome::Unknown if S::reads_only(&one.operation) => continue,
                 Outcome::Unknown => {
                     plan.add_unknown(numbers.operation(&one.operation), one.invoked, number);
@@ -128,13 +127,13 @@ impl Plan {
         }
     }
 
-    /// The finished operations that are open just before that one ends, in the order of their ends:
-    /// it is the first of them.
+    /// Returns the completed operations that are open just before `response`, in order of
+    /// completion. The responding operation is first.
     pub(super) fn open_at(&mut self, response: usize) -> Vec<usize> {
         let finished = &self.finished;
         let ended = finished[self.responses[response]].ended;
         let open = |(slot, begun): &mut (Vec<usize>, usize)| {
-            // The search goes from one response to the next, or back: it is never far.
+            // The search moves one response at a time, so these loops are short.
             while slot.get(*begun).is_some_and(|&at| finished[at].invoked < ended) {
                 *begun += 1;
             }

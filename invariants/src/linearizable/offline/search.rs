@@ -1,34 +1,33 @@
-//! The search for an order: response by response, depth first; before each response breadth first
-//! over the operations that take effect just in time for it.
+//! The offline search: depth first over the responses and, for each response, breadth first over
+//! the operations that take effect just in time for it.
 
 use super::numbers::{Effects, Values};
 use super::plan::{Finished, Plan};
 use super::seen::{Configuration, Seen, Slots, Used};
 
-/// A configuration, and how it was come by.
+/// A configuration and the step that led to it.
 struct Node {
     configuration: Configuration,
-    /// The node before, of the same response.
+    /// The parent node, in the same frame.
     from: Option<usize>,
-    /// The numbers of the operations that took effect between the two, in that order.
+    /// The numbers of the operations linearized since the parent, in order.
     placed: Vec<usize>,
-    /// Whether the search went on from here by way of the answered operation already.
+    /// Whether the responding operation has already been tried at this node.
     tried: bool,
 }
 
 /// What is tried next at a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
-    /// The answered operation takes effect.
+    /// The responding operation takes effect.
     Own,
-    /// One of the rivals does, this one or a later one, where the answered operation can take effect
-    /// right behind it.
+    /// A rival at this index or later takes effect, directly followed by the responding operation.
     Before(usize),
-    /// Any of the rivals does.
+    /// Any rival takes effect.
     Any,
 }
 
-/// What may take effect before a response, besides the operation it answers.
+/// The operations that may take effect before the responding one.
 struct Rivals {
     finished: Vec<usize>,
     /// The kinds, and how many of each have been invoked.
@@ -38,20 +37,21 @@ struct Rivals {
 /// The search at one response.
 struct Frame {
     response: usize,
-    /// The finished operations that are open, the one that is answered first.
+    /// The completed operations that are open, starting with the responding one.
     open: Vec<usize>,
-    /// Found out when they are needed.
+    /// Computed on first use.
     rivals: Option<Rivals>,
     nodes: Vec<Node>,
-    /// The node looked at, and how far.
+    /// The index of the current node. `stage` is the progress within it.
     next: usize,
     stage: Stage,
-    /// The node the search went on from, and whether by way of the answered operation.
+    /// The node from which the search continued, and whether it linearized the responding
+    /// operation.
     chosen: (usize, bool),
 }
 
-/// The order that explains the most so far. Where the search comes further, it changes only behind what
-/// still stands: else a long history would be written down again at each dead end.
+/// The order that explains the longest prefix so far. Only its changed suffix is rewritten, to
+/// avoid copying a long history at each dead end.
 #[derive(Default)]
 struct Best {
     /// How many responses it explains; the next one was the dead end.
@@ -59,13 +59,13 @@ struct Best {
     /// The numbers of the operations, and where those of each frame end.
     order: Vec<usize>,
     ends: Vec<usize>,
-    /// How many of the first frames have been left alone since.
+    /// The number of leading frames that have not changed since.
     standing: usize,
 }
 
-/// What one step of a frame leads to.
+/// The result of one step of a frame.
 enum Step {
-    /// The response is explained: this is how the next one finds things.
+    /// The response is explained, leaving this configuration for the next one.
     Explained(Configuration),
     /// There is more to try.
     Onward,
@@ -73,7 +73,7 @@ enum Step {
     Exhausted,
 }
 
-/// What a search ends with.
+/// The result of a search.
 pub(super) enum Found {
     Order(Vec<usize>),
     Nothing {
@@ -81,10 +81,10 @@ pub(super) enum Found {
         operation: usize,
         /// The order that explains the most.
         placed: Vec<usize>,
-        /// The states it may have found, and what it would have answered there.
+        /// The states in which it could have taken effect, with its output in each.
         situations: Vec<(u32, u32)>,
     },
-    /// The number of the furthest operation whose response was looked at.
+    /// The number of the furthest operation whose response was reached.
     GaveUp(usize),
 }
 
@@ -94,7 +94,7 @@ pub(super) struct Search<'a> {
     plan: Plan,
     seen: Seen,
     pub(super) states: u64,
-    /// The furthest response looked at.
+    /// The furthest response reached.
     furthest: usize,
 }
 
@@ -143,7 +143,7 @@ impl<'a> Search<'a> {
         self.nothing(response, best.order)
     }
 
-    /// Begins with a response, unless it was looked at from as good a configuration before.
+    /// Creates the frame for a response, unless a subsuming configuration was already visited.
     fn enter(&mut self, response: usize, configuration: Configuration) -> Option<Frame> {
         let open = self.plan.open_at(response);
         self.furthest = self.furthest.max(response);
@@ -159,8 +159,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// A node of that configuration, if it needs to be looked at. Whatever only observes the state
-    /// that it finds there takes effect at once: it stands in no way.
+    /// Returns a node for `configuration` unless it is subsumed. Operations that only observe its
+    /// state take effect immediately.
     fn look_at(
         &mut self,
         response: usize,
@@ -186,7 +186,7 @@ impl<'a> Search<'a> {
         Some(Node { configuration, from, placed, tried: false })
     }
 
-    /// Goes on with a frame.
+    /// Advances `frame` by one step.
     fn step(&mut self, frame: &mut Frame) -> Step {
         let Some(node) = frame.nodes.get(frame.next) else { return Step::Exhausted };
         let done = node.configuration.done.has(self.own(frame).slot);
@@ -228,8 +228,8 @@ impl<'a> Search<'a> {
         frame.stage = Stage::Own;
     }
 
-    /// How the next response finds things, if the answered operation takes effect at that node, or
-    /// has taken effect before.
+    /// Returns the configuration for the next response, if the responding operation takes effect at
+    /// node `at` or has already done so.
     fn explained(&mut self, frame: &mut Frame, at: usize) -> Option<Configuration> {
         let own = &self.plan.finished[frame.open[0]];
         let mut configuration = frame.nodes[at].configuration.clone();
@@ -248,8 +248,8 @@ impl<'a> Search<'a> {
         Some(configuration)
     }
 
-    /// Looks for a rival, from that one on, behind which the answered operation has its place: most
-    /// often one is all that it takes.
+    /// Looks for a single rival, from index `from` on, after which the response is valid. One is
+    /// usually enough.
     fn before(&mut self, frame: &mut Frame, from: usize) -> Step {
         for rival in from..self.rivals(frame) {
             let Some((configuration, number)) = self.take(frame, rival) else { continue };
@@ -268,7 +268,7 @@ impl<'a> Search<'a> {
         Step::Onward
     }
 
-    /// A node behind the one looked at, if it needs to be looked at.
+    /// Returns a child of the current node, unless it is subsumed.
     fn behind(
         &mut self,
         frame: &Frame,
@@ -279,7 +279,7 @@ impl<'a> Search<'a> {
         self.look_at(response, open, configuration, Some(frame.next), vec![number])
     }
 
-    /// How many rivals there are.
+    /// Returns the number of rivals, computing them on first use.
     fn rivals(&self, frame: &mut Frame) -> usize {
         let rivals = match frame.rivals.take() {
             Some(rivals) => rivals,
@@ -290,8 +290,8 @@ impl<'a> Search<'a> {
         number
     }
 
-    /// The configuration after a rival takes effect at the node looked at, and the number of its
-    /// operation, if it can.
+    /// Linearizes a rival at the current node, if possible. Returns the new configuration and the
+    /// operation's number.
     fn take(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
         let rivals = frame.rivals.as_ref().expect("they were counted");
         match rivals.finished.get(rival) {
@@ -305,8 +305,7 @@ impl<'a> Search<'a> {
 
     /// The configuration after a finished operation takes effect, and the operation's number.
     ///
-    /// Of equal operations with equal answers the one that ends first takes effect first: in any
-    /// order they can change places.
+    /// Equal operations with equal outputs are symmetric, so the first to complete goes first.
     fn take_finished(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
         let configuration = &frame.nodes[frame.next].configuration;
         let one = &self.plan.finished[rival];
@@ -334,8 +333,8 @@ impl<'a> Search<'a> {
     /// The configuration after an operation of unknown outcome takes effect, and the operation's
     /// number.
     ///
-    /// One that changes nothing need not have happened. Where an equal operation that has ended can
-    /// take its place, that one does: it has to be placed in any case.
+    /// One that changes nothing can be omitted. An equal completed operation is preferred, because
+    /// it must be linearized anyway.
     fn take_unknown(
         &mut self,
         frame: &Frame,
@@ -364,8 +363,7 @@ impl<'a> Search<'a> {
         Some((configuration, one.member(used)))
     }
 
-    /// What may matter to the response: operations that are related to the answered one, directly or
-    /// by way of others. Those that only observe are never in the way, and the rest can wait.
+    /// Returns the state-changing operations that are transitively related to the responding one.
     fn find_rivals(&self, frame: &Frame) -> Rivals {
         let finished = &self.plan.finished;
         let mut reached = vec![finished[frame.open[0]].operation];
@@ -400,7 +398,7 @@ impl<'a> Search<'a> {
         rivals
     }
 
-    /// Adds the operations that have taken effect in a frame up to where it stands, in that order.
+    /// Appends the operations linearized so far in `frame` to `order`.
     fn add_placed(&self, frame: &Frame, order: &mut Vec<usize>) {
         let (mut at, by_own) = (Some(frame.chosen.0), frame.chosen.1);
         let mut way = Vec::new();
@@ -414,7 +412,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The last of these frames is a dead end, and none was further.
+    /// Records the last frame as the furthest dead end so far.
     fn come_further(&self, best: &mut Best, frames: &[Frame]) {
         best.ends.truncate(best.standing);
         best.order.truncate(best.ends.last().copied().unwrap_or(0));

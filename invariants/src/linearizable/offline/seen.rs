@@ -1,4 +1,4 @@
-//! Configurations: where a search stands before a response, and which of them need no second look.
+//! Configurations of the offline search, and the set of those already visited.
 
 use std::collections::BTreeMap;
 
@@ -44,13 +44,12 @@ impl Slots {
     }
 }
 
-/// How often operations of unknown outcome were taken to effect, by kind.
+/// The number of linearized operations of unknown outcome, by kind.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Used {
-    /// In the kinds' order, none that is zero.
+    /// Pairs of kind and count, sorted by kind, without zero counts.
     taken: Vec<(u32, u32)>,
-    /// A bit for each kind that was taken, shared by every 64th: most sets that are not within each
-    /// other are seen not to be by these alone.
+    /// A bit per kind, modulo 64, which rejects most subset tests quickly.
     bits: u64,
 }
 
@@ -70,7 +69,7 @@ impl Used {
         }
     }
 
-    /// Whether everything that was taken here was taken there, too.
+    /// Returns whether this multiset is a subset of `other`.
     fn within(&self, other: &Used) -> bool {
         if self.bits & !other.bits != 0 || self.taken.len() > other.taken.len() {
             return false;
@@ -85,7 +84,7 @@ impl Used {
     }
 }
 
-/// What may have happened up to some response.
+/// A state of the search before some response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Configuration {
     pub(super) state: u32,
@@ -94,16 +93,15 @@ pub(super) struct Configuration {
     pub(super) used: Used,
 }
 
-/// The configurations looked at, each before some response.
+/// The visited configurations, by response.
 ///
-/// One that has taken fewer operations of unknown outcome to effect than another, and is otherwise
-/// the same, can do whatever the other can. So of those only the ones with the fewest are kept.
+/// A configuration subsumes an otherwise equal one that has used more operations of unknown
+/// outcome, so only the minimal ones are kept.
 #[derive(Default)]
 pub(super) struct Seen(BTreeMap<(usize, u32, Slots), Vec<Used>>);
 
 impl Seen {
-    /// Whether the configuration has to be looked at before that response: no other one makes it
-    /// dispensable.
+    /// Adds a configuration, and returns `false` if a visited one subsumes it.
     pub(super) fn add(&mut self, response: usize, configuration: &Configuration) -> bool {
         let key = (response, configuration.state, configuration.done.clone());
         let least = self.0.entry(key).or_default();

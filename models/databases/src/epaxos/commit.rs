@@ -19,7 +19,8 @@ impl Replica {
         out.broadcast(Message::PreAccept { instance, ballot, proposal });
     }
 
-    /// Adds the interfering commands that the replica knows of to a proposal, and votes for the result.
+    /// Adds the interfering commands that the replica knows of to a proposal, and votes for the
+    /// result.
     pub(super) fn pre_accept(
         &mut self,
         instance: Instance,
@@ -57,8 +58,8 @@ impl Replica {
 }
 
 impl EPaxos {
-    /// The end of phase 1. A leader whose answers are all unchanged waits for the fast quorum. If that
-    /// does not come, its timer fires, and it recovers its own instance.
+    /// Handles a `PreAcceptOk`. While all replies are unchanged, the leader waits for a fast
+    /// quorum. If that does not arrive, it times out and recovers its own instance.
     pub(super) fn note_pre_accepted(
         &self,
         replica: &mut Replica,
@@ -103,7 +104,8 @@ impl EPaxos {
         }
     }
 
-    /// Writes the outcome down, and executes what has waited for it. Who found it tells the others.
+    /// Records the outcome and executes the commands that waited for it. The replica that decided
+    /// broadcasts it.
     pub(super) fn commit(
         &self,
         replica: &mut Replica,

@@ -38,7 +38,8 @@ impl EPaxos {
         vote
     }
 
-    /// Lines 30 to 37. Whoever has committed answers with `Commit`, which stands for lines 28 and 29.
+    /// Lines 30 to 37. A replica that has committed replies with `Commit`, which covers lines 28
+    /// and 29.
     pub(super) fn note_promised(
         &self,
         replica: &mut Replica,
@@ -69,8 +70,8 @@ impl EPaxos {
         }
     }
 
-    /// Line 32. A fast quorum lacks one replica, so f of f + 1 have its vote. With the leader those f are
-    /// a majority that had nothing to add, so the vote is safe even if it was not committed.
+    /// Line 32. A fast quorum lacks one replica, so f of f + 1 have its vote. With the leader those
+    /// f are a majority that had nothing to add, so the vote is safe even if it was not committed.
     fn perhaps_fast<'a>(&self, votes: &[&'a Vote], out: &mut Out) -> Option<&'a Vote> {
         let counts = |vote: &&Vote| match self.bug {
             Some(Bug::AnyPreAccept) => vote.ballot.round == 0,

@@ -12,11 +12,12 @@ impl Viewstamped {
     pub(super) fn take_request(&self, replica: &mut Replica, request: Request, out: &mut Out) {
         match replica.applied.seen(request.client, request.serial) {
             Seen::Again(total) => return out.emit(Event::Replied(request, total)),
-            // The client has asked for something later, and waits for no answer to this.
+            // The client has moved on to a later request.
             Seen::Old => return,
             Seen::New => {}
         }
-        // The client table has what was executed. What may still be lost in a view change is in the log.
+        // The client table has what was executed. What may still be lost in a view change is in the
+        // log.
         if replica.log.iter().skip(replica.commit).any(|logged| *logged == request) {
             if !self.has(Bug::RetryAppended) {
                 return;
@@ -24,7 +25,7 @@ impl Viewstamped {
             out.mark(Bug::RetryAppended.name());
         }
         replica.log.push(request);
-        speak(replica, out);
+        send_latest(replica, out);
     }
 
     /// Step 4: a backup appends operations in order.
@@ -83,14 +84,14 @@ impl Viewstamped {
 
     /// §5.2, in the same view: the answer may overlap with what has come meanwhile.
     pub(super) fn fill_gap(&self, replica: &mut Replica, after: usize, log: Log, out: &mut Out) {
-        // It was asked for before a crash, and leaves a gap now.
+        // A response to a request from before a crash would leave a gap.
         let Some(known) = replica.log.len().checked_sub(after) else { return };
         replica.log.extend(log.entries.into_iter().skip(known));
         self.acknowledge(replica, log.commit, out);
     }
 
-    /// §5.2: a view has started without this replica. Only what it has committed is sure to be in the log
-    /// of that view, so it asks for all behind that.
+    /// §5.2: a view has started without this replica. Only its committed entries are sure to be in
+    /// that view's log, so it asks foreverything after them.
     pub(super) fn ask_for_view(&self, replica: &mut Replica, view: View, out: &mut Out) {
         let mut after = replica.commit;
         match self.bug {
@@ -114,8 +115,8 @@ impl Viewstamped {
         out.send(self.primary(view), Message::GetState { view, after });
     }
 
-    /// A backup has got operations without a `Prepare`. It executes those that are committed, and tells
-    /// the primary that it has the rest.
+    /// Handles operations received without a `Prepare`: executes the committed ones and
+    /// acknowledges the rest.
     pub(super) fn acknowledge(&self, replica: &mut Replica, commit: usize, out: &mut Out) {
         execute(replica, commit, out);
         let (view, op) = (replica.view, replica.log.len());
@@ -125,8 +126,9 @@ impl Viewstamped {
     }
 }
 
-/// Steps 3 and 6: the primary sends its last operation until that is committed, and then says so.
-pub(super) fn speak(replica: &Replica, out: &mut Out) {
+/// Steps 3 and 6: the primary sends `Prepare` for its last operation until that is committed, and
+/// then `Commit`.
+pub(super) fn send_latest(replica: &Replica, out: &mut Out) {
     let (view, op, commit) = (replica.view, replica.log.len(), replica.commit);
     out.broadcast(match replica.log.last() {
         Some(&request) if op > commit => Message::Prepare { view, op, request, commit },

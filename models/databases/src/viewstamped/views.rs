@@ -9,8 +9,8 @@ use super::{Bug, Event, Log, Message, Offer, Out, Replica, Source, Status, Timer
 use super::{Viewstamped, wait_for};
 
 impl Viewstamped {
-    /// §4.2, step 1: a replica follows another that has left for a later view. That may be one that
-    /// recovers, which cannot go back, and would else wait for ever.
+    /// §4.2, step 1: a replica follows another into a later view. That includes a recovering
+    /// replica, which cannot go back and would otherwise wait forever.
     pub(super) fn hear_of_view_change(
         &self,
         replica: &mut Replica,
@@ -45,7 +45,8 @@ impl Viewstamped {
         }
     }
 
-    /// §4.2, step 2. The new primary needs no such count: whoever hands it a log has left the old view.
+    /// §4.2, step 2. The new primary needs no such count: any replica that sends it a log has left
+    /// the old view.
     pub(super) fn note_agreed(&self, replica: &mut Replica, from: NodeId, out: &mut Out) {
         let Status::ViewChange { agreed, .. } = &mut replica.status else {
             unreachable!("the message has begun a view change, or is stale");
@@ -128,7 +129,7 @@ impl Viewstamped {
     }
 }
 
-/// §4.3, step 1, again and again until enough replicas have answered.
+/// §4.3, step 1, repeated until enough replicas have responded.
 pub(super) fn ask_to_recover(replica: &Replica, out: &mut Out) {
     out.broadcast(Message::Recovery { view: replica.view, nonce: replica.nonce });
     wait_for(Timer::Recovery, out);

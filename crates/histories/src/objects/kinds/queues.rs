@@ -37,7 +37,7 @@ impl Kind for Queues {
         if call.function != Function::Enqueue {
             return Err(unknown(Object::Queue, call));
         }
-        let value = needed(call, "the one to put in")?;
+        let value = needed(call, "the one to enqueue")?;
         let operation = (key, QueueOperation::Enqueue(atoms.atom(value)));
         Ok(Asked { operation, text: format!("enqueue {value}") })
     }
@@ -134,7 +134,7 @@ impl Kind for UnorderedQueues {
     }
 }
 
-/// The first of the values that wait.
+/// Formats the first few elements of a queue.
 fn some_of<'a>(waiting: impl ExactSizeIterator<Item = &'a Atom>, atoms: &Atoms) -> String {
     const SHOWN: usize = 5;
     let more = waiting.len().saturating_sub(SHOWN);

@@ -13,9 +13,9 @@ use crate::objects::{Object, unknown};
 
 /// Registers whose values are written with their versions.
 pub(in crate::objects) struct VersionedRegisters {
-    /// What every key has at first.
+    /// The initial value of every key.
     pub(in crate::objects) initial: Option<Atom>,
-    /// Whether a read of nil tells nothing.
+    /// Whether a read of nil carries no information.
     pub(in crate::objects) nil_is_unknown: bool,
 }
 
@@ -129,7 +129,7 @@ impl Kind for VersionedRegisters {
     }
 }
 
-/// As histories write it.
+/// Formats a version and a value as histories do.
 fn versioned(version: u64, value: Option<Atom>, atoms: &Atoms) -> String {
     format!("[{version} {}]", atoms.text(value))
 }
