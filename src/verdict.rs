@@ -105,38 +105,38 @@ impl Evidence {
     }
 }
 
-/// The answer of an engine. What it rests on is printed beside it.
+/// The result of a check. Reports print its bounds and assumptions next to it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
 pub enum Verdict {
-    /// Nothing broke in what was covered.
+    /// No violation was found in what was covered.
     Holds {
         /// What was covered: "exhaustively within these bounds", "in 10000 runs".
         covered: String,
     },
-    /// An invariant does not hold.
+    /// An invariant is violated.
     Violated {
-        /// Its name.
+        /// The invariant's name.
         invariant: String,
-        /// Why, with the offending values.
+        /// Why it is violated, with the offending values.
         reason: String,
     },
-    /// Nothing broke, but the engine did not get to the end.
+    /// No violation was found, but some of the requested work was not done.
     Inconclusive {
-        /// Why it ended.
+        /// What was left out, and why.
         why: String,
-        /// How far it got.
+        /// What was covered.
         covered: String,
     },
-    /// Nothing broke, but nothing of interest happened either.
+    /// No violation was found, but the check tested nothing of interest.
     Vacuous {
-        /// The goals never reached, and what else was never seen.
+        /// The goals that were never reached, and anything else that was never exercised.
         missing: Vec<String>,
     },
 }
 
 impl Verdict {
-    /// The exit code that stands for it: 0 holds, 1 violated, 3 inconclusive, 4 vacuous.
+    /// Returns the process exit code: 0 holds, 1 violated, 3 inconclusive, 4 vacuous.
     pub fn exit_code(&self) -> u8 {
         match self {
             Verdict::Holds { .. } => 0,
@@ -146,12 +146,12 @@ impl Verdict {
         }
     }
 
-    /// Whether it is [`Verdict::Holds`].
+    /// Returns whether this is [`Verdict::Holds`].
     pub fn holds(&self) -> bool {
         matches!(self, Verdict::Holds { .. })
     }
 
-    /// The same, with the names that the scenario gives its nodes.
+    /// Replaces node ids in the reason with the scenario's node names.
     pub(crate) fn in_names<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
         let mut told = self.clone();
         if let Verdict::Violated { reason, .. } = &mut told {

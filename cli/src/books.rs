@@ -1,5 +1,4 @@
-//! The file of a campaign: what was asked, and what has come of it so far, so that a campaign whose
-//! process ended can be gone on with.
+//! The campaign file: a campaign's settings and its results so far, from which it can resume.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,34 +16,34 @@ use crate::print::of;
 use crate::session::Problem;
 use crate::shard::Shard;
 
-/// What the `format` field of every campaign's file says.
+/// The value of the `format` field.
 const FORMAT: &str = "splitbrain-campaign";
 /// The version of the format written, and the only one read.
 const VERSION: u32 = 1;
 
-/// A campaign's file.
+/// The contents of a campaign file.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
     format: String,
     version: u32,
-    /// What the campaign is of; another one does not go on from here.
+    /// The campaign's settings. A campaign with other settings cannot resume from this file.
     campaign: Value,
-    /// How much was asked for. More may be asked later.
+    /// The requested amount of work, which may be raised on resuming.
     until: Amount,
-    /// How long it took so far.
+    /// The wall-clock time so far.
     elapsed_millis: u64,
     books: Books,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     part: Option<Part>,
 }
 
-/// What only the file of a shard has.
+/// The fields that only a shard's file has.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Part {
     shard: Shard,
-    /// These files travel between machines, and a changed count would go into the report.
+    /// Detects damage in transit between machines, which would otherwise go into the report.
     checksum: u32,
     /// The fingerprint of each run, in 16 hexadecimal digits.
     digests: String,
@@ -59,7 +58,7 @@ impl File {
     }
 }
 
-/// What a shard has come to.
+/// The results of a shard.
 pub(crate) struct ShardBooks {
     pub(crate) shard: Shard,
     pub(crate) books: Books,
@@ -68,7 +67,7 @@ pub(crate) struct ShardBooks {
     pub(crate) elapsed: Duration,
 }
 
-/// How much is asked of a campaign.
+/// The requested amount of work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Amount {
@@ -77,17 +76,17 @@ enum Amount {
     ForMillis(#[serde(with = "exact")] u64),
 }
 
-/// Keeps the books of one campaign in its file.
+/// Reads and writes the file of one campaign.
 pub(crate) struct Keeper {
     path: PathBuf,
     campaign: Value,
-    /// The parameters that the scenario has where none is asked for.
+    /// The scenario's default parameters.
     defaults: BTreeMap<String, u64>,
     until: Amount,
 }
 
 impl Keeper {
-    /// The keeper of a campaign's file.
+    /// Prepares to use the file at `path`, without reading it.
     pub(crate) fn new(
         path: &Path,
         (model, request): (&dyn AnyModel, &Request),
@@ -105,10 +104,10 @@ impl Keeper {
         Ok(Keeper { path: path.to_path_buf(), campaign: identity, defaults, until })
     }
 
-    /// The keeper of a campaign, and what its file says already, if it is there.
+    /// Like [`Self::new`], but also returns the file's contents if it exists.
     ///
     /// # Errors
-    /// The file cannot be read, is no campaign's, or of another one.
+    /// The file cannot be read, is not a campaign file, or belongs to another campaign.
     pub(crate) fn open(
         path: &Path,
         (model, request): (&dyn AnyModel, &Request),
@@ -138,10 +137,10 @@ impl Keeper {
         Ok((keeper, Some(Found { books: file.books, elapsed, system, since })))
     }
 
-    /// Reads the text of a shard's file.
+    /// Parses the text of a shard's file.
     ///
     /// # Errors
-    /// It is damaged, or no shard of this campaign.
+    /// The file is damaged, or is not a shard of this campaign.
     pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardBooks, Problem> {
         let (mut file, place) = (self.understood(text)?, self.path.display());
         let Some(Part { shard, checksum, digests }) = file.part.take() else {
@@ -165,7 +164,7 @@ impl Keeper {
         Ok(ShardBooks { shard, books: file.books, digests, elapsed })
     }
 
-    /// Writes the books, whole or not at all.
+    /// Writes the file atomically.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -173,7 +172,7 @@ impl Keeper {
         self.save(&self.file(books, elapsed))
     }
 
-    /// The same for a shard, with the fingerprint of each run.
+    /// Writes a shard's file, which also has the fingerprint of each run.
     pub(crate) fn write_shard(
         &self,
         shard: Shard,
@@ -204,7 +203,7 @@ impl Keeper {
         Ok(write_whole(&self.path, &format!("{text}\n"))?)
     }
 
-    /// What to say of books that the engine cannot go on from.
+    /// Returns the error for a file that the engine cannot resume from.
     pub(crate) fn unfit(&self, why: &str) -> Problem {
         Problem(format!("{}: {why}; {}", self.path.display(), ANEW))
     }
@@ -229,15 +228,15 @@ impl Keeper {
                 )));
             }
         }
-        // Read from the text, so that mistakes have their place.
+        // Parse the text again, so that errors have a line and column.
         let file: File = serde_json::from_str(text).map_err(|error| self.malformed(&error))?;
         if !file.campaign.is_object() {
             return Err(self.unfit("its field `campaign` describes no campaign"));
         }
         let mut there = file.campaign.clone();
-        // What was held then is another matter ([`System::since`]).
+        // Changed invariants and goals are handled by `System::since`.
         there["system"] = self.campaign["system"].clone();
-        // A parameter that the model had not yet is as it is by default.
+        // A parameter that the model gained later has its default value.
         if let Some(parameters) = there["parameters"].as_object_mut() {
             for (name, value) in &self.defaults {
                 parameters.entry(name).or_insert_with(|| json!(value));
@@ -278,14 +277,14 @@ impl Keeper {
     }
 }
 
-/// The books of a campaign that are there.
+/// The contents of an existing campaign file.
 pub(crate) struct Found {
     pub(crate) books: Books,
-    /// How long they took.
+    /// The wall-clock time so far.
     pub(crate) elapsed: Duration,
-    /// What was held.
+    /// What the recorded runs checked.
     pub(crate) system: System,
-    /// Why they are not gone on with, if they are not: since then something else is asked of the model.
+    /// How the scenario's checks have changed since then. If they have, the campaign cannot resume.
     pub(crate) since: Option<String>,
 }
 
@@ -293,11 +292,11 @@ pub(crate) struct Found {
 pub(crate) struct System(Value);
 
 impl System {
-    /// The same report, with what was held then.
+    /// Returns `report` with the bounds, invariants and goals that the file recorded.
     pub(crate) fn of(&self, mut report: SimulateReport) -> SimulateReport {
         let system = &mut report.system;
         let known = |field: &str| self.0[field].clone();
-        // A file without them leaves today's.
+        // Keep the current values if the file has none.
         system.bounds = from_value(known("bounds")).unwrap_or(std::mem::take(&mut system.bounds));
         system.invariants =
             from_value(known("invariants")).unwrap_or(std::mem::take(&mut system.invariants));
@@ -305,7 +304,7 @@ impl System {
         report
     }
 
-    /// What is asked of the model today and was not then, or the other way round.
+    /// Describes the invariants and goals that were added or removed since the file was written.
     fn since(&self, today: &System, model: &str) -> Option<String> {
         let (then, today) = (self.names(), today.names());
         let told = |names: Vec<String>, no_longer: &str| match names.as_slice() {
@@ -321,7 +320,8 @@ impl System {
         told(only(&today, &then), "").or_else(|| told(only(&then, &today), "no longer "))
     }
 
-    /// The invariants and the goals. What they are called in a sentence may be said better in time.
+    /// Returns the names of the invariants and goals. Descriptions are ignored, as they may be
+    /// reworded.
     fn names(&self) -> Vec<String> {
         let lists = ["invariants", "goals"].iter().filter_map(|field| self.0[field].as_array());
         let names = lists.flatten().filter_map(|one| one[0].as_str());
@@ -329,7 +329,7 @@ impl System {
     }
 }
 
-/// What to do about a file that does not serve.
+/// The advice for an unusable file.
 const ANEW: &str = "mend it, or delete it to begin anew";
 
 impl Amount {
@@ -348,8 +348,8 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What is asked of a campaign, and so what each run is, as far as the code of its model is the same:
-/// for that, its first run and those that failed are made again.
+/// Returns the settings that determine every run. To detect a changed model, the engine also
+/// repeats the first run and the failed runs on resuming.
 fn identity(
     model: &dyn AnyModel,
     request: &Request,
@@ -378,9 +378,9 @@ fn identity(
     }))
 }
 
-/// The first place where two values differ: its name, and what is there in each.
+/// Returns the path of the first difference between two values, and what each has there.
 fn difference(name: &str, one: &Value, other: &Value) -> Option<(String, String, String)> {
-    // Older files have large numbers as numbers.
+    // Older files store large numbers as numbers rather than strings.
     if one == other || one.as_u64().is_some_and(|number| exact::json(number) == *other) {
         return None;
     }

@@ -1,4 +1,5 @@
-//! Files that people name: `-` is standard input, and what is written at the end is tried at the beginning.
+//! Files named on the command line. `-` is standard input or output, and output paths are checked
+//! before the work starts.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -8,15 +9,15 @@ use splitbrain::counterexample::{decoded, read, try_to_write};
 use crate::arguments::Command;
 use crate::session::Problem;
 
-/// What messages call standard input.
+/// The name of standard input in messages.
 const STANDARD_INPUT: &str = "standard input";
 
-/// Whether a path stands for standard input, or for standard output.
+/// Returns whether `path` is `-`.
 pub(crate) fn is_standard(path: &Path) -> bool {
     path.as_os_str() == "-"
 }
 
-/// What messages call a file that is read.
+/// Returns the name of an input file for messages.
 pub(crate) fn name_of(path: &Path) -> String {
     match is_standard(path) {
         true => STANDARD_INPUT.to_string(),
@@ -24,7 +25,7 @@ pub(crate) fn name_of(path: &Path) -> String {
     }
 }
 
-/// The text of a file, and what messages call it.
+/// Reads a file, and returns its name for messages and its text.
 pub(crate) fn text_of(path: &Path) -> Result<(String, String), Problem> {
     match is_standard(path) {
         true => standard_input(decoded, "a file"),
@@ -32,7 +33,7 @@ pub(crate) fn text_of(path: &Path) -> Result<(String, String), Problem> {
     }
 }
 
-/// The text that comes by standard input, and what messages call it.
+/// Reads standard input, and returns its name for messages and its text.
 pub(crate) fn standard_input(
     text: fn(Vec<u8>) -> io::Result<String>,
     what: &str,
@@ -45,7 +46,7 @@ pub(crate) fn standard_input(
     Ok((STANDARD_INPUT.to_string(), text))
 }
 
-/// Refuses a command that was asked to write where it cannot, before it takes its time.
+/// Fails early if the command cannot write one of its output files.
 pub(crate) fn try_what_is_written(command: &Command) -> Result<(), Problem> {
     for path in written(command).into_iter().filter(|path| !is_standard(path)) {
         try_to_write(&path)?;
@@ -53,7 +54,7 @@ pub(crate) fn try_what_is_written(command: &Command) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The files that a command writes because they were named, one for each folder.
+/// Returns the output files that the command line names, and one file in each output directory.
 fn written(command: &Command) -> Vec<PathBuf> {
     let inside = |folder: &Option<PathBuf>| folder.as_deref().map(|folder| folder.join("any"));
     let files = match command {

@@ -1,5 +1,5 @@
-//! The only place that knows a clock: it shows how far engines are, and ends them when time or
-//! memory is up, or when the user says so.
+//! Shows the engines' progress, and stops them at a time or memory limit or on a signal. This is
+//! the only module that reads a clock.
 
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,27 +24,26 @@ use crate::session::{Problem, to_stderr};
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
 type Clock = std::time::Instant;
 
-/// Whether the user has asked for an end.
+/// Set by Ctrl-C or a termination signal.
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
-/// Lines are this far apart where there is no terminal.
+/// The interval between progress lines when standard error is not a terminal.
 const LINES_APART: Duration = Duration::from_secs(5);
-/// The live line is drawn, and memory is read, this often.
+/// The interval between updates of the live line and checks of memory.
 const LOOKS_APART: Duration = Duration::from_millis(100);
-/// A campaign's books are written this often, and when it ends.
+/// The interval between writes of the campaign file, which is also written at the end.
 const BOOKS_APART: Duration = Duration::from_secs(2);
-/// The end of a level is worth a checkpoint if the last one is that old.
+/// The end of a level triggers a checkpoint if the last one is at least this old.
 const CHECKPOINTS_APART: Duration = Duration::from_secs(2);
-/// What a shell reports for a process that Ctrl-C ended.
+/// The exit code that shells report for a process killed by Ctrl-C.
 const ENDED_BY_INTERRUPT: i32 = 130;
 
-/// Whether the user has asked for an end.
+/// Returns whether Ctrl-C or a termination signal was received.
 pub(crate) fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
 
-/// Makes Ctrl-C, and what `timeout` and a cancelled job send, a wish to end with a verdict; a second one
-/// ends at once.
+/// Makes Ctrl-C and SIGTERM stop the work with a verdict. A second signal exits at once.
 fn heed_interrupts() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -60,22 +59,22 @@ fn heed_interrupts() {
     });
 }
 
-/// Counts the seconds that something takes.
+/// Measures wall-clock time.
 pub struct Stopwatch(Clock);
 
 impl Stopwatch {
-    /// Starts one.
+    /// Starts a stopwatch.
     pub fn start() -> Stopwatch {
         Stopwatch(Clock::now())
     }
 
-    /// The seconds since it was started.
+    /// Returns the seconds since the start.
     pub fn seconds(&self) -> f64 {
         self.0.elapsed().as_secs_f64()
     }
 }
 
-/// Seconds of this thread's processor time, so far.
+/// Returns the CPU time of this thread, in seconds.
 pub fn processor() -> f64 {
     let spent = clock_gettime(ClockId::ThreadCPUTime);
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
@@ -86,7 +85,7 @@ pub fn processor() -> f64 {
 struct Allowance {
     time: Option<Duration>,
     memory: Option<u64>,
-    /// Whether the limit of memory is ours, and not the user's.
+    /// Whether the memory limit is the default rather than the user's.
     by_default: bool,
 }
 
@@ -109,27 +108,28 @@ impl Allowance {
     }
 }
 
-/// Watches one engine at work.
+/// The observer of one engine run.
 pub(crate) struct Watch {
     began: Clock,
     looked: Option<Clock>,
     allowance: Allowance,
     cutoff: Arc<Cutoff>,
-    /// The invariant whose recovery is searched, and its states if the next look belongs to that search.
+    /// The invariant whose recovery is being checked, and the states of that search if the next
+    /// progress report belongs to it.
     recovery: (String, Option<usize>),
     display: Display,
-    /// How long the work takes, if it is asked to take that long; and how long it took before.
+    /// The duration requested with `--for`, and the time spent before resuming.
     enough: Option<Duration>,
     before: Duration,
     books: Option<Shelf>,
-    /// When a search wrote its last checkpoint, and how long the next may wait.
+    /// The time of the last checkpoint, and the maximum interval between checkpoints.
     saved: Clock,
     checkpoint_every: Duration,
-    /// The states that it has read from a checkpoint.
+    /// The number of states read from a checkpoint.
     resumed: usize,
 }
 
-/// Where books are kept, when they were written, and why they could not be.
+/// The campaign file, the time of its last write, and the error if that failed.
 struct Shelf {
     keeper: Keeper,
     written: Option<Clock>,
@@ -144,10 +144,10 @@ enum Display {
 }
 
 impl Watch {
-    /// A watch over work of that title.
+    /// Creates an observer whose progress is labelled `title`.
     ///
     /// # Errors
-    /// Memory is to be limited, and cannot be measured here.
+    /// A memory limit was given, but memory cannot be measured on this system.
     pub(crate) fn new(title: &str, ends: &Ends, shown: bool) -> Result<Watch, Problem> {
         if ends.memory.is_some() && resident().is_none() {
             return Err(Problem(
@@ -165,8 +165,8 @@ impl Watch {
         };
         let (time, memory) = (ends.time, memory_limit(ends));
         let allowance = Allowance { time, memory, by_default: ends.memory.is_none() };
-        // Inside runs and monitors, memory is watched for growth. A limit that is exceeded from the start
-        // ends the work at its first look.
+        // Inside runs and monitors, memory is checked only for growth. A limit that is exceeded
+        // from the start stops the work at its first progress report.
         let room = memory.filter(|limit| resident().is_some_and(|taken| taken < *limit));
         let inside = Allowance { memory: room, ..allowance };
         Ok(Watch {
@@ -185,32 +185,32 @@ impl Watch {
         })
     }
 
-    /// Lets a campaign go on for that long, what it took before included.
+    /// Lets a campaign run for `time`, including the time `before` that it has already spent.
     pub(crate) fn goes_on_for(&mut self, time: Option<Duration>, before: Duration) {
         (self.enough, self.before) = (time, before);
     }
 
-    /// Asks a search for a checkpoint at least that often.
+    /// Requests a checkpoint at least every `span`.
     pub(crate) fn wants_checkpoints_every(&mut self, span: Duration) {
         self.checkpoint_every = span;
     }
 
-    /// Whether a search has gone on from a checkpoint.
+    /// Returns whether the search resumed from a checkpoint.
     pub(crate) fn has_resumed(&self) -> bool {
         self.resumed > 0
     }
 
-    /// Keeps the campaign's books there.
+    /// Saves the campaign's progress to this file.
     pub(crate) fn keeps_books(&mut self, keeper: Keeper) {
         self.books = Some(Shelf { keeper, written: None, problem: None });
     }
 
-    /// Why the books could not be kept, if they could not; and their keeper.
+    /// Takes back the campaign file, with the error if writing it failed.
     pub(crate) fn books_kept(&mut self) -> Option<(Keeper, Option<Problem>)> {
         self.books.take().map(|shelf| (shelf.keeper, shelf.problem))
     }
 
-    /// As [`Observer::look`], for a search for an order of operations, which counts these things.
+    /// Like [`Observer::look`], for a history check that has done `number` of `thing`.
     pub(crate) fn placing(&mut self, number: u64, thing: &str) -> Option<String> {
         self.look_with(|elapsed| {
             let rate = number as f64 / elapsed.as_secs_f64().max(0.001);
@@ -219,14 +219,14 @@ impl Watch {
         })
     }
 
-    /// As [`Observer::look`], for work that has done so many of these things.
+    /// Like [`Observer::look`], for work that has done `done` of `all`.
     pub(crate) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
         self.look_with(|elapsed| {
             format!("{} of {}, {} s", count(done as u64), of(all as u64, thing), elapsed.as_secs())
         })
     }
 
-    /// Shows these words and says what is up, unless it did so a moment ago.
+    /// Shows progress and returns the limit that was reached, if any. Calls are rate-limited.
     fn look_with(&mut self, words: impl FnOnce(Duration) -> String) -> Option<String> {
         let now = Clock::now();
         if self.looked.is_some_and(|last| now.duration_since(last) < LOOKS_APART) {
@@ -253,7 +253,7 @@ impl Watch {
 }
 
 impl Observer for Watch {
-    /// Told at once: to make it shorter may take a while.
+    /// Shows a violation at once, because shrinking it may take a while.
     fn found(&mut self, what: &str) {
         match &mut self.display {
             Display::Nothing => {}
@@ -344,15 +344,15 @@ fn live_line(title: &str) -> ProgressBar {
     line
 }
 
-/// How much memory this process may take: what the user says, or what the machine has for it.
+/// Returns the memory limit: `--memory`, or else a share of the available memory.
 pub(crate) fn memory_limit(ends: &Ends) -> Option<u64> {
     ends.memory.or_else(allowed)
 }
 
-/// What may be said of the size of a search that finds so many states a second, and of its time: the
-/// guess, once there is one and while it lies ahead.
+/// Formats an estimate of a search's final size and remaining time at `rate` states per second.
+/// Returns an empty string if there is no estimate, or the search has passed it.
 fn guess(states: usize, levels: &[usize], deepest: Option<u32>, rate: u64) -> String {
-    // The last level is still growing; where each of the others begins, the one before has ended.
+    // The last level is still growing. Each other level ends where the next begins.
     let ends = levels.get(1..).unwrap_or_default();
     match estimate(ends, deepest).filter(|guessed| *guessed > states as u64) {
         Some(guessed) => {
@@ -374,7 +374,8 @@ fn recovery_in_words(invariant: &str, states: usize, elapsed: Duration) -> Strin
     format!("search done; checking recovery (`{invariant}`), {states}{memory}, {seconds} s")
 }
 
-/// So many states of a search were `resumed` from a checkpoint, and took none of this time.
+/// Formats a progress report. The `resumed` states came from a checkpoint and do not count for the
+/// rate.
 fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> String {
     let per_second = |number: u64| (number as f64 / elapsed.as_secs_f64().max(0.001)) as u64;
     let rate = |number: u64| count(per_second(number));
@@ -428,7 +429,7 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
     }
 }
 
-/// As the user would write it.
+/// Formats a duration as the value of a flag.
 fn time_in_words(time: Duration) -> String {
     match (time.as_millis(), time.as_secs()) {
         (millis, _) if millis % 1_000 > 0 => format!("{millis}ms"),
@@ -444,7 +445,7 @@ mod tests {
 
     #[test]
     fn a_search_is_told_with_a_guess_once_there_is_ground_for_one() {
-        // Raft's three elections: where each level begins, from where a million states are known.
+        // The start of each level in a search of Raft with three elections.
         let levels = [
             0, 1, 4, 16, 59, 212, 731, 2_366, 7_223, 20_846, 57_104, 149_276, 372_581, 883_637,
             1_977_293, 4_143_185, 8_070_095, 14_505_806,
@@ -465,7 +466,7 @@ mod tests {
         assert!(late.starts_with("14,600,000 states, perhaps 130 M in all and "), "{late}");
         assert!(late.contains(" and 80 s more, 2,000,000 transitions"), "{late}");
         assert!(late.contains(" 1,000 waiting, 1,460,000/s"), "{late}");
-        // What was overtaken is no longer said.
+        // An estimate that has been passed is not shown.
         assert!(!said(&levels, 900_000_000).contains("perhaps"));
         assert!(!said(&[], 0).contains("perhaps"));
     }

@@ -1,11 +1,11 @@
-//! Whether two samples differ by more than chance: the rank test of Mann and Whitney.
+//! The Mann-Whitney U test, which decides whether two samples differ by more than chance.
 //!
 //! H. B. Mann, D. R. Whitney, *On a Test of Whether one of Two Random Variables is Stochastically
-//! Larger than the Other*, Annals of Mathematical Statistics 18 (1947). It compares places in order
-//! only, so that a few runs that take very long weigh no more than their place.
+//! Larger than the Other*, Annals of Mathematical Statistics 18 (1947). It compares only ranks, so
+//! a few very long runs do not dominate.
 
-/// How likely two samples of one distribution are to differ in rank at least so much, either way.
-/// With ties, and by the normal distribution: samples should have eight values or more.
+/// Returns the two-sided p-value, corrected for ties. It uses the normal approximation, so each
+/// sample should have at least eight values.
 pub(crate) fn two_sided(one: &[u64], other: &[u64]) -> f64 {
     let (first, second) = (one.len() as f64, other.len() as f64);
     let all = first + second;
@@ -37,7 +37,7 @@ fn beyond(x: f64) -> f64 {
     sum * (-x * x).exp()
 }
 
-/// The lower quartile, the median and the upper quartile.
+/// Returns the lower quartile, the median and the upper quartile.
 pub(crate) fn quartiles(sample: &[u64]) -> [u64; 3] {
     let mut sorted = sample.to_vec();
     sorted.sort_unstable();
@@ -54,7 +54,7 @@ mod tests {
         for (one, other, p) in [
             (range(0, 20), range(0, 20), 1.0),
             (vec![5; 10], vec![5; 10], 1.0),
-            // All of one below all of the other: z is (200 - 0.5) / sqrt(20 * 20 * 41 / 12).
+            // Disjoint samples: z is (200 - 0.5) / sqrt(20 * 20 * 41 / 12).
             (range(0, 20), range(20, 40), 6.8e-8),
             (range(20, 40), range(0, 20), 6.8e-8),
             // U is 24.5 of 100, with ties.

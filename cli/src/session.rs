@@ -1,4 +1,4 @@
-//! What every command needs: the catalog, where to print, how to complain, the exit codes.
+//! The context of a command: the catalog, the output streams, error reporting and exit codes.
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,20 +16,20 @@ use tracing_subscriber::util::SubscriberInitExt;
 use crate::arguments::{Common, Saving};
 use crate::print::numbers::with_texts;
 
-/// What a process ends with.
+/// Exit codes.
 pub mod exit {
-    /// What was checked holds, or what was asked is done.
+    /// The check holds, or the command succeeded.
     pub const HOLDS: u8 = 0;
-    /// An invariant does not hold.
+    /// An invariant is violated.
     pub const VIOLATED: u8 = 1;
-    /// What was asked makes no sense, or a file cannot be read, written or understood.
+    /// The command line is invalid, or a file cannot be read, written or parsed.
     pub const MISTAKEN: u8 = 2;
-    /// Nothing broke, but the engine did not get to the end, or a known bug was not reachable.
+    /// No violation was found, but the check is incomplete or did not find the enabled bug.
     pub const INCONCLUSIVE: u8 = 3;
-    /// Nothing broke, but nothing of interest happened either.
+    /// No violation was found, but the check tested nothing of interest.
     pub const VACUOUS: u8 = 4;
 
-    /// The graver of two: mistaken, violated, inconclusive, vacuous, holds.
+    /// Returns the more severe code. The order is error, violated, inconclusive, vacuous, holds.
     pub fn graver(one: u8, other: u8) -> u8 {
         let order = [HOLDS, VACUOUS, INCONCLUSIVE, VIOLATED, MISTAKEN];
         let grave = |code: u8| order.iter().position(|known| *known == code);
@@ -45,7 +45,7 @@ pub(crate) fn code_of(verdict: &Verdict, bug: Option<&str>) -> u8 {
     }
 }
 
-/// Why a command cannot be carried out: one paragraph that says what to do.
+/// An error message that says why a command failed and what to do about it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Problem(pub String);
 
@@ -73,29 +73,29 @@ impl From<serde_json::Error> for Problem {
     }
 }
 
-/// One command line being answered.
+/// The context in which one command runs.
 pub struct Session<'a> {
     pub(crate) program: &'static str,
-    /// Its version.
+    /// The program's version.
     pub version: &'static str,
     /// The models.
     pub catalog: &'a Catalog,
-    /// Whether to answer in JSON.
+    /// Whether to print JSON.
     pub json: bool,
-    /// Whether to show how far an engine is.
+    /// Whether to show progress.
     pub progress: bool,
-    /// Whether the reader's terminal shows colours.
+    /// Whether to use colours.
     pub colour: bool,
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
-    /// Whether the reader of standard output has gone away.
+    /// Whether standard output has been closed by its reader.
     pub(crate) unheard: bool,
-    /// The files that were saved so far.
+    /// The files saved so far.
     saved: Vec<PathBuf>,
 }
 
 impl<'a> Session<'a> {
-    /// A session of the program of that name and version.
+    /// Creates a session for the program `program`.
     pub fn new(
         program: &'static str,
         version: &'static str,
@@ -114,7 +114,7 @@ impl<'a> Session<'a> {
         Session { program, version, catalog, json, progress, colour, out, err, unheard, saved }
     }
 
-    /// Does the work, complains if it cannot be done, and returns the exit code.
+    /// Runs `work`, prints its error or panic if there is one, and returns the exit code.
     pub fn carry_out(
         &mut self,
         verbose: u8,
@@ -129,7 +129,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Prints a text as it is. A reader that has gone away is no error: nobody misses the rest.
+    /// Writes `text` to standard output. A closed pipe is not an error.
     pub fn say(&mut self, text: &str) -> Result<(), Problem> {
         let written = self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush());
         match written {
@@ -149,22 +149,22 @@ impl<'a> Session<'a> {
         self.say(&format!("{}\n", serde_json::to_string_pretty(&value)?))
     }
 
-    /// Prints what went wrong, for machines, too, if they asked.
+    /// Prints an error, also as JSON if that was requested.
     fn complain(&mut self, problem: &Problem) {
         if self.json {
             let value = serde_json::json!({ "error": problem.0, "exit_code": exit::MISTAKEN });
-            // When even this cannot be written, the sentence below is all there is.
+            // If this fails, the message below still goes to standard error.
             let _ = self.say_json(&value);
         }
         self.remark(&format!("error: {}", problem.0));
     }
 
-    /// Prints a line beside the report. Where standard error is gone, there is nobody to tell.
+    /// Writes a line to standard error, ignoring write errors.
     pub fn remark(&mut self, text: &str) {
         let _ = writeln!(self.err, "{text}");
     }
 
-    /// Saves a counterexample, if that is wanted, and returns where it is.
+    /// Saves a counterexample unless `--no-save` was given, and returns its path.
     pub(crate) fn save(
         &mut self,
         saving: &Saving,
@@ -198,13 +198,12 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Prints a line on this process's standard error, for who works beside a session. Where it cannot be
-/// written, there is nobody to tell.
+/// Writes a line to the process's standard error, for code without a session. Ignores write errors.
 pub(crate) fn to_stderr(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
-/// Shows what the engines are doing on standard error, if `--verbose` or RUST_LOG asks for it.
+/// Logs to standard error if `--verbose` or RUST_LOG asks for it.
 fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
     let targets = match (std::env::var("RUST_LOG"), verbose) {
         (Err(_), 0) => return Ok(()),
@@ -218,15 +217,14 @@ fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
         (_, _) => Targets::new().with_default(LevelFilter::TRACE),
     };
     let lines = tracing_subscriber::fmt::layer().without_time().with_writer(std::io::stderr);
-    // It would complain on standard error that standard error cannot be written.
+    // Otherwise it would report on standard error that standard error cannot be written.
     let lines = lines.log_internal_errors(false);
-    // Whoever called us may have set up a subscriber already; then that one hears everything.
+    // The caller may have installed a subscriber already, which then stays in place.
     let _ = tracing_subscriber::registry().with(lines).with(targets).try_init();
     Ok(())
 }
 
-/// Turns a panic, which is a fault of this program or of a model's code outside its handlers, into
-/// a sentence.
+/// Turns a panic into an error. Panics in handlers do not get here: the engines report them.
 fn guarded(work: impl FnOnce() -> Result<u8, Problem>) -> Result<u8, Problem> {
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(|info| tracing::error!("{info}")));

@@ -1,4 +1,4 @@
-//! Which runs of a campaign one machine makes.
+//! Divides the runs of a campaign among machines.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +15,8 @@ pub(crate) struct Shard {
 }
 
 impl Shard {
-    /// Its range of the runs. The ranges follow each other, and their lengths differ by one at most.
+    /// Returns this shard's runs. Shards are consecutive ranges whose lengths differ by at most
+    /// one.
     pub(crate) fn part_of(self, whole: &Campaign) -> Campaign {
         let end =
             |number| (u128::from(whole.runs) * u128::from(number) / u128::from(self.of)) as u64;

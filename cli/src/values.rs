@@ -1,11 +1,11 @@
-//! Values on the command line that have units.
+//! Parsers for flag values.
 
 use std::time::Duration;
 
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::Preset;
 
-/// A span of wall-clock time: `500ms`, `60s`, `5m`, `2h`. A bare number counts seconds.
+/// Parses a wall-clock duration: `500ms`, `60s`, `5m`, `2h`. A bare number means seconds.
 pub(crate) fn span(text: &str) -> Result<Duration, String> {
     const UNITS: &[(&str, u64)] =
         &[("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("", 1_000)];
@@ -14,7 +14,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_millis(millis))
 }
 
-/// A long span of time: `90s`, `10m`, `2h`, `30d`.
+/// Parses a long duration: `90s`, `10m`, `2h`, `30d`.
 pub(crate) fn long_span(text: &str) -> Result<Duration, String> {
     const UNITS: &[(&str, u64)] = &[("s", 1), ("m", 60), ("h", 3_600), ("d", 86_400)];
     let seconds = with_unit(text, UNITS)
@@ -23,7 +23,7 @@ pub(crate) fn long_span(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_secs(seconds))
 }
 
-/// A number of bytes: `512M`, `8G`. A bare number counts bytes; K is 1,024 of them.
+/// Parses a size: `512M`, `8G`. A bare number means bytes, and K is 1,024.
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     const UNITS: &[(&str, u64)] =
         &[("K", 1 << 10), ("M", 1 << 20), ("G", 1 << 30), ("T", 1 << 40), ("", 1)];
@@ -33,18 +33,19 @@ pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     Ok(bytes)
 }
 
-/// The width of a fingerprint: `64` or `128`.
+/// Parses the width of a fingerprint: `64` or `128`.
 pub(crate) fn fingerprint(text: &str) -> Result<Fingerprint, String> {
     let bits = text.parse().map_err(|_| "write 64 or 128".to_string())?;
     Fingerprint::of(bits).map_err(|why| format!("{why}; write 64 or 128"))
 }
 
-/// The name of a preset of fault plans.
+/// Parses the name of a fault plan preset.
 pub(crate) fn preset(text: &str) -> Result<Preset, String> {
     text.parse()
 }
 
-/// A whole number above zero, times its unit; none if it is written otherwise or too large.
+/// Parses a positive integer and multiplies it by its unit. Returns `None` on bad syntax or
+/// overflow.
 fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let digits = text.chars().take_while(char::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);

@@ -1,6 +1,5 @@
-//! `bench` is a command of the workshop: a crate of the repository that splitbrain is built with.
-//! Cargo builds it in the clone that this program was built from, once somebody asks for it, and it
-//! prints where this process prints.
+//! Runs `bench`, which lives in the repository's `benches` package. Cargo builds that package on
+//! demand, in the checkout that this program was built from.
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
@@ -8,12 +7,12 @@ use std::process::{Command, ExitCode};
 
 use crate::session::{Problem, exit, to_stderr};
 
-/// The cargo that runs this process, or else the one that a shell finds.
+/// Returns the Cargo that started this process, or else `cargo`.
 pub fn cargo() -> OsString {
     std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
 }
 
-/// Runs the workshop with these words, and returns its exit code.
+/// Runs the benchmark program with these arguments, and returns its exit code.
 pub(crate) fn run(words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
     run_in(&Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("benches"), words, quiet)
 }
@@ -29,7 +28,7 @@ fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u
     }
     let mut command = Command::new(cargo());
     command.args(["run", "--release", "--manifest-path"]).arg(manifest);
-    // Building takes minutes the first time: cargo shows how far it is.
+    // The first build takes minutes, so let Cargo show its progress.
     command.args(quiet.then_some("--quiet")).arg("--").args(words);
     let ended = command.status().map_err(|error| {
         Problem(format!(
@@ -45,12 +44,12 @@ fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u
     })
 }
 
-/// What a benchmark of this package does: a command of the workshop, with those words that it takes of
-/// what `cargo bench` hands to every benchmark.
+/// The `main` of this package's benchmarks. Runs `command` of the benchmark program, with those
+/// arguments of `cargo bench` that `takes` accepts.
 pub fn benchmark(command: &str, takes: impl Fn(&str) -> bool) -> ExitCode {
     let (flags, words): (Vec<String>, Vec<String>) =
         std::env::args().skip(1).partition(|word| word == "--bench");
-    // `cargo test --all-targets` wants to see that it runs, and no more.
+    // `cargo test --all-targets` only checks that the benchmark starts.
     if flags.is_empty() {
         return ExitCode::SUCCESS;
     }

@@ -1,4 +1,4 @@
-//! Models of any protocol behind one face, for command lines and whole-catalog tests.
+//! A type-erased interface to models, and the catalog that lists them by name.
 
 use std::collections::BTreeMap;
 
@@ -15,99 +15,99 @@ use crate::shrink::Effort;
 use crate::simulate::{Campaign, Entry, EntryError, Plan, PlanError, Plans};
 use crate::system::untyped::{AnyScenario, Files, Of};
 
-/// What is asked of a model by name; what is not given has its default.
+/// A request for one scenario of a model. Anything that is not given has its default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Request {
     /// The scenario's name.
     pub scenario: String,
-    /// The bug's name, if one is asked for.
+    /// The name of the bug to enable, if any.
     pub bug: Option<String>,
-    /// The parameters given.
+    /// The parameters to override.
     pub parameters: BTreeMap<String, u64>,
-    /// How deep exploration goes; as the scenario says if `None`.
+    /// The depth bound for exploration. `None` keeps the scenario's.
     pub depth: Option<u32>,
 }
 
-/// Why something asked of a model cannot be done.
+/// An error from an operation on a model.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A name or a value that does not fit the catalog.
+    /// A name or a value does not match the catalog.
     #[error(transparent)]
     Misfit(#[from] Misfit),
-    /// A file that cannot be read, written or understood.
+    /// A file cannot be read, written or parsed.
     #[error(transparent)]
     File(#[from] FileError),
-    /// A scenario that makes no sense.
+    /// The scenario is invalid.
     #[error("the scenario makes no sense: {0}")]
     Scenario(String),
-    /// A fault plan that cannot be understood, or does not fit the scenario.
+    /// A fault plan cannot be parsed, or does not match the scenario.
     #[error(transparent)]
     Plan(#[from] PlanError),
-    /// An entry of a corpus that cannot be understood, or does not fit the scenario.
+    /// A corpus entry cannot be parsed, or does not match the scenario.
     #[error(transparent)]
     Entry(#[from] EntryError),
-    /// A trace that cannot be shrunk.
+    /// A trace cannot be shrunk.
     #[error("there is nothing to shrink: {0}; `splitbrain replay` says what became of the trace")]
     NothingToShrink(String),
 }
 
-/// A model of any protocol.
+/// A model with its protocol type erased. Every [`Model`] implements it.
 pub trait AnyModel: Send + Sync {
-    /// Its name on the command line.
+    /// Returns the model's name on the command line.
     fn name(&self) -> &'static str;
-    /// What it is, in a sentence.
+    /// Returns a one-sentence description.
     fn about(&self) -> &'static str;
-    /// The paper it follows.
+    /// Returns the paper that the model follows.
     fn source(&self) -> &'static str;
-    /// What it leaves out, a sentence each.
+    /// Returns what the model leaves out, one sentence each.
     fn not_modelled(&self) -> &'static [&'static str];
-    /// The source file whose first comment tells the protocol; empty if there is none.
+    /// Returns the source file whose module comment describes the protocol, or an empty string.
     fn prose(&self) -> &'static str;
-    /// The scenario and the goal of the picture on its page, if it names any.
+    /// Returns the scenario and the goal for the diagram on the model's page, if it names any.
     fn picture(&self) -> Option<(&'static str, &'static str)>;
-    /// Which fields of its states and messages are shown first.
+    /// Returns the fields that diagrams highlight.
     fn highlights(&self) -> Highlights {
         Highlights::default()
     }
-    /// The numbers its scenarios are built from.
+    /// Returns the parameters from which scenarios are built.
     fn parameters(&self) -> &'static [Parameter];
-    /// Its scenarios.
+    /// Returns the scenarios.
     fn scenarios(&self) -> &'static [ScenarioInfo];
-    /// Its deliberate mistakes.
+    /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
-    /// Those of them that only exploration finds in reason, each with a sentence that says why.
+    /// Returns the bugs that simulation does not find in reasonable time, each with the reason.
     fn only_explored(&self) -> &'static [(&'static str, &'static str)];
-    /// What looks like a mistake and is none.
+    /// Returns the variations that look like bugs but are equivalent to the protocol.
     fn equivalents(&self) -> &'static [Equivalent];
-    /// The model itself, for what is compiled once for all of them.
+    /// Returns `self`, so that the provided methods can call code that is compiled only once.
     #[doc(hidden)]
     fn itself(&self) -> &dyn AnyModel {
         unreachable!("only models that stand for themselves are asked")
     }
-    /// The scenario that is asked for, as the engines know it.
+    /// Builds the requested scenario with its types erased.
     #[doc(hidden)]
     fn system(&self, _: &Ask<'_>) -> Result<AnyScenario, String> {
         unreachable!("only models that stand for themselves are asked")
     }
-    /// Reads and writes the values of its protocol.
+    /// Returns the serializer of the protocol's values.
     #[doc(hidden)]
     fn files(&self) -> Box<dyn Files> {
         unreachable!("only models that stand for themselves are asked")
     }
 
-    /// The system that a request builds: invariants, goals and bounds in words.
+    /// Describes the invariants, goals and bounds of the requested scenario.
     ///
     /// # Errors
-    /// The request does not fit the model.
+    /// The request does not match the model.
     fn describe(&self, request: &Request) -> Result<SystemReport, Error> {
         asked::describe(self.itself(), request)
     }
 
-    /// Explores a scenario. A counterexample whose search began behind a prefix or waypoints is
-    /// shrunk; any other is the shortest as found.
+    /// Explores a scenario. Counterexamples are shortest as found, unless the search started after
+    /// a prefix or waypoints; then they are shrunk.
     ///
     /// # Errors
-    /// The request does not fit the model, or the scenario makes no sense.
+    /// The request does not match the model, or the scenario is invalid.
     fn explore(
         &self,
         request: &Request,
@@ -117,10 +117,10 @@ pub trait AnyModel: Send + Sync {
         asked::explore(self.itself(), request, limits, observer)
     }
 
-    /// Simulates a scenario; the first failing run is shrunk with that effort, if any is given.
+    /// Simulates a scenario, and shrinks the first failed run if an effort is given.
     ///
     /// # Errors
-    /// The request does not fit the model, or the scenario makes no sense.
+    /// The request does not match the model, or the scenario is invalid.
     fn simulate(
         &self,
         request: &Request,
@@ -131,12 +131,12 @@ pub trait AnyModel: Send + Sync {
         asked::simulate(self.itself(), request, campaign, effort, observer)
     }
 
-    /// What a campaign had come to by its books ([`Campaign::from`]) alone, where it cannot go on: no run is made,
-    /// and failures are told without their steps. `why` says why it does not go on.
+    /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
+    /// reason `why`. Nothing is run, so failures are reported without their steps.
     ///
     /// # Errors
-    /// The request does not fit the model, or the books contradict themselves; `why`, where a model does not tell
-    /// it.
+    /// The request does not match the model, or the saved results are inconsistent. The default
+    /// implementation always fails with `why`.
     fn as_it_stood(
         &self,
         _request: &Request,
@@ -147,34 +147,35 @@ pub trait AnyModel: Send + Sync {
         Err(Error::Scenario(why.to_string()))
     }
 
-    /// The plan that run number `run` of a campaign from that seed has.
+    /// Returns the fault plan of run number `run` for `seed`.
     ///
     /// # Errors
-    /// The request does not fit the model, or a plan that is given does not fit the scenario.
+    /// The request does not match the model, or a given plan does not match the scenario.
     fn plan(&self, request: &Request, plans: &Plans, seed: u64, run: u64) -> Result<Plan, Error> {
         asked::plan(self.itself(), request, plans, (seed, run))
     }
 
-    /// Reads a plan in TOML for a scenario.
+    /// Parses a fault plan in TOML.
     ///
     /// # Errors
-    /// The request does not fit the model, or the text is no plan that fits the scenario.
+    /// The request does not match the model, or the text is not a valid plan for the scenario.
     fn read_plan(&self, request: &Request, text: &str) -> Result<Plan, Error> {
         asked::read_plan(self.itself(), request, text)
     }
 
-    /// Reads an entry of the corpus of a guided campaign for a scenario.
+    /// Parses an entry of the corpus of a guided simulation.
     ///
     /// # Errors
-    /// The request does not fit the model, or the text is no entry that fits the scenario.
+    /// The request does not match the model, or the text is not a valid entry for the scenario.
     fn read_entry(&self, request: &Request, text: &str) -> Result<Entry, Error> {
         asked::read_entry(self.itself(), request, text)
     }
 
-    /// Replays a saved counterexample; without its bug, if asked, to see whether it is fixed.
+    /// Replays a saved counterexample, optionally with its bug disabled. `place` names the file in
+    /// errors.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model.
+    /// The text is not a valid counterexample of this model.
     fn replay(&self, text: &str, place: &str, without_bug: bool) -> Result<ReplayReport, Error> {
         asked::replay(self.itself(), text, place, without_bug)
     }
@@ -182,7 +183,7 @@ pub trait AnyModel: Send + Sync {
     /// Shrinks a saved counterexample.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model, or its trace breaks nothing.
+    /// The text is not a valid counterexample of this model, or its trace violates nothing.
     fn shrink(
         &self,
         text: &str,
@@ -193,26 +194,27 @@ pub trait AnyModel: Send + Sync {
         asked::shrink(self.itself(), text, place, effort, observer)
     }
 
-    /// A saved counterexample as it would be saved again: the same bytes, if nobody changed it.
+    /// Parses a saved counterexample and serializes it again. An unedited file gives the same
+    /// bytes.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model.
+    /// The text is not a valid counterexample of this model.
     fn saved_again(&self, text: &str, place: &str) -> Result<String, Error> {
         asked::saved_again(self.itself(), text, place)
     }
 
-    /// The story of a saved counterexample.
+    /// Renders the trace of a saved counterexample.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model.
+    /// The text is not a valid counterexample of this model.
     fn story(&self, text: &str, place: &str) -> Result<Story, Error> {
         asked::story(self.itself(), text, place)
     }
 
-    /// The story of a shortest run that reaches a goal of a scenario.
+    /// Finds and renders a shortest trace that reaches `goal`.
     ///
     /// # Errors
-    /// The request does not fit the model, the scenario makes no sense, or the goal is not reached
+    /// The request does not match the model, the scenario is invalid, or the goal is not reachable
     /// within its bounds.
     fn reach(
         &self,
@@ -224,20 +226,20 @@ pub trait AnyModel: Send + Sync {
         asked::reach(self.itself(), request, goal, limits, observer)
     }
 
-    /// How many unique states and transitions stateright counts in a scenario, and whether every
-    /// invariant holds there.
+    /// Checks a scenario with Stateright, and returns its numbers of unique states and transitions,
+    /// and whether every invariant holds.
     ///
     /// # Errors
-    /// The request does not fit the model, or the scenario makes no sense.
+    /// The request does not match the model, or the scenario is invalid.
     #[cfg(feature = "stateright")]
     fn oracle(&self, request: &Request) -> Result<(usize, usize, bool), Error> {
         asked::oracle(self.itself(), request)
     }
 
-    /// Opens stateright's web Explorer on a scenario; it returns only when the server ends.
+    /// Serves Stateright's web Explorer for a scenario, until the server stops.
     ///
     /// # Errors
-    /// The request does not fit the model, or the scenario makes no sense.
+    /// The request does not match the model, or the scenario is invalid.
     #[cfg(feature = "stateright")]
     fn serve(&self, request: &Request, address: std::net::SocketAddr) -> Result<(), Error> {
         asked::serve(self.itself(), request, address)
@@ -301,16 +303,16 @@ impl<M: Model> AnyModel for M {
     }
 }
 
-/// Models by name.
+/// A list of models, looked up by name.
 #[derive(Default)]
 pub struct Catalog {
     models: Vec<Box<dyn AnyModel>>,
-    /// Models that another build has, each with the command that makes that build.
+    /// Models that this build omits, each with the command that builds a program that has it.
     left_out: Vec<(&'static str, &'static str)>,
 }
 
 impl Catalog {
-    /// A catalog without models.
+    /// Returns an empty catalog.
     pub fn new() -> Catalog {
         Catalog::default()
     }
@@ -318,7 +320,8 @@ impl Catalog {
     /// Adds a model.
     ///
     /// # Panics
-    /// When it has one of that name, or the model's bugs name scenarios it does not have.
+    /// If the catalog already has a model of that name, or one of the model's bugs names a scenario
+    /// that does not exist.
     pub fn with(mut self, model: impl AnyModel + 'static) -> Catalog {
         let name = model.name();
         assert!(self.models.iter().all(|other| other.name() != name), "two models `{name}`");
@@ -332,37 +335,37 @@ impl Catalog {
         self
     }
 
-    /// Names models that this build leaves out, and the command that builds a program with them. Whoever
-    /// asks for one is told that command.
+    /// Declares models that this build omits. Asking for one gives an error that suggests
+    /// `command`.
     pub fn without(mut self, names: &[&'static str], command: &'static str) -> Catalog {
         self.left_out.extend(names.iter().map(|name| (*name, command)));
         self
     }
 
-    /// How to get the model of that name, if this build leaves it out.
+    /// Returns a message on how to get the model `name`, if this build omits it.
     pub fn left_out(&self, name: &str) -> Option<String> {
         let (_, command) = self.left_out.iter().find(|(model, _)| *model == name)?;
         Some(format!("this program was built without `{name}`; `{command}` builds one with it"))
     }
 
-    /// The models, in the order they were added.
+    /// Returns the models in the order in which they were added.
     pub fn models(&self) -> impl Iterator<Item = &dyn AnyModel> {
         self.models.iter().map(|model| &**model)
     }
 
-    /// The model of that name.
+    /// Returns the model called `name`.
     ///
     /// # Errors
-    /// There is none; the sentence names those there are.
+    /// There is no such model. The message lists those that exist.
     pub fn model(&self, name: &str) -> Result<&dyn AnyModel, Misfit> {
         let found = find(&self.models, name, |model| model.name(), "model", "the catalog".into());
         found.map(|model| &**model).map_err(|unknown| self.left_out(name).map_or(unknown, Misfit))
     }
 
-    /// The model that a counterexample file is of.
+    /// Returns the model that a counterexample file belongs to.
     ///
     /// # Errors
-    /// It is no counterexample, or of a model that is not in the catalog.
+    /// The text is not a counterexample, or its model is not in the catalog.
     pub fn model_of(&self, text: &str, place: &str) -> Result<&dyn AnyModel, FileError> {
         let header = Header::parse(text, place)?;
         self.model(&header.model).map_err(|_| {
@@ -378,31 +381,31 @@ impl Catalog {
 }
 
 impl dyn AnyModel + '_ {
-    /// The bug of that name.
+    /// Returns the bug called `name`.
     ///
     /// # Errors
-    /// There is none; the sentence names those there are.
+    /// There is no such bug. The message lists those that exist.
     pub fn bug(&self, name: &str) -> Result<&'static BugInfo, Misfit> {
         find(self.bugs(), name, |bug| bug.name, "bug", of(self.name()))
     }
 
-    /// Why only exploration finds that bug in reason, if it is so.
+    /// Returns why simulation does not find `bug` in reasonable time, if that is the case.
     pub fn why_only_explored(&self, bug: &str) -> Option<&'static str> {
         self.only_explored().iter().find(|(name, _)| *name == bug).map(|(_, why)| *why)
     }
 
-    /// The scenario of that name.
+    /// Returns the scenario called `name`.
     ///
     /// # Errors
-    /// There is none; the sentence names those there are.
+    /// There is no such scenario. The message lists those that exist.
     pub fn scenario(&self, name: &str) -> Result<&'static ScenarioInfo, Misfit> {
         find(self.scenarios(), name, |info| info.name, "scenario", of(self.name()))
     }
 
-    /// The first scenario made for that engine.
+    /// Returns the first scenario that is meant for `engine`.
     ///
     /// # Errors
-    /// It has none.
+    /// There is none.
     pub fn first_for(&self, engine: Engine) -> Result<&'static ScenarioInfo, Misfit> {
         let found = self.scenarios().iter().find(|info| info.engine == engine);
         found.ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! What is asked of a model, whatever its protocol.
+//! The operations on a model, compiled once for all protocols.
 
 use std::collections::BTreeMap;
 
@@ -39,12 +39,14 @@ fn system(
 }
 
 impl dyn AnyModel + '_ {
-    /// Makes the runs of a shard: a campaign whose `first` and `runs` are a range of a larger one.
-    /// `on_digest` receives the fingerprint of each new run, in order. Returns the shard's books, and why
-    /// the observer ended it, if it did.
+    /// Runs a shard: a campaign whose `first` and `runs` select a range of a larger one.
+    ///
+    /// `on_digest` receives the fingerprint of each new run, in order. Returns the shard's results,
+    /// and the observer's reason if it stopped the shard.
     ///
     /// # Errors
-    /// The request does not fit the model, the campaign is guided, or it cannot go on from its books.
+    /// The request does not match the model, the campaign is guided, or it cannot resume from its
+    /// saved results.
     pub fn run_shard(
         &self,
         request: &Request,
@@ -55,12 +57,13 @@ impl dyn AnyModel + '_ {
         shards::run(&requested(self, request)?, shard, on_digest, observer).map_err(Error::Scenario)
     }
 
-    /// The books of a campaign ([`Campaign::from`]), with the shard added that begins where they end.
-    /// They equal those of one machine, and [`AnyModel::simulate`] makes the report of them.
+    /// Appends a shard to the saved results of a campaign ([`Campaign::from`]), which must end
+    /// where the shard begins. The sum equals the results of a single machine, and
+    /// [`AnyModel::simulate`] turns it into a report.
     ///
     /// # Errors
-    /// The request does not fit the model, the fingerprints do not fit the shard's books, or its first
-    /// run or a kept failure goes otherwise here.
+    /// The request does not match the model, the fingerprints do not match the shard, or its first
+    /// run or a kept failure behaves differently here.
     pub fn append_shard(
         &self,
         request: &Request,
@@ -87,10 +90,10 @@ impl dyn AnyModel + '_ {
         recheck(self, (text, place), without_bug, effort, observer)
     }
 
-    /// A scenario to step through by hand.
+    /// Returns a scenario for stepping through by hand.
     ///
     /// # Errors
-    /// The request does not fit the model.
+    /// The request does not match the model.
     pub fn play(&self, request: &Request) -> Result<Play, Error> {
         let scenario = requested(self, request)?;
         let play = Play::new(&scenario, &[]).highlighting(self.highlights());
@@ -100,10 +103,11 @@ impl dyn AnyModel + '_ {
         Ok(play.beside(&system(self, &scenario.name, None, &scenario.parameters)?))
     }
 
-    /// A saved counterexample to step through by hand.
+    /// Returns a saved counterexample for stepping through by hand.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model, or has no steps to go through.
+    /// The text is not a valid counterexample of this model, or it holds a stalled run rather than
+    /// steps.
     pub fn play_file(&self, text: &str, place: &str) -> Result<Play, Error> {
         let (file, scenario) = restored(self, text, place)?;
         if file.run.is_some() {
@@ -121,19 +125,20 @@ impl dyn AnyModel + '_ {
         Ok(play.beside(&without_bug(self, &file, place)?))
     }
 
-    /// The states that a saved counterexample leads through, in the Informal Trace Format.
+    /// Exports the states of a saved counterexample in the Informal Trace Format.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model.
+    /// The text is not a valid counterexample of this model.
     pub fn to_itf(&self, text: &str, place: &str) -> Result<String, Error> {
         let (file, scenario) = restored(self, text, place)?;
         Ok(file.to_itf(&scenario))
     }
 
-    /// A saved counterexample as the log that a real system would write of it.
+    /// Exports a saved counterexample as the log that a real system would write.
     ///
     /// # Errors
-    /// The file is no sound counterexample of this model, or has no steps that can be taken.
+    /// The text is not a valid counterexample of this model, or it has no steps that can be
+    /// replayed.
     pub fn to_log(&self, text: &str, place: &str) -> Result<String, Error> {
         let (file, scenario) = restored(self, text, place)?;
         let log = match file.run {
@@ -143,10 +148,10 @@ impl dyn AnyModel + '_ {
         Ok(log.map_err(|why| Misfit(format!("{place}: {why}")))?)
     }
 
-    /// Looks for a run of a scenario that explains a log of a real system.
+    /// Validates the log of a real system, by searching for a run of the scenario that produces it.
     ///
     /// # Errors
-    /// The request does not fit the model, or the log cannot be read.
+    /// The request does not match the model, or the log cannot be parsed.
     pub fn follow(
         &self,
         request: &Request,
@@ -156,11 +161,12 @@ impl dyn AnyModel + '_ {
         Ok(followed(&requested(self, request)?, log, watch).map_err(Misfit)?)
     }
 
-    /// Makes tests for a real system from so many states of each scenario. Scenarios are left out whose nodes
-    /// or protocol differ from the first one's, or that make no sense with the parameters given.
+    /// Generates tests for a real system, from up to `states` states of each scenario. It skips
+    /// scenarios whose nodes or protocol differ from the first one's, or that are invalid with the
+    /// given parameters.
     ///
     /// # Errors
-    /// The first request does not fit the model.
+    /// The first request does not match the model.
     pub fn cover(
         &self,
         requests: &[Request],
@@ -178,10 +184,10 @@ impl dyn AnyModel + '_ {
         covering(&scenarios, states, watch).map_err(Error::Scenario)
     }
 
-    /// A shortest run that reaches a goal of a scenario, as a file.
+    /// Finds a shortest trace that reaches `goal`, and returns it as the text of a file.
     ///
     /// # Errors
-    /// As [`reach`](AnyModel::reach).
+    /// The same as [`reach`](AnyModel::reach).
     pub fn run_to(
         &self,
         request: &Request,
@@ -379,7 +385,7 @@ pub(super) fn serve(
     explore::oracle::serve(requested(model, request)?, address).map_err(Error::Scenario)
 }
 
-/// The scenario of a file, with that bug.
+/// Builds the scenario that a file names, with `bug` enabled.
 fn rebuilt(
     model: &dyn AnyModel,
     file: &Counterexample,
@@ -390,7 +396,8 @@ fn rebuilt(
         .map_err(|misfit| FileError::Unknown { place: place.to_string(), why: misfit.0 })
 }
 
-/// The scenario of a file without its bug. Its protocol is the model's own, and not the file's.
+/// Builds a file's scenario without its bug. The protocol's configuration comes from the model, not
+/// from the file.
 fn without_bug(
     model: &dyn AnyModel,
     file: &Counterexample,
@@ -400,7 +407,7 @@ fn without_bug(
     Ok(AnyScenario { links: file.links, ..nodes })
 }
 
-/// Reads a file and builds the scenario it runs in.
+/// Parses a file and builds the scenario that it replays in.
 fn restored(
     model: &dyn AnyModel,
     text: &str,

@@ -1,4 +1,4 @@
-//! A model as one entry of a catalog.
+//! Defines a model with a single constant.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -8,16 +8,16 @@ use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 
-/// A model that is one entry of a catalog. One whose entry depends on a value, such as the crate that it
-/// runs, implements [`Model`] itself.
+/// A model that is described by a constant. Implement [`Model`] instead if the description depends
+/// on a runtime value.
 pub trait Listed: Send + Sync + 'static {
-    /// The protocol it models.
+    /// The protocol.
     type Protocol: Saved;
-    /// All that the catalog says of it.
+    /// The model's catalog entry.
     const INFO: ModelInfo<Self::Protocol>;
 }
 
-/// All that a catalog says of a model; [`Model`] says what each field is.
+/// The catalog entry of a model. The methods of [`Model`] document the fields.
 ///
 /// ```
 /// # use splitbrain::catalog::{Ask, ModelInfo};
@@ -27,13 +27,13 @@ pub trait Listed: Send + Sync + 'static {
 /// # }
 /// ```
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "`Model` has them")]
+#[expect(missing_docs, reason = "documented on `Model`")]
 pub struct ModelInfo<P: Protocol> {
     pub name: &'static str,
     pub about: &'static str,
     pub source: &'static str,
-    /// The source file whose first comment tells the protocol (`include_str!("mod.rs")`). What the model
-    /// leaves out is the list there that follows `Not modelled:`.
+    /// The source file whose module comment describes the protocol (`include_str!("mod.rs")`). The
+    /// list after `Not modelled:` in that comment says what the model leaves out.
     pub prose: &'static str,
     pub picture: Option<(&'static str, &'static str)>,
     pub highlights: Highlights,
@@ -46,7 +46,7 @@ pub struct ModelInfo<P: Protocol> {
 }
 
 impl<P: Protocol> ModelInfo<P> {
-    /// A model whose scenarios are built so, and that lists nothing yet.
+    /// Returns an empty entry whose scenarios are built by `build`.
     pub const fn new(build: fn(&Ask<'_>) -> Result<Scenario<P>, String>) -> ModelInfo<P> {
         ModelInfo {
             name: "",
@@ -78,7 +78,7 @@ impl<M: Listed> Model for M {
         M::INFO.source
     }
     fn not_modelled(&self) -> &'static [&'static str] {
-        /// They are read once and kept for good, since this is asked for again and again.
+        /// Caches the parsed lists, so that each is leaked only once.
         static READ: Mutex<BTreeMap<&str, &[&str]>> = Mutex::new(BTreeMap::new());
         let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
         read.entry(M::INFO.prose).or_insert_with(|| {
@@ -115,7 +115,7 @@ impl<M: Listed> Model for M {
     }
 }
 
-/// The list that follows `Not modelled:` in the first comment of a source file.
+/// Parses the list after `Not modelled:` in the module comment of a source file.
 fn not_modelled(prose: &str) -> Vec<String> {
     let comment = prose.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim);
     let mut list: Vec<String> = Vec::new();

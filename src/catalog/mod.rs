@@ -1,4 +1,8 @@
-//! Models by name: their scenarios, parameters and named bugs, and how a scenario is built.
+//! Models by name, with their scenarios, parameters and known bugs. The command line works on a
+//! [`Catalog`].
+//!
+//! For a plain list of scenarios, use [`Catalog::from_scenarios`]. For parameters and named bugs,
+//! implement [`Listed`] or [`Model`].
 
 mod any;
 mod asked;
@@ -15,171 +19,170 @@ pub use crate::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};
 pub use listed::{Listed, ModelInfo};
 
-/// A protocol with everything needed to check it by name. Most models are [`Listed`], and have all of it in
-/// one value.
+/// A protocol with the scenarios, parameters and bugs that can be requested by name. Most models
+/// implement [`Listed`] instead, which is shorter.
 pub trait Model: Send + Sync + 'static {
-    /// The protocol it models.
+    /// The protocol.
     type Protocol: Saved;
 
-    /// Its name on the command line: `counter`.
+    /// Returns the model's name on the command line, such as `counter`.
     fn name(&self) -> &'static str;
-    /// What it is, in a sentence.
+    /// Returns a one-sentence description.
     fn about(&self) -> &'static str;
-    /// The paper it follows.
+    /// Returns the paper that the model follows.
     fn source(&self) -> &'static str;
-    /// What it leaves out, a sentence each.
+    /// Returns what the model leaves out, one sentence each.
     fn not_modelled(&self) -> &'static [&'static str];
-    /// The source file whose first comment tells the protocol (`include_str!("mod.rs")`), for its
-    /// page; empty if there is none.
+    /// Returns the source file whose module comment describes the protocol
+    /// (`include_str!("mod.rs")`), for the model's generated page. Empty by default.
     fn prose(&self) -> &'static str {
         ""
     }
-    /// A scenario and a goal of it: the shortest run that reaches it is the picture on its page. By
-    /// default the last goal of the first scenario.
+    /// Returns a scenario and one of its goals. The model's generated page shows a shortest trace
+    /// to that goal. The default is the last goal of the first scenario.
     fn picture(&self) -> Option<(&'static str, &'static str)> {
         None
     }
-    /// Which fields of its states and messages are shown first: the number that orders its leaders, and
-    /// what a node is.
+    /// Returns the fields that diagrams highlight, such as the term and the role.
     fn highlights(&self) -> Highlights {
         Highlights::default()
     }
-    /// The numbers its scenarios are built from.
+    /// Returns the parameters from which scenarios are built.
     fn parameters(&self) -> &'static [Parameter];
-    /// Its scenarios. `check` goes through them in this order.
+    /// Returns the scenarios, in the order in which `check` runs them.
     fn scenarios(&self) -> &'static [ScenarioInfo];
-    /// Its deliberate mistakes.
+    /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
-    /// Those of them that only exploration finds in reason, each with a sentence that says why.
+    /// Returns the bugs that simulation does not find in reasonable time, each with the reason.
     fn only_explored(&self) -> &'static [(&'static str, &'static str)] {
         &[]
     }
-    /// What looks like a mistake and is none.
+    /// Returns the variations that look like bugs but are equivalent to the protocol.
     fn equivalents(&self) -> &'static [Equivalent] {
         &[]
     }
-    /// Builds a scenario. The scenario and the bug asked for are among those listed, every
-    /// parameter has a value within its range.
+    /// Builds a scenario. The requested scenario and bug exist, and every parameter is within its
+    /// range.
     ///
     /// # Errors
-    /// A sentence when these values do not go together, and what to do about it.
+    /// A message that says why these values cannot be combined, and what to change.
     fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Self::Protocol>, String>;
 }
 
-/// A number that scenarios are built from; a flag on the command line.
+/// A number from which scenarios are built. Each parameter is a flag on the command line.
 #[derive(Clone, Debug)]
 pub struct Parameter {
-    /// Its name: `nodes`.
+    /// Its name, such as `nodes`.
     pub name: &'static str,
-    /// What it counts, in a sentence.
+    /// A one-sentence description.
     pub about: &'static str,
-    /// Its value where neither scenario, bug nor user says otherwise.
+    /// Its value unless the scenario, the bug or the user sets one.
     pub default: u64,
-    /// The values it may take.
+    /// The allowed values.
     pub range: RangeInclusive<u64>,
 }
 
-/// What an engine does with a scenario.
+/// How `check` checks a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Engine {
-    /// It is explored, in seconds.
+    /// By exploration, which takes seconds.
     Explore,
-    /// It is explored by `check --deep` only: minutes.
+    /// By exploration, which takes minutes, and only with `check --deep`.
     ExploreDeep,
-    /// It is simulated.
+    /// By simulation.
     Simulate,
 }
 
-/// A scenario as a model lists it.
+/// The catalog entry of a scenario.
 #[derive(Clone, Debug)]
 pub struct ScenarioInfo {
-    /// Its name: `small`.
+    /// Its name, such as `small`.
     pub name: &'static str,
-    /// What it shows, in a sentence.
+    /// A one-sentence description.
     pub about: &'static str,
-    /// Which engine it is made for.
+    /// The engine that it is meant for.
     pub engine: Engine,
-    /// Where its parameters differ from their defaults.
+    /// The parameters that differ from their defaults.
     pub settings: &'static [(&'static str, u64)],
 }
 
-/// A deliberate mistake as a model lists it.
+/// The catalog entry of a known bug.
 #[derive(Clone, Debug)]
 pub struct BugInfo {
-    /// Its name: `forgot-vote`.
+    /// Its name, such as `forgot-vote`.
     pub name: &'static str,
-    /// What the protocol does wrong, in a sentence.
+    /// What the protocol does wrong, in one sentence.
     pub about: &'static str,
-    /// Where it was seen or described.
+    /// Where the bug was seen or described.
     pub source: &'static str,
-    /// The invariant it breaks.
+    /// The invariant that it violates.
     pub invariant: &'static str,
-    /// The scenario whose exploration exposes it, and where its parameters differ from that
-    /// scenario's: the smallest budget that is known to do.
+    /// The scenario whose exploration exposes the bug, with the parameters to override: the
+    /// smallest budget that is known to work.
     pub explored: (&'static str, &'static [(&'static str, u64)]),
-    /// The same for the scenario whose simulation exposes it.
+    /// The same for simulation.
     pub simulated: (&'static str, &'static [(&'static str, u64)]),
 }
 
-/// A deviation that was taken for a mistake and is equivalent to the protocol: nothing can find it,
-/// and it stays listed as such. It is a parameter of a scenario, which holds with it, in as many states
-/// and transitions as without.
+/// A variation that looks like a bug but is equivalent to the protocol, so no check can find it. A
+/// parameter enables it, and the scenario then holds with the same numbers of states and
+/// transitions.
 #[derive(Clone, Debug)]
 pub struct Equivalent {
-    /// Its name: `double-increment`.
+    /// Its name, such as `double-increment`.
     pub name: &'static str,
-    /// What is done differently, in a sentence.
+    /// What differs, in one sentence.
     pub about: &'static str,
     /// Where it was seen or described.
     pub source: &'static str,
-    /// Why that makes no difference, in a sentence.
+    /// Why that makes no difference, in one sentence.
     pub why: &'static str,
-    /// The scenario that shows it.
+    /// The scenario that demonstrates it.
     pub scenario: &'static str,
-    /// Where its parameters differ from the scenario's.
+    /// The parameters that enable it.
     pub settings: &'static [(&'static str, u64)],
 }
 
-/// What is asked of a model: a scenario, a bug, and a value for every parameter.
+/// The input of [`Model::build`]: a scenario, a bug, and a value for every parameter.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ask<'a> {
     /// The scenario's name.
     pub scenario: &'a str,
-    /// The bug's name, if one is asked for.
+    /// The name of the bug to enable, if any.
     pub bug: Option<&'a str>,
     /// The value of every parameter.
     pub settings: BTreeMap<String, u64>,
 }
 
 impl Ask<'_> {
-    /// The value of a parameter.
+    /// Returns the value of a parameter.
     ///
     /// # Panics
-    /// When the model declares no such parameter.
+    /// If the model declares no such parameter.
     pub fn get(&self, parameter: &str) -> u64 {
         let value = self.settings.get(parameter);
         *value.unwrap_or_else(|| panic!("the model declares no parameter `{parameter}`"))
     }
 
-    /// The value of a parameter that counts something small.
+    /// Returns the value of a parameter as a `u16`.
     ///
     /// # Panics
-    /// When the model declares no such parameter, or lets it go beyond 65535.
+    /// If the model declares no such parameter, or the value exceeds 65535.
     pub fn count(&self, parameter: &str) -> u16 {
         u16::try_from(self.get(parameter)).expect("a range that fits 16 bits")
     }
 }
 
-/// A request that does not fit the catalog: what is wrong, what was expected and what to do.
+/// An invalid request. The message says what is wrong and what was expected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Misfit(pub String);
 
-/// Builds a model's scenario by name. Values given override the bug's, those the scenario's, those
-/// the defaults.
+/// Builds a model's scenario by name. A parameter comes from `given`, or else from the bug, the
+/// scenario or its default, in that order.
 ///
 /// # Errors
-/// The scenario, the bug or a parameter does not exist, or a value is out of its range.
+/// The scenario, the bug or a parameter does not exist, or a value is out of range.
 pub fn build<M: Model + ?Sized>(
     model: &M,
     scenario: &str,
@@ -190,10 +193,10 @@ pub fn build<M: Model + ?Sized>(
     built(model.name(), lists, (scenario, bug, given), |ask| model.build(ask))
 }
 
-/// What a model lists: its scenarios, its bugs and its parameters.
+/// A model's scenarios, bugs and parameters.
 type ModelLists = (&'static [ScenarioInfo], &'static [BugInfo], &'static [Parameter]);
 
-/// What is asked by name, and the parameters given.
+/// The requested scenario, bug and parameters.
 type NamedRequest<'a> = (&'a str, Option<&'a str>, &'a BTreeMap<String, u64>);
 
 fn built<P: Protocol>(
@@ -244,12 +247,12 @@ fn ask(
     Ok(Ask { scenario: info.name, bug: bug.map(|bug| bug.name), settings })
 }
 
-/// A model as sentences name it.
+/// Quotes a model's name for a message.
 pub(crate) fn of(model: &str) -> String {
     format!("`{model}`")
 }
 
-/// The entry of that name, or a sentence that says which there are.
+/// Returns the entry called `name`, or an error that lists the names that exist.
 pub(crate) fn find<'a, T>(
     entries: &'a [T],
     name: &str,

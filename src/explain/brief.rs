@@ -1,31 +1,31 @@
-//! Values in a few words, as a picture has room for them: `Vote { term: 1, granted: true }` is a badge
-//! with a 1 in it, and "Vote granted".
+//! Short captions for the SVG diagram. `Vote { term: 1, granted: true }` becomes a badge with a 1
+//! and the text "Vote granted".
 
 use crate::explain::highlights::Highlights;
 use crate::explain::story::{Moment, StepKind, Story};
 use crate::shape::{Shape, folded};
 
-/// What has a longer gist is told by its name alone.
+/// The maximum length of a step's effect. A longer event is shown by its name alone.
 const GIST: usize = 24;
-/// The most letters of what happened.
+/// The maximum length of a step's description.
 const LETTERS: usize = 60;
 
-/// The most letters of an action of a transition system, and of what it changed.
+/// The maximum length of an action of a transition system, and of its changes.
 const LINE: usize = 80;
 
-/// The number that orders leaders or what they do.
+/// A number that orders leaders or their actions, such as a term.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Epoch {
-    /// As it is shown.
+    /// The text of its badge.
     pub(super) text: String,
-    /// Epochs of one colour have one hue; 0 is before the first.
+    /// Selects its colour. 0 means that the first epoch has not begun.
     pub(super) hue: usize,
 }
 
-/// What is shown of a node at one moment, as far as its changes tell.
+/// What the diagram shows of a node at one point, reconstructed from the node's changes.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub(super) struct NodeSnapshot {
-    /// Its epoch, and the place of the field's name among those that are shown.
+    /// The epoch, with the index of its field in [`Highlights::epochs`].
     epoch: Option<(usize, Epoch)>,
     role: String,
     pub(super) up: bool,
@@ -38,26 +38,26 @@ impl NodeSnapshot {
     }
 }
 
-/// What is said of a step: its epoch, what happened, and what it came to.
+/// The caption of a step: its epoch, what happened, and its effect.
 pub(super) struct StepCaption {
     pub(super) epoch: Option<Epoch>,
     pub(super) what: String,
     pub(super) came: String,
 }
 
-/// Who puts values into words.
+/// Writes the captions of one trace.
 pub(super) struct Brief<'a> {
     pub(super) story: &'a Story,
     pub(super) highlights: &'a Highlights,
 }
 
 impl Brief<'_> {
-    /// Each node as it is before the first step and behind each.
+    /// Returns a snapshot of every node before the first step and after each step.
     pub(super) fn faces(&self) -> Vec<Vec<NodeSnapshot>> {
         let first = |node: usize| {
             let mut face =
                 NodeSnapshot { up: !self.story.down.contains(&node), ..NodeSnapshot::default() };
-            // What a field was before it changed first is what it was at the start.
+            // A field's initial value is the old value in its first change.
             let own = self.story.steps.iter().filter(|moment| moment.node == node);
             let changes = own.flat_map(|moment| &moment.changes).rev();
             for (key, was, _) in changes.filter_map(|line| replaced(line)) {
@@ -79,7 +79,7 @@ impl Brief<'_> {
         faces
     }
 
-    /// Notes a field of a node, if it is one that is shown.
+    /// Records a field of a node, if it is highlighted.
     fn note(&self, face: &mut NodeSnapshot, key: &str, value: &str) {
         if self.highlights.roles.contains(&key) {
             face.role = name_in(value).to_string();
@@ -99,7 +99,8 @@ impl Brief<'_> {
         }
     }
 
-    /// A ballot is a round and a node, `2.n1`; of anything larger only the number counts.
+    /// Parses an epoch. `2.n1` is a round and a node; of any other value only the first number is
+    /// used.
     fn epoch_of(&self, value: &str) -> Option<Epoch> {
         let letters: Vec<char> = value.chars().collect();
         let begins = |at: usize| {
@@ -117,7 +118,7 @@ impl Brief<'_> {
         Some(Epoch { text, hue })
     }
 
-    /// A message, a timer, an input or an event: its epoch, its name, and all in a few words.
+    /// Returns the epoch, the name and a short description of a message, timer, input or event.
     fn brief(&self, shape: &Shape) -> (Option<Epoch>, String, String) {
         let (name, fields) = parts(shape);
         if let [(key, inner)] = &fields[..]
@@ -144,7 +145,7 @@ impl Brief<'_> {
         (epoch.map(|(_, epoch)| epoch), name, words)
     }
 
-    /// A value of a field without brackets, without the field's own name, and without what is empty.
+    /// Formats a field's value without brackets, empty parts, or a repetition of the field's name.
     fn tidy(&self, key: &str, value: &Shape) -> String {
         let (name, fields) = parts(value);
         if fields.is_empty() {
@@ -158,7 +159,7 @@ impl Brief<'_> {
         format!("{name} {}", told.join(", ")).trim().to_string()
     }
 
-    /// A text with the names of nodes.
+    /// Replaces node ids with their names, and `None` with `none`.
     fn named(&self, text: &str) -> String {
         let mut named = String::new();
         for word in text.split_inclusive(|letter: char| !letter.is_alphanumeric() && letter != '_')
@@ -175,7 +176,7 @@ impl Brief<'_> {
         named
     }
 
-    /// What is said of a step. Where something is left out of it, one sees that.
+    /// Returns the caption of a step. An ellipsis marks anything that was left out.
     pub(super) fn said(
         &self,
         moment: &Moment,
@@ -183,7 +184,7 @@ impl Brief<'_> {
         after: &NodeSnapshot,
     ) -> StepCaption {
         if !self.story.has_nodes() {
-            // A transition system has the whole line for itself.
+            // A transition system has no other nodes, so the caption can use the whole row.
             let came = folded(&moment.changes.join(", "), LINE);
             return StepCaption { epoch: None, what: folded(&moment.label, LINE), came };
         }
@@ -209,8 +210,7 @@ impl Brief<'_> {
         StepCaption { epoch: epoch.or(changed.cloned()), what, came }
     }
 
-    /// What a step came to, in a word or two: what its node is behind it, what it told, or what it
-    /// remembers.
+    /// Summarises a step's effect: the node's new role, or else an event, or else a changed field.
     fn gist(&self, moment: &Moment, before: &NodeSnapshot, after: &NodeSnapshot) -> String {
         let restarts = matches!(moment.kind, StepKind::Restart | StepKind::Wiped);
         if !moment.up {
@@ -237,7 +237,7 @@ impl Brief<'_> {
             match is {
                 "true" => spaced(key),
                 "false" => format!("not {}", spaced(key)),
-                // It says nothing without what is left out.
+                // A partial value would be meaningless here.
                 _ if is.contains(['…', '−', '+']) => String::new(),
                 _ => format!("{} {}", spaced(key), self.tidy(key, &Shape::read(is))),
             }
@@ -247,20 +247,20 @@ impl Brief<'_> {
     }
 }
 
-/// The key of a change, what was there, and what is: of `term: 1 → 2`.
+/// Splits a change such as `term: 1 → 2` into its key, old value and new value.
 fn replaced(line: &str) -> Option<(&str, &str, &str)> {
     let (key, how) = line.split_once(": ")?;
     let (was, is) = how.split_once(" → ")?;
     Some((key, was, is))
 }
 
-/// The name of a variant at the head of a text.
+/// Returns the variant name at the start of `text`.
 fn name_in(text: &str) -> &str {
     text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or(text)
 }
 
-/// The name of a value and its fields; those of lists have no names. `Leader(Leader { … })` says once
-/// what it is.
+/// Returns the name and the fields of a value. List items have empty names, and `Leader(Leader { …
+/// })` is unwrapped.
 fn parts(shape: &Shape) -> (String, Vec<(String, Shape)>) {
     let bare = |items: &[Shape]| items.iter().map(|item| (String::new(), item.clone())).collect();
     match shape {
@@ -281,8 +281,8 @@ fn parts(shape: &Shape) -> (String, Vec<(String, Shape)>) {
     }
 }
 
-/// Whether a field is not missed where it is not told: it has a name, and there is nothing in it, as in
-/// `leader: None` and `entries: []`. A number says something, and 0 is one.
+/// Returns whether a field can be omitted because it is named and empty, like `leader: None` or
+/// `entries: []`. The number 0 is not empty.
 fn is_missing(key: &str, value: &Shape) -> bool {
     let nothing = match value {
         Shape::Atom(text) => text == "None",

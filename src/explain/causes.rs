@@ -1,17 +1,17 @@
-//! What led to a step: what its node did before, and who sent what it got.
+//! The happens-before relation between the steps of a trace.
 
 use std::collections::BTreeSet;
 
 use crate::explain::story::{Moment, StepKind};
 
-/// Whether nothing came of a step: a message arrived, and that was all.
+/// Returns whether a step delivered a message that had no effect.
 fn is_idle(moment: &Moment) -> bool {
     let came = !(moment.changes.is_empty() && moment.sends.is_empty() && moment.events.is_empty());
     moment.kind == StepKind::Deliver && !came
 }
 
-/// For each step the ones that it follows from, by their numbers: the last of its node that came to
-/// something, and the one that sent its message.
+/// Returns the numbers of each step's direct causes: the last step with an effect on the same node,
+/// and the step that sent the message.
 pub(crate) fn causes(steps: &[&Moment]) -> Vec<Vec<usize>> {
     let mut last: Vec<(usize, usize)> = Vec::new();
     let direct = |moment: &Moment| {
@@ -27,7 +27,7 @@ pub(crate) fn causes(steps: &[&Moment]) -> Vec<Vec<usize>> {
     steps.iter().copied().map(direct).collect()
 }
 
-/// These steps and all that led to them.
+/// Returns the given steps and all their transitive causes.
 pub(crate) fn led_to(
     causes: &[Vec<usize>],
     these: impl IntoIterator<Item = usize>,
@@ -41,8 +41,8 @@ pub(crate) fn led_to(
     led
 }
 
-/// The steps that contradict each other where an invariant breaks: for each node that the reason names,
-/// the last in which it told something.
+/// Returns the steps that conflict in a violation: for each node named in `reason`, the last step
+/// in which it emitted an event.
 pub(crate) fn contradicting(steps: &[&Moment], nodes: &[String], reason: &str) -> Vec<usize> {
     let is_part = |letter: char| letter.is_alphanumeric() || "_-".contains(letter);
     let named: Vec<&str> = reason.split(|letter| !is_part(letter)).collect();

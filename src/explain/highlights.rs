@@ -1,21 +1,21 @@
-//! What a page shows first of states and messages.
+//! The fields that diagrams and the `play` page highlight.
 
 use serde::Serialize;
 
-/// Which fields of states and messages a page shows first, by their names.
+/// The names of the state and message fields that diagrams and the `play` page highlight.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Highlights {
-    /// The number that orders leaders or what they do: a term, a ballot, a view, a token. Of several
-    /// names, the first that a value has counts. It is a badge, and gives lines their colour.
+    /// Fields that order leaders or their actions, such as a term, view or token. The first one
+    /// that a value has is shown as a badge, and colours the node's line.
     pub epochs: &'static [&'static str],
-    /// What a node is at the moment.
+    /// Fields that hold a node's current role.
     pub roles: &'static [&'static str],
-    /// What it is when it leads.
+    /// The roles that mean that a node is the leader.
     pub leading: &'static [&'static str],
 }
 
 impl Highlights {
-    /// What most protocols call them.
+    /// The names that most protocols use.
     pub const USUAL: Highlights = Highlights {
         epochs: &["term", "current_term", "view", "epoch", "token"],
         roles: &["role", "phase", "status"],

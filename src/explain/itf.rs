@@ -1,5 +1,5 @@
-//! The states of a trace in the Informal Trace Format, which the tools around TLA+ and Quint read
-//! (Apalache, ADR-015).
+//! Exports the states of a trace in the Informal Trace Format (Apalache, ADR-015), which the tools
+//! around TLA+ and Quint read.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +14,12 @@ use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyNode, AnyScenario, AnyStep};
 
-/// The states that the last steps lead through behind those before, the first one included.
+/// Exports the state after the steps `before`, and the state after each step of `last`.
 pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> String {
     document(scenario, &states(scenario, before, last), None)
 }
 
-/// The states of a run that does not recover: a lasso, unless the run ends.
+/// Exports a run that does not recover: a lasso, unless the run ends.
 pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
     let trace = &run.steps[..run.calm];
     let lost = Situation::behind(scenario, trace).0.lost(scenario, Some(&run.violation.invariant));
@@ -64,7 +64,7 @@ fn document(scenario: &AnyScenario, states: &[Json], loop_start: Option<usize>) 
     {
         meta["description"] = json!("The loop repeats up to growing terms and obsolete messages.");
     }
-    // A state a line.
+    // One state per line.
     let states = states.iter().map(Json::to_string).collect::<Vec<_>>().join(",\n");
     let vars = json!(["step", "nodes", "messages"]);
     let lasso = loop_start.map(|index| format!("\"loop\":{index},\n")).unwrap_or_default();
@@ -114,7 +114,7 @@ fn visit(value: &mut Json, path: &str, visitor: &mut dyn FnMut(&str, &mut Json))
     }
 }
 
-/// A state: the step that led to it, its nodes, and the messages on their way.
+/// Returns one state: the step that led to it, the nodes, and the messages in flight.
 fn state(scenario: &AnyScenario, here: &Situation, index: usize, step: &str) -> Json {
     let names: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
     let nodes =
@@ -147,7 +147,7 @@ fn read(value: &impl std::fmt::Debug) -> Json {
     expression(&Shape::clear(&format!("{value:?}")))
 }
 
-/// A value as an expression. What has a name is a variant: of an enum, or the only one of a struct.
+/// Converts a value to an ITF expression. Enum variants and named structs become ITF variants.
 fn expression(shape: &Shape) -> Json {
     let all = |items: &[Shape]| items.iter().map(expression).collect::<Vec<Json>>();
     let variant = |name: &str, value: Json| match name {
@@ -174,7 +174,7 @@ fn expression(shape: &Shape) -> Json {
     }
 }
 
-/// A number, a truth value, a text, or a variant without fields; whatever else, as it is printed.
+/// Converts a number, boolean, string or unit variant. Anything else stays as printed.
 fn atom(text: &str) -> Json {
     let digits = text.strip_prefix('-').unwrap_or(text);
     if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -193,7 +193,7 @@ fn atom(text: &str) -> Json {
     json!(text)
 }
 
-/// Any number may be written so, and large ones must.
+/// ITF allows this form for any number, and requires it for large ones.
 fn number(text: &str) -> Json {
     json!({ "#bigint": text })
 }

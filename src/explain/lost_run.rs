@@ -1,27 +1,27 @@
-//! A run that does not recover: behind its trace it goes on in calm, to an end or round for ever.
+//! A run that does not recover: its trace, and a fault-free continuation that ends or loops.
 
 use crate::scenario::invariant::Violation;
 use crate::system::situation::Situation;
 use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
-/// A trace, and what happens behind it once it is calm. Stories, pictures and pages show all of it; a file
-/// holds the trace alone.
+/// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
+/// file holds only the trace.
 #[derive(Clone)]
 pub(crate) struct Unrecovered {
-    /// The steps of the trace, and then those in calm.
+    /// The steps of the trace, followed by the continuation.
     pub(crate) steps: Vec<AnyStep>,
-    /// How many of them are the trace.
+    /// The length of the trace.
     pub(crate) calm: usize,
-    /// What the trace breaks.
+    /// The violation.
     pub(crate) violation: Violation,
-    /// What is to be said of the run, each behind so many steps.
+    /// Annotations, each with the number of steps that precede it.
     pub(crate) remarks: Vec<(usize, String)>,
 }
 
 impl Unrecovered {
-    /// The run behind a trace that leads `there`, if it breaks the invariant of that name, and that asks
-    /// whether the system recovers.
+    /// Returns the continuation of a trace that ends in `there`, if that state violates the
+    /// recovery invariant `invariant`.
     pub(crate) fn behind(
         scenario: &AnyScenario,
         trace: &[AnyStep],
@@ -38,7 +38,7 @@ impl Unrecovered {
         if let Some(again) = lost.again {
             remarks.push((calm + again, "what follows repeats for ever".to_string()));
         }
-        // Of an end, and of a loop once it has begun, it goes without saying.
+        // The remark is redundant at the end of a run and inside its loop.
         let known = calm + lost.again.map_or(lost.steps.len(), |again| again + 1);
         if let Some(behind) = hopeless.filter(|behind| *behind < known) {
             remarks.push((behind, "from here on there is no way out".to_string()));
@@ -53,7 +53,8 @@ impl Unrecovered {
     }
 }
 
-/// Behind how many steps of a trace, from there on to its end, no calm schedule recovers any more.
+/// Returns the length of the shortest prefix of `trace` from which on no fault-free schedule
+/// recovers.
 fn hopeless_since(scenario: &AnyScenario, trace: &[AnyStep], invariant: &str) -> usize {
     let is_hopeless = |taken: &usize| {
         Situation::behind(scenario, &trace[..*taken]).0.is_hopeless(scenario, invariant)

@@ -1,4 +1,4 @@
-//! A sequence diagram for Mermaid, which READMEs, issues and wikis show as a picture.
+//! Exports a trace as a Mermaid sequence diagram, which READMEs, issues and wikis can render.
 
 use std::fmt::Write;
 
@@ -6,15 +6,16 @@ use crate::explain::story::{Ending, Moment, StepKind, Story};
 use crate::explain::text::wrap;
 use crate::shape::{folded, shortened};
 
-/// Notes and messages have at most so many columns, and a step so many lines below its first.
+/// The maximum width of a note, the maximum width of a message, and the maximum lines in a note.
 const COLUMNS: usize = 44;
 const MESSAGE: usize = 60;
 const LINES: usize = 5;
 
 impl Story {
-    /// The steps as a [Mermaid](https://mermaid.js.org/syntax/sequenceDiagram.html) sequence diagram.
+    /// Returns the steps as a [Mermaid](https://mermaid.js.org/syntax/sequenceDiagram.html)
+    /// sequence diagram.
     ///
-    /// Its arrows are level: each stands where its message arrives, not where it was sent.
+    /// Arrows are horizontal: each is placed where its message arrives, not where it was sent.
     pub fn to_mermaid(&self) -> String {
         let cast = self.cast();
         let mut page = format!("sequenceDiagram\n    title {}\n", plain(&self.title()));
@@ -49,7 +50,7 @@ impl Story {
         page
     }
 
-    /// A step: the arrow of its message, if it has one, and a note of what it came to.
+    /// Returns the lines for one step: its message arrow, if any, and a note with its effects.
     fn signals(&self, moment: &Moment) -> Vec<String> {
         let (node, number) = (moment.node, self.number_of(moment.number));
         let (subject, _) = shortened(&moment.subject, MESSAGE);
@@ -85,7 +86,7 @@ fn in_lines(lines: impl IntoIterator<Item = String>) -> String {
     lines.join("<br/>")
 }
 
-/// A text without what means something to Mermaid, or to the page that shows it.
+/// Escapes the characters that are special in Mermaid or HTML.
 fn plain(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {

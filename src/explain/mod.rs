@@ -1,13 +1,13 @@
-//! Explaining a trace: what happened, step by step, in words and as a space-time diagram.
+//! Renders a trace as a list of steps and as a space-time diagram.
 //!
-//! [`tell`] replays a trace and collects a [`Story`]: plain data without the protocol's types;
-//! [`tell_run`] does so for a run that makes no progress, which it makes again. All
-//! else is drawn from it: [`Story::steps_in_words`], [`Story::to_text`] for a terminal,
-//! [`Story::to_svg`] for a page or a slide, [`Story::to_mermaid`] for a README and
-//! [`Story::to_shiviz`] for that viewer. [`to_itf`] writes down the states instead.
+//! [`tell`] replays a trace and returns a [`Story`]: the rendered trace, as plain data without the
+//! protocol's types. [`tell_run`] does the same for a stalled simulation run, which it repeats.
+//! Every format is derived from a `Story`: [`Story::steps_in_words`], [`Story::to_text`] for a
+//! terminal, [`Story::to_svg`] for a page or a slide, [`Story::to_mermaid`] for a README and
+//! [`Story::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
 //!
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
-//! 1978): a line for each node, an arrow for each message; time goes downward.
+//! 1978): one line per node and one arrow per message, with time running downward.
 
 mod brief;
 pub(crate) mod causes;
@@ -36,15 +36,15 @@ pub(crate) use itf::unrecovered_to_itf;
 pub use shiviz::SHIVIZ;
 pub use story::{Ending, Moment, Sent, StepKind, Story};
 
-// Its name in the first releases.
+// The former name.
 #[doc(hidden)]
 pub use story::StepKind as Kind;
 
-/// Replays a trace until the invariant of that name breaks (any invariant, if none is named), and
-/// tells what each step did: what changed in its node, what it sent and told, and which earlier
-/// step sent the message that it delivers.
+/// Replays `trace` until it violates `invariant` (any invariant, if `None`), and records what each
+/// step did: how its node changed, what it sent and emitted, and which earlier step sent the
+/// message that it delivers.
 ///
-/// Of equal messages on one link, the one sent first is taken to arrive first.
+/// Equal messages on one link are assumed to arrive in the order in which they were sent.
 pub fn tell<P: Protocol>(
     scenario: &Scenario<P>,
     trace: &[Step<P>],
@@ -53,25 +53,24 @@ pub fn tell<P: Protocol>(
     telling::tell(&scenario.system(), &untyped_steps(trace), invariant)
 }
 
-/// Makes a run again, and tells how it ends: where that goal of progress was waited for in vain, or
-/// where it was met. Its last steps are told one by one, and what they leave each node in: what is
-/// wrong there, it stays with.
+/// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
+/// out or was met. The result has the last steps and the final state of each node.
 pub fn tell_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> Story {
     stalling::tell_run(&scenario.system(), run, goal)
 }
 
-/// The states that a trace leads through, in the
-/// [Informal Trace Format](https://apalache-mc.org/docs/adr/015adr-trace.html) of Apalache and Quint, as
-/// far as its steps can happen.
+/// Exports the states of a trace in the [Informal Trace
+/// Format](https://apalache-mc.org/docs/adr/015adr-trace.html) of Apalache and Quint, up to the
+/// first step that is not enabled.
 ///
-/// Each state has three variables: the `step` that led to it, the `nodes` by their numbers, and the
-/// `messages` on their way. Values are read from their `Debug` output, in which an empty map looks like
-/// an empty set: `{}` is written as a map if the same field holds a map anywhere in the trace.
+/// Each state has three variables: the `step` that led to it, the `nodes` by id, and the `messages`
+/// in flight. Values are parsed from their `Debug` output, in which an empty map looks like an
+/// empty set: `{}` is written as a map if the same field holds a map anywhere in the trace.
 pub fn to_itf<P: Protocol>(scenario: &Scenario<P>, trace: &[Step<P>]) -> String {
     itf::itf(&scenario.system(), &[], &untyped_steps(trace))
 }
 
-/// As [`to_itf`], of the last steps of a run that makes no progress.
+/// Like [`to_itf`], but for the last steps of a stalled simulation run.
 pub fn run_to_itf<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> String {
     stalling::to_itf(&scenario.system(), run, goal)
 }

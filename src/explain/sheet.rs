@@ -1,12 +1,12 @@
-//! A sheet that SVG elements are written on, and the look of its classes.
+//! A builder for SVG documents, and the diagram's style sheet.
 
 use std::fmt::Write;
 
 use crate::explain::story::StepKind;
 
-/// The sheet's classes: light, and dark where the reader prefers it. They look as the page of `play` does.
-/// Epochs have colours that differ in lightness, too, for print and for those who see few colours (after
-/// Okabe and Ito, "Color Universal Design", 2008). Some programs that draw SVG know no variables.
+/// The style sheet, light and dark, matching the `play` page. Epoch colours also differ in
+/// lightness, for print and for colour-blind readers (after Okabe and Ito, "Color Universal
+/// Design", 2008). It avoids CSS variables, which some SVG renderers lack.
 const STYLE: &str = "\
 text{font:15px system-ui,'Segoe UI',Roboto,'Helvetica Neue',Arial,'DejaVu Sans',sans-serif;\
 fill:#16181d}
@@ -62,14 +62,14 @@ text{fill:#eceff4}
 }
 ";
 
-/// A place on the sheet, in pixels from its upper left corner.
+/// A position in pixels from the upper left corner.
 #[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
 pub(super) struct Point {
     pub(super) x: f64,
     pub(super) y: f64,
 }
 
-/// Where a text stands, seen from its point.
+/// The horizontal alignment of a text.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Anchor {
     Start,
@@ -87,14 +87,14 @@ impl Anchor {
     }
 }
 
-/// Elements, in the order they are painted.
+/// SVG elements in painting order.
 #[derive(Default)]
 pub(super) struct Sheet {
     elements: String,
 }
 
 impl Sheet {
-    /// A text whose baseline is at that height.
+    /// Draws a text with its baseline at `at`.
     pub(super) fn text(&mut self, at: Point, anchor: Anchor, class: &str, text: &str) {
         let (Point { x, y }, anchor, text) = (at, anchor.name(), escaped(text));
         self.element(format_args!(
@@ -103,7 +103,7 @@ impl Sheet {
         ));
     }
 
-    /// What happened, and in bold what it came to.
+    /// Draws a caption: what happened, followed by its effect in bold.
     pub(super) fn said(&mut self, at: Point, anchor: Anchor, what: &str, came: &str) {
         let (Point { x, y }, anchor) = (at, anchor.name());
         let gap = if what.is_empty() || came.is_empty() { "" } else { " " };
@@ -129,7 +129,7 @@ impl Sheet {
         ));
     }
 
-    /// The head of an arrow that comes from that point, at the edge of the mark where it ends.
+    /// Draws an arrowhead that points from `from` to the edge of the mark at `to`.
     pub(super) fn head(&mut self, from: Point, to: Point, class: &str) {
         let (dx, dy) = (to.x - from.x, to.y - from.y);
         let length = (dx * dx + dy * dy).sqrt().max(1.0);
@@ -142,7 +142,7 @@ impl Sheet {
         self.element(format_args!("<polygon points=\"{tip} {one} {other}\" class=\"{class}\"/>"));
     }
 
-    /// A curve that is drawn towards a third point on its way.
+    /// Draws a quadratic curve with the control point `by`.
     pub(super) fn curve(&mut self, from: Point, by: Point, to: Point, class: &str) {
         let [Point { x: x1, y: y1 }, Point { x: x2, y: y2 }, Point { x: x3, y: y3 }] =
             [from, by, to];
@@ -152,7 +152,7 @@ impl Sheet {
         ));
     }
 
-    /// The mark of a step on its node's line.
+    /// Draws the mark of a step on its node's line.
     pub(super) fn mark(&mut self, at: Point, kind: StepKind) {
         let Point { x, y } = at;
         let icon = match kind {
@@ -180,7 +180,7 @@ impl Sheet {
         }
     }
 
-    /// Puts what `draw` paints together under a title that viewers show when it is pointed at.
+    /// Groups the elements that `draw` adds under a tooltip.
     pub(super) fn titled(&mut self, title: &str, draw: impl FnOnce(&mut Sheet)) {
         self.element(format_args!("<g><title>{}</title>", escaped(title)));
         draw(self);
@@ -192,8 +192,7 @@ impl Sheet {
         self.elements.push('\n');
     }
 
-    /// The whole document: what is on it, its size, and its title and description for those who
-    /// cannot see it.
+    /// Returns the document. `title` and `description` are for screen readers.
     pub(super) fn finish(self, width: f64, height: f64, title: &str, description: &str) -> String {
         let (title, description) = (escaped(title), escaped(description));
         format!(
@@ -210,7 +209,7 @@ impl Sheet {
     }
 }
 
-/// About how wide a text is in that size: as wide as in the widest of the usual fonts.
+/// Estimates the width of `text` in the widest of the common fonts.
 pub(super) fn width_of(text: &str, size: f64) -> f64 {
     let width = |letter: char| match letter {
         'i' | 'j' | 'l' | '.' | ',' | ':' | ';' | '\'' | '|' | '!' | 'I' => 0.32,
@@ -222,12 +221,12 @@ pub(super) fn width_of(text: &str, size: f64) -> f64 {
     text.chars().map(width).sum::<f64>() * size
 }
 
-/// About how many letters fit into that width, in that size.
+/// Estimates how many characters fit into `width`.
 pub(super) fn letters_in(width: f64, size: f64) -> usize {
     (width / (size * 0.56)).max(4.0) as usize
 }
 
-/// A text as XML character data; what XML cannot hold at all (section 2.2) is replaced.
+/// Escapes `text` as XML character data, replacing characters that XML forbids (section 2.2).
 fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {

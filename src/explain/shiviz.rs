@@ -1,24 +1,24 @@
-//! A log with vector clocks, for ShiViz: a viewer of space-time diagrams.
+//! Exports a trace as a log with vector clocks for ShiViz, a viewer of space-time diagrams.
 
 use serde_json::{Map, json};
 
 use crate::explain::story::{Ending, Moment, StepKind, Story};
 
-/// By this expression ShiViz takes a log apart: a line says what happened, and the next one where, and
-/// at which vector time. It is the first line of a log.
+/// The regular expression with which ShiViz parses a log: one line for the event, and one for its
+/// host and vector clock. It is the first line of every exported log.
 pub const SHIVIZ: &str = r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})";
 
-/// Where messages are lost and doubled.
+/// The host at which messages are dropped and duplicated.
 const NETWORK: &str = "(network)";
 
-/// How many events of each node came before, those of the network last.
+/// One event count per node, followed by that of the network.
 type VectorClock = Vec<usize>;
 
 impl Story {
-    /// The steps as a log with vector clocks, from which [ShiViz](https://bestchai.bitbucket.io/shiviz/)
-    /// draws who could know of what.
+    /// Returns the steps as a log with vector clocks, from which
+    /// [ShiViz](https://bestchai.bitbucket.io/shiviz/) draws the happens-before relation.
     ///
-    /// Every node begins with an event `start`. Messages are lost and doubled at a host of its own.
+    /// Every node begins with a `start` event. Drops and duplications happen at a separate host.
     pub fn to_shiviz(&self) -> String {
         let names =
             if self.has_nodes() { &self.nodes[..] } else { std::slice::from_ref(&self.model) };
@@ -55,7 +55,7 @@ impl Story {
         log
     }
 
-    /// A step with all that it came to, and with what it breaks.
+    /// Describes a step, its effects, and the violation that it causes, if any.
     fn event(&self, moment: &Moment) -> String {
         let told = self.step_in_words(moment);
         match &self.ending {
@@ -67,8 +67,8 @@ impl Story {
     }
 }
 
-/// The hosts of nodes with these names, and behind them the network. ShiViz ends a name at its first space,
-/// and takes names that differ in nothing but case for one.
+/// Returns a unique host name for each node, followed by that of the network. ShiViz ends a name at
+/// its first space and ignores case.
 fn hosts(names: &[String]) -> Vec<String> {
     let mut hosts = vec![NETWORK.to_string()];
     for (node, name) in names.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Telling a run that makes no progress: its last steps, and what it is left with.
+//! Renders a stalled simulation run: its last steps and its final state.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,9 +13,9 @@ use crate::shape::{Shape, clear};
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep};
 
-/// How many steps of a run are told, its last. Those before are counted by their kinds.
+/// The number of final steps that are shown. Earlier steps are only counted by kind.
 const TOLD: usize = 24;
-/// How many columns the state of a node is folded to.
+/// The maximum length of a node's printed state.
 const STATE: usize = 240;
 
 /// See [`tell_run`](super::tell_run).
@@ -41,19 +41,19 @@ pub(super) fn tell_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Story
     story
 }
 
-/// The states of the steps that are told.
+/// Exports the states of the steps that are shown.
 pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
     let (_, steps) = run.record(scenario, goal);
     let (before, last) = told_apart(&steps);
     itf(scenario, before, last)
 }
 
-/// The steps that are only counted, and those that are told.
+/// Splits a run into the steps that are only counted and those that are shown.
 fn told_apart(steps: &[AnyStep]) -> (&[AnyStep], &[AnyStep]) {
     steps.split_at(steps.len().saturating_sub(TOLD))
 }
 
-/// A node as it is, in a line: `n1, with the timers [Retry]: State { asked: 3, … }`.
+/// Describes a node in one line: `n1, with the timers [Retry]: State { asked: 3, … }`.
 fn node_in_words(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
     let timers: Vec<String> = scenario.own_timers(node).map(clear).collect();
     let set = match (node.up, timers.is_empty()) {
@@ -65,7 +65,7 @@ fn node_in_words(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
     format!("{}, {set}: {state}", scenario.node_name(me))
 }
 
-/// How many steps there are of each kind: what went wrong first, then the most frequent.
+/// Counts steps by kind. Faults come first, then the most frequent kinds.
 fn kinds(steps: &[AnyStep]) -> Vec<(String, usize)> {
     let mut kinds: BTreeMap<(bool, String), usize> = BTreeMap::new();
     for step in steps {
@@ -76,7 +76,7 @@ fn kinds(steps: &[AnyStep]) -> Vec<(String, usize)> {
     kinds.into_iter().map(|((_, kind), many)| (kind, many)).collect()
 }
 
-/// Whether it is no fault.
+/// Returns whether an action is not a fault.
 fn is_usual(act: &AnyAct) -> bool {
     match act {
         AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Input { .. } | AnyAct::Tick => true,
@@ -88,7 +88,7 @@ fn is_usual(act: &AnyAct) -> bool {
     }
 }
 
-/// What kind of step it is, without what it carries: `deliver Ping`.
+/// Returns the kind of a step without its payload: `deliver Ping`.
 fn kind(act: &AnyAct) -> String {
     let (verb, what) = match act {
         AnyAct::Deliver { message, .. } => ("deliver", FirstWord::of(message)),
@@ -101,14 +101,14 @@ fn kind(act: &AnyAct) -> String {
     format!("{verb} {what}").trim_end().to_string()
 }
 
-/// Takes the first word of what is printed, and refuses the rest: a message may be long.
+/// A writer that keeps the first word and then fails, so that long messages are not formatted.
 struct FirstWord(String);
 
 impl FirstWord {
-    /// The name a value prints itself by; nothing where it is but a number.
+    /// Returns the first word of a value's `Debug` output, or an empty string for a number.
     fn of(value: &impl Debug) -> String {
         let mut word = FirstWord(String::new());
-        // It fails at the word's end, and has all of it.
+        // The error only signals the end of the word.
         let _ = write!(word, "{value:?}");
         word.0.trim_start_matches(|first: char| first.is_ascii_digit()).to_string()
     }

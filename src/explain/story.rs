@@ -1,72 +1,72 @@
-//! A story: what a trace did, as plain data and in words.
+//! A rendered trace, as plain data and as text.
 
 use serde::Serialize;
 
 use crate::simulate::Later;
 use crate::words::many;
 
-/// What a trace did to a scenario, step by step, and how it ended.
+/// A rendered trace: what each step did, and how the trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Story {
-    /// The model.
+    /// The model's name.
     pub model: String,
     /// The scenario's name within the model.
     pub scenario: String,
-    /// The deliberate mistake the protocol carries, if any.
+    /// The enabled bug, if any.
     pub bug: Option<String>,
-    /// What the nodes are called, in order.
+    /// The names of the nodes, in order.
     pub nodes: Vec<String>,
-    /// How many of the first steps only lead to where the scenario begins, and what they stand
-    /// for.
+    /// The length and the description of the scenario's prefix, if the trace starts with it.
     pub prefix: Option<(usize, String)>,
-    /// How many steps there are before the first that is told.
+    /// The number of steps that precede the first one in [`Story::steps`].
     #[serde(skip_serializing_if = "is_zero")]
     pub left_out: usize,
-    /// Which nodes are down before the first step, by their places.
+    /// The indices of the nodes that are down before the first step.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub down: Vec<usize>,
-    /// What each node sent as it started, in the nodes' order.
+    /// The messages that each node sent when it started.
     pub greetings: Vec<Vec<Sent>>,
     /// The steps that happened, in order.
     pub steps: Vec<Moment>,
-    /// Where a run does not recover: from where on it is calm, which steps repeat for ever, and how it ends.
-    /// Each stands behind the step of that number; behind 0 before the first.
+    /// Annotations on a run that does not recover: where faults stop, which steps repeat forever,
+    /// and how it ends. Each follows the step with the given number; 0 means before the first step.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<(usize, String)>,
-    /// How it ended.
+    /// How the trace ended.
     pub ending: Ending,
 }
 
-/// One step of a story.
+/// One step of a [`Story`].
 ///
-/// Values are texts as their `Debug` prints them on one line, without names of newtypes that only
-/// repeat their field's: `term: 2` for `term: Term(2)`.
+/// Values are their one-line `Debug` output, without newtype names that only repeat the field's
+/// name: `term: 2` for `term: Term(2)`. Nodes inside values appear by id (`n0`); the rendering
+/// methods of `Story` replace ids with names.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Moment {
-    /// Its number among those that are told, from 1.
+    /// The step's position in [`Story::steps`], counted from 1.
     pub number: usize,
-    /// Where it happened, by the node's place in [`Story::nodes`].
+    /// The index in [`Story::nodes`] of the node that took the step.
     pub node: usize,
-    /// What kind of step it is.
+    /// The kind of step.
     pub kind: StepKind,
-    /// What happened, in words: `deliver RequestVote { term: 1 } from n0`.
+    /// A description of the step: `deliver RequestVote { term: 1 } from n0`.
     pub label: String,
-    /// The message, timer, action or input it is about, or `start`; empty for other kinds.
+    /// The step's message, timer, action or input, or `start`. Empty for other kinds.
     pub subject: String,
-    /// The client who asked, of an input.
+    /// The client that sent the input.
     pub client: Option<String>,
-    /// Who sent the message it is about.
+    /// The sender of the step's message.
     pub from: Option<usize>,
-    /// The number of the step that sent that message; 0 if it was sent as its node started. No step
-    /// sends a lie.
+    /// The number of the step that sent the message, or 0 if it was sent when its node started.
+    /// `None` for a message forged by a Byzantine node.
     pub sent_at: Option<usize>,
-    /// What the step sent, in order.
+    /// The messages that the step sent, in order.
     pub sends: Vec<Sent>,
-    /// What the node told the outside.
+    /// The events that the step emitted.
     pub events: Vec<String>,
-    /// What changed in the node, a line each: `term: 1 → 2`.
+    /// The changes to the node, one per line: `term: 1 → 2`.
     pub changes: Vec<String>,
-    /// Whether the node runs behind the step.
+    /// Whether the node is up after the step.
     pub up: bool,
 }
 
@@ -78,21 +78,21 @@ pub enum StepKind {
     Deliver,
     /// A message is lost.
     Drop,
-    /// A message is doubled on its way.
+    /// A message in flight is duplicated.
     Duplicate,
     /// A timer fires.
     Timeout,
-    /// A client asks something.
+    /// A client sends a request.
     Input,
-    /// The clock moves on.
+    /// The clock advances.
     Tick,
-    /// The node stops.
+    /// The node crashes.
     Crash,
-    /// The node runs again.
+    /// The node restarts.
     Restart,
-    /// The node runs again with an empty disk.
+    /// The node restarts with an empty disk.
     Wiped,
-    /// The node starts, and has a choice.
+    /// The node starts and makes a nondeterministic choice.
     Start,
     /// An action of a transition system is taken.
     Action,
@@ -101,76 +101,76 @@ pub enum StepKind {
 /// A message that was sent.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Sent {
-    /// Where it goes.
+    /// The index of the receiver.
     pub to: usize,
-    /// What it says.
+    /// The message.
     pub message: String,
-    /// The numbers of the steps that delivered it or dropped it: none if it is still on its way,
-    /// several if it was doubled or links keep what they carry.
+    /// The numbers of the steps that delivered or dropped it. Empty if it is still in flight;
+    /// several if it was duplicated or the links keep messages after delivery.
     pub ends: Vec<usize>,
 }
 
-/// How a story ended.
+/// How a trace ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(tag = "ending", rename_all = "snake_case")]
 pub enum Ending {
-    /// An invariant does not hold.
+    /// An invariant is violated.
     Breaks {
-        /// The number of the step that broke it; 0 if it never held.
+        /// The number of the violating step, or 0 if the initial state violates it.
         step: usize,
-        /// Its name.
+        /// The invariant's name.
         invariant: String,
-        /// What it says.
+        /// The invariant's description.
         sentence: String,
-        /// Why it does not hold, with the offending values.
+        /// Why it is violated, with the offending values.
         reason: String,
     },
-    /// Every step happened, and nothing broke.
+    /// Every step was taken without a violation.
     RanToEnd,
-    /// It goes on, and what must come about does not.
+    /// The run continues without meeting its progress goal.
     Stalls {
-        /// What becomes of it in ten times as long.
+        /// What happens with ten times the timeout.
         later: Later,
-        /// What it has in store, a line each.
+        /// The run's fault plan, one line per entry.
         plan: Vec<String>,
-        /// How many steps of each kind are left out: faults and losses first, then the most frequent.
+        /// The number of omitted steps of each kind: faults first, then the most frequent kinds.
         before: Vec<(String, usize)>,
-        /// Each node as it is in the end, in a line.
+        /// The final state of each node, one line each.
         nodes: Vec<String>,
-        /// The name of the goal.
+        /// The goal's name.
         invariant: String,
-        /// What it says.
+        /// The goal's description.
         sentence: String,
-        /// How long it was waited for.
+        /// How long the run waited for the goal.
         reason: String,
     },
-    /// A step could not happen.
+    /// A step was not enabled, so the replay diverged from the trace.
     WentAnotherWay {
         /// The number of that step.
         at: usize,
-        /// The step, in words.
+        /// A description of the step.
         step: String,
-        /// Why it could not happen.
+        /// Why it was not enabled.
         why: String,
-        /// What could have happened there instead, within the scenario's budgets.
+        /// The steps that were enabled instead, within the scenario's budgets.
         enabled: Vec<String>,
     },
 }
 
 impl Story {
-    /// One line for each step: what happened where, what it changed, what it sent and told.
-    /// `  3  n1: deliver RequestVote { term: 1 } from n0 — term: 0 → 1; sends Vote to n0`.
+    /// Returns one line per step, with what it changed, sent and emitted: `  3  n1: deliver
+    /// RequestVote { term: 1 } from n0 — term: 0 → 1; sends Vote to n0`.
     pub fn steps_in_words(&self) -> Vec<String> {
         self.steps.iter().map(|moment| self.in_words(moment)).collect()
     }
 
-    /// Whether it is about nodes, and not about a transition system.
+    /// Returns `false` for a transition system, which has no nodes.
     pub(super) fn has_nodes(&self) -> bool {
         self.nodes.iter().any(|name| !name.is_empty())
     }
 
-    /// What a step is called: its number among all, those left out included. How nodes start is no
-    /// step yet, and has the number 0.
+    /// Returns the displayed number of a step, which counts omitted steps. Start steps are number
+    /// 0.
     pub(super) fn number_of(&self, told: usize) -> usize {
         let starts = self.steps.iter().take_while(|moment| moment.kind == StepKind::Start).count();
         (self.left_out + told).saturating_sub(starts)
@@ -181,10 +181,10 @@ impl Story {
         format!("{:>3}  {what}", self.number_of(moment.number))
     }
 
-    /// A step and what it came to, without its number and its node.
+    /// Describes a step and its effects, without its number or node.
     pub(super) fn step_in_words(&self, moment: &Moment) -> String {
         let mut line = moment.label.clone();
-        // What is true from the start on is said with the first step.
+        // Remarks on the initial state are attached to the first step.
         let first = self.remarks_behind(0).filter(|_| moment.number == 1);
         let mut effects: Vec<String> = first.map(str::to_string).collect();
         effects.extend(moment.changes.iter().cloned());
@@ -198,13 +198,13 @@ impl Story {
         line
     }
 
-    /// What is to be said of the run behind the step of that number.
+    /// Returns the remarks that follow step `number`.
     pub(super) fn remarks_behind(&self, number: usize) -> impl Iterator<Item = &str> {
         let there = self.remarks.iter().filter(move |(behind, _)| *behind == number);
         there.map(|(_, remark)| remark.as_str())
     }
 
-    /// Each different message once, with all nodes it goes to: `sends Ping to n1, n2`.
+    /// Lists each distinct message once, with its receivers: `sends Ping to n1, n2`.
     pub(super) fn sends_in_words(&self, sends: &[Sent]) -> Vec<String> {
         let mut said: Vec<(&str, Vec<&str>)> = Vec::new();
         for sent in sends {
@@ -219,7 +219,7 @@ impl Story {
             .collect()
     }
 
-    /// `counter, three-nodes, with the bug counts-twice`.
+    /// Returns a title such as `counter, three-nodes, with the bug counts-twice`.
     pub(super) fn title(&self) -> String {
         let mut title = self.model.clone();
         if self.scenario != self.model {
@@ -231,7 +231,7 @@ impl Story {
         title
     }
 
-    /// How it ended, in one line.
+    /// Describes the ending in one line.
     pub(super) fn summary(&self) -> String {
         let steps = |number: usize| many(number, "step");
         let (told, all) = (self.steps.len(), self.number_of(self.steps.len()));
@@ -257,7 +257,7 @@ impl Story {
         }
     }
 
-    /// How it ended, for a box below the diagram: its heading, and lines that may be wrapped.
+    /// Returns the heading and the unwrapped lines of the box below the diagram.
     pub(super) fn closing(&self) -> Option<(String, Vec<String>)> {
         match &self.ending {
             Ending::Breaks { invariant, sentence, reason, .. } => {
@@ -286,7 +286,7 @@ impl Story {
         }
     }
 
-    /// All that its picture says, for those who cannot see it.
+    /// Returns the diagram's description for screen readers.
     pub(super) fn description(&self) -> String {
         let mut lines = vec![format!("{}.", self.summary())];
         match &self.ending {
@@ -300,8 +300,8 @@ impl Story {
         lines.join("\n")
     }
 
-    /// The nodes that something happened to, or that messages went to or came from; all of them
-    /// if the cluster is small. In a large one the others only take up room.
+    /// Returns the nodes to draw: all of a small cluster, or else those that take a step or send a
+    /// message that arrives.
     pub(super) fn cast(&self) -> Vec<usize> {
         let everyone = 0..self.nodes.len();
         if self.nodes.len() <= 5 {
@@ -314,7 +314,7 @@ impl Story {
         if cast.is_empty() { everyone.collect() } else { cast }
     }
 
-    /// The nodes that [`cast`](Story::cast) leaves out, in a sentence.
+    /// Lists the nodes that [`cast`](Story::cast) omits.
     pub(super) fn absent(&self) -> Option<String> {
         let cast = self.cast();
         let names: Vec<&str> = (0..self.nodes.len())
@@ -329,7 +329,7 @@ impl Story {
     }
 }
 
-/// What happens at a node, which need not be named where there is but one.
+/// Prefixes `what` with the node's name, if it has one.
 pub(super) fn at_node(name: &str, what: &str) -> String {
     if name.is_empty() { what.to_string() } else { format!("{name}: {what}") }
 }
@@ -338,10 +338,10 @@ fn is_zero(number: &usize) -> bool {
     *number == 0
 }
 
-/// How many kinds of step are named; those behind them are rare.
+/// The number of step kinds that are listed by name.
 const KINDS: usize = 9;
 
-/// The steps before those that are told, by how many there are of each kind.
+/// Summarises the omitted steps by kind.
 fn in_kinds(before: &[(String, usize)]) -> String {
     let named = before.iter().take(KINDS).map(|(kind, many)| format!("{many} × {kind}"));
     let mut named: Vec<String> = named.collect();

@@ -1,8 +1,7 @@
-//! The space-time diagram as SVG, with the look of the page of `play`: one file that needs nothing else,
-//! good enough for a slide.
+//! The space-time diagram as a self-contained SVG file, styled like the `play` page.
 //!
-//! A line for each node, and a row for each step. What is said stands beside the step's mark, at the side
-//! where its messages neither come from nor go to.
+//! Each node has a line and each step a row. A step's caption is next to its mark, on the side away
+//! from its messages.
 
 use crate::explain::brief::{Brief, Epoch, NodeSnapshot, StepCaption};
 use crate::explain::causes::contradicting;
@@ -12,31 +11,31 @@ use crate::explain::story::{Ending, Moment, StepKind, Story};
 use crate::explain::text::wrap;
 use crate::shape::folded;
 
-/// From one step to the next.
+/// The height of a step.
 const ROW: f64 = 34.0;
-/// How high a remark between two steps is.
+/// The height of a remark between two steps.
 const REMARK: f64 = 28.0;
-/// The upper edge of the nodes' cards, and how high they are.
+/// The top and the height of the nodes' name cards.
 const CARDS: f64 = 76.0;
 const CARD: f64 = 34.0;
-/// From a line to what is said beside it.
+/// The distance between a line and a caption.
 const BESIDE: f64 = 15.0;
-/// The size of what is said, and of what is said small.
+/// The normal and the small font size.
 const SIZE: f64 = 15.0;
 const SMALL: f64 = 13.0;
-/// How far an arrow may be drawn aside to pass by the marks of other steps: not at all if it can.
+/// The offsets to try, in order, when an arrow has to bend around the marks of other steps.
 const BENDS: [f64; 5] = [0.0, 40.0, -40.0, 80.0, -80.0];
-/// The least width.
+/// The minimum width.
 const WIDTH: f64 = 640.0;
 
 impl Story {
-    /// The space-time diagram as a self-contained SVG document, light or dark as the reader
-    /// prefers.
+    /// Returns the space-time diagram as a self-contained SVG document, which follows the reader's
+    /// light or dark theme.
     pub fn to_svg(&self) -> String {
         self.to_svg_highlighting(&Highlights::default())
     }
 
-    /// As [`to_svg`](Story::to_svg), with these fields of states and messages as badges and roles.
+    /// Like [`to_svg`](Story::to_svg), but takes badges and roles from the given fields.
     pub fn to_svg_highlighting(&self, highlights: &Highlights) -> String {
         let plan = Drawing::new(self, highlights);
         let mut sheet = Sheet::default();
@@ -52,20 +51,20 @@ impl Story {
     }
 }
 
-/// Where everything stands.
+/// The layout of a diagram.
 struct Drawing<'a> {
     story: &'a Story,
-    /// The lines, by the node's place; none if it is not shown.
+    /// The x coordinate of each node's line, or `None` if the node is not drawn.
     lines: Vec<Option<f64>>,
     said: Vec<StepCaption>,
-    /// On which side of its line each step is told: 1 right, -1 left.
+    /// The side of each step's caption: 1 for right, -1 for left.
     sides: Vec<f64>,
-    /// The nodes before the first step and behind each.
+    /// The nodes before the first step and after each step.
     faces: Vec<Vec<NodeSnapshot>>,
     width: f64,
-    /// How far lines are apart.
+    /// The distance between two lines.
     pitch: f64,
-    /// The numbers of the steps that contradict each other.
+    /// The numbers of the conflicting steps.
     proof: Vec<usize>,
 }
 
@@ -98,7 +97,7 @@ impl<'a> Drawing<'a> {
         let pitch = inner.fold(least, f64::max).min(most);
 
         let digits = story.number_of(story.steps.len()).to_string().len() as f64;
-        // What is said at the left may go beyond the lines before, but not beyond the numbers.
+        // Captions on the left may cross other lines, but not the step numbers.
         let lefts = cast.iter().enumerate();
         let lefts =
             lefts.map(|(at, node)| widest(*node, -1.0).max(card(*node)) - at as f64 * pitch);
@@ -107,7 +106,7 @@ impl<'a> Drawing<'a> {
         for (at, &node) in cast.iter().enumerate() {
             lines[node] = Some(first + at as f64 * pitch);
         }
-        // What is said at the right may go beyond the next lines.
+        // Captions on the right may cross other lines.
         let ends = cast.iter().filter_map(|node| Some(lines[*node]? + widest(*node, 1.0)));
         let width = ends.fold(WIDTH, f64::max) + 8.0;
         let moments: Vec<&Moment> = story.steps.iter().collect();
@@ -120,7 +119,7 @@ impl<'a> Drawing<'a> {
         Drawing { story, lines, said, sides, faces, width, pitch, proof }
     }
 
-    /// The point of a step on its node's line; step 0 is the start.
+    /// Returns the position of a step on its node's line. Step 0 is the start.
     fn place(&self, node: usize, step: usize) -> Option<Point> {
         let remarks = self.story.remarks.iter().filter(|(behind, _)| *behind < step).count();
         let below = match step {
@@ -130,7 +129,7 @@ impl<'a> Drawing<'a> {
         Some(Point { x: self.lines[node]?, y: CARDS + CARD + below })
     }
 
-    /// Where the lines end.
+    /// Returns the y coordinate at which the lines end.
     fn bottom(&self) -> f64 {
         let remarks = self.story.remarks.len() as f64;
         CARDS + CARD + ROW * (self.story.steps.len() as f64 + 0.5) + REMARK * remarks
@@ -157,7 +156,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// The lines, in the colours of their nodes' epochs: double where a node leads, dotted where it is
+    /// Draws the nodes' lines in the colours of their epochs: double for a leader, dotted while
     /// down.
     fn lifelines(&self, sheet: &mut Sheet) {
         for (node, x) in self.lines.iter().enumerate() {
@@ -187,7 +186,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// The arrow of the message that a step is about.
+    /// Draws the arrow of a step's message.
     fn arrow(&self, sheet: &mut Sheet, moment: &Moment) {
         let Some(sender) = moment.from else { return };
         let from = self.place(sender, moment.sent_at.unwrap_or(moment.number));
@@ -215,7 +214,7 @@ impl<'a> Drawing<'a> {
         });
     }
 
-    /// How far an arrow is drawn aside, so that it does not seem to end at a mark that it passes.
+    /// Returns how far to bend an arrow so that it does not seem to end at a mark that it passes.
     fn bend(&self, from: Point, to: Point) -> f64 {
         let marks = self.story.steps.iter().filter_map(|step| self.place(step.node, step.number));
         let marks: Vec<Point> = marks.collect();
@@ -229,7 +228,7 @@ impl<'a> Drawing<'a> {
         BENDS.into_iter().find(passes).unwrap_or(0.0)
     }
 
-    /// A step: its number, its mark on the line, and what is said of it.
+    /// Draws a step's number, mark and caption.
     fn step(&self, sheet: &mut Sheet, moment: &Moment, said: &StepCaption) {
         let Some(at) = self.place(moment.node, moment.number) else { return };
         let number = self.story.number_of(moment.number);
@@ -242,7 +241,7 @@ impl<'a> Drawing<'a> {
             let class = if self.proof.contains(&moment.number) { "ground proof" } else { "ground" };
             let corner = Point { x: start - 3.0, y: at.y - 13.0 };
             sheet.rectangle(corner, (width + 6.0, 26.0), class);
-            // The badge is next to the line, whatever the font makes of the rest.
+            // The badge is next to the line, so its position does not depend on the font.
             let mut text = Point { x: if is_left { at.x - BESIDE } else { start }, y: at.y + 5.0 };
             if let Some(epoch) = &said.epoch {
                 let wide = badge(epoch);
@@ -260,7 +259,7 @@ impl<'a> Drawing<'a> {
         });
     }
 
-    /// What is said of the run between its steps, across all lines.
+    /// Draws the remarks between steps, across all lines.
     fn remarks(&self, sheet: &mut Sheet) {
         for (place, (behind, remark)) in self.story.remarks.iter().enumerate() {
             let y = CARDS + CARD + ROW * (*behind as f64 + 0.3) + REMARK * place as f64;
@@ -270,7 +269,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// The panel that says how it ended. Says how high the sheet is.
+    /// Draws the panel with the ending, and returns the height of the document.
     fn closing(&self, sheet: &mut Sheet) -> f64 {
         let top = self.bottom() + 6.0;
         let Some((heading, lines)) = self.story.closing() else { return top + 8.0 };
@@ -295,14 +294,14 @@ impl<'a> Drawing<'a> {
 impl StepCaption {
     fn width(&self) -> f64 {
         let epoch = self.epoch.as_ref().map_or(0.0, |epoch| badge(epoch) + 6.0);
-        // What it came to is bold.
+        // The effect is bold.
         let gap = if self.what.is_empty() || self.came.is_empty() { 0.0 } else { 5.0 };
         epoch + width_of(&self.what, SIZE) + gap + width_of(&self.came, SIZE) * 1.1
     }
 }
 
-/// On which side a step is told: away from who sent its message, or from who gets the first of its own. The
-/// first line has room at its left, and the last at its right.
+/// Chooses the side of a step's caption: away from the sender of its message, or else from the
+/// first receiver. The outermost lines use their outer side.
 fn side(moment: &Moment, last: usize, place: impl Fn(usize) -> usize) -> f64 {
     let here = place(moment.node);
     if here == 0 || here == last {
@@ -314,12 +313,12 @@ fn side(moment: &Moment, last: usize, place: impl Fn(usize) -> usize) -> f64 {
     if other.is_some_and(|other| place(other) > here) { -1.0 } else { 1.0 }
 }
 
-/// How wide a badge is.
+/// Returns the width of a badge.
 fn badge(epoch: &Epoch) -> f64 {
     (width_of(&epoch.text, SIZE) * 1.1 + 9.0).max(20.0)
 }
 
-/// The class of an epoch's colour: one of five, or none before the first.
+/// Returns the CSS class of an epoch: one of five colours, or grey before the first epoch.
 fn hue(epoch: Option<&Epoch>) -> String {
     let hue = epoch.map_or(0, |epoch| epoch.hue);
     format!("e{}", if hue == 0 { 0 } else { (hue - 1) % 5 + 1 })
@@ -343,7 +342,7 @@ mod tests {
         }
     }
 
-    /// The names of the open elements are closed in turn, and no text opens one.
+    /// Checks that elements are properly nested and that no text opens one.
     #[test]
     fn whatever_a_scenario_is_called_its_picture_is_well_formed() {
         let mut odd = scenario(3).names(&["a<b", "\"c\" & d", "</svg>\u{1}"]);

@@ -1,4 +1,4 @@
-//! Telling: a trace is replayed, and what each step did is written down.
+//! Replays a trace and records what each step did.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ pub(super) fn tell(scenario: &AnyScenario, trace: &[AnyStep], invariant: Option<
     let mut teller = Teller::new(scenario, &trace[..happened]);
     for step in &trace[starts_in(&trace[..happened])..happened] {
         if teller.take(step).is_err() {
-            // Only handlers that are no pure functions get here: the replay took this step.
+            // Only a nondeterministic handler gets here, because the replay took this step.
             break;
         }
     }
@@ -45,8 +45,7 @@ pub(super) fn tell(scenario: &AnyScenario, trace: &[AnyStep], invariant: Option<
     Story { prefix, ..teller.story(ending) }
 }
 
-/// Tells the last steps of a trace that are taken behind those before, and returns the nodes as they
-/// leave them.
+/// Renders the steps `last`, which follow `before`, and returns the final nodes too.
 pub(super) fn tell_from(
     scenario: &AnyScenario,
     before: &[AnyStep],
@@ -57,13 +56,13 @@ pub(super) fn tell_from(
         [] => (Teller::new(scenario, last), starts_in(last)),
         _ => (Teller::behind(scenario, before), 0),
     };
-    // The last of them may panic; what was recorded before it can happen.
+    // Only the last step can fail, by panicking.
     let _ = last[told..].iter().try_for_each(|step| teller.take(step));
     let nodes = teller.here.world.nodes.clone();
     (teller.story(Ending::RanToEnd), nodes)
 }
 
-/// How it ended; so many steps say how nodes started.
+/// Converts the outcome of a replay. The first `starts` steps are the nodes' start steps.
 fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
     match outcome {
         Replay::Breaks { steps, violation } => {
@@ -88,7 +87,7 @@ fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
     }
 }
 
-/// A step in words, with the names the scenario gives its nodes; or how one starts.
+/// Describes a step, or a node's start if `starts`, using the scenario's node names.
 pub(super) fn in_words(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
     let what = match starts {
         true => format!("{START}, choosing {:?}", step.choices),
@@ -97,12 +96,12 @@ pub(super) fn in_words(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> 
     at_node(&scenario.node_name(step.node), &what)
 }
 
-/// What a node does as it starts.
+/// The label of a start step.
 const START: &str = "start";
-/// How many columns the state in which a node starts is folded to.
+/// The maximum length of a node's printed initial state.
 const STATE: usize = 120;
 
-/// An act as it is told: a lie is a timer to the engines, and a message to a reader.
+/// Shows a forged Byzantine message, which the engines model as a timer, as a delivery.
 fn as_told(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
     if let AnyAct::Timeout(timer) = act
         && let Some((from, message)) = scenario.lie_in(timer)
@@ -129,39 +128,39 @@ fn label(scenario: &AnyScenario, step: &AnyStep, (kind, subject): &(StepKind, St
     }
 }
 
-/// Equal messages on one link, in the order in which they were sent: for each the number of the step that
-/// sent it, if it is told, and its place among what that step sent.
+/// Equal messages on one link, in send order. Each entry has the number of the sending step, if
+/// that is shown, and the message's index among that step's sends.
 #[derive(Clone, Default)]
 struct Flights {
     sent: Vec<(Option<usize>, usize)>,
-    /// How many of them have arrived or were dropped: the first ones.
+    /// The number of leading entries that have been delivered or dropped.
     ended: usize,
 }
 
-/// All messages that were sent, by who sent them to whom.
+/// All messages that were sent, by sender, receiver and content.
 type Mail = BTreeMap<(NodeId, NodeId, Value), Flights>;
 
-/// Takes steps, and writes down what they do.
+/// Takes steps and records their effects.
 #[derive(Clone)]
 pub(crate) struct Teller<'a> {
     scenario: &'a AnyScenario,
     here: Situation,
     mail: Mail,
     down: Vec<usize>,
-    /// What each node sent as it started.
+    /// The messages that each node sent when it started.
     pub(crate) greetings: Vec<Vec<Sent>>,
     /// The steps so far.
     pub(crate) steps: Vec<Moment>,
-    /// What is to be said of the run, each behind so many steps.
+    /// Annotations, each with the number of steps that precede it.
     remarks: Vec<(usize, String)>,
-    /// Of each node that a step has changed, its state since.
+    /// The printed state of each node since its last change, if it has changed.
     states: Vec<Option<Printout>>,
-    /// Whether a change is only noted, and not told.
+    /// Whether to record only that a node changed, without describing the change.
     wordless: bool,
 }
 
 impl<'a> Teller<'a> {
-    /// Begins where the system starts, as a trace tells it, and tells that.
+    /// Starts in the initial state that `trace` chooses, and records its start steps.
     pub(crate) fn new(scenario: &'a AnyScenario, trace: &[AnyStep]) -> Self {
         let mut out = scenario.outbox();
         let mut teller = Teller {
@@ -175,7 +174,7 @@ impl<'a> Teller<'a> {
             states: (0..scenario.nodes).map(|_| None).collect(),
             wordless: false,
         };
-        // A node that panics as it starts leaves no world to tell of; the ending says so.
+        // If a node panics at its start there is no state to show. The ending reports the panic.
         let _ = AnyWorld::first(scenario, taken_in(trace), &mut out, |me, _, out| {
             teller.greetings[me.index()] = posted(&mut teller.mail, me, 0, out);
         });
@@ -200,7 +199,7 @@ impl<'a> Teller<'a> {
         teller
     }
 
-    /// Begins behind these steps, with what is on its way there.
+    /// Starts after the steps `before`, with the messages that are in flight there.
     fn behind(scenario: &'a AnyScenario, before: &[AnyStep]) -> Self {
         if before.is_empty() {
             return Teller::new(scenario, &[]);
@@ -216,15 +215,15 @@ impl<'a> Teller<'a> {
                 let flights = teller.mail.entry((letter.from, to, letter.message.clone()));
                 let flights = flights.or_default();
                 flights.sent.push((None, 0));
-                // What stays on its way for ever may have arrived already.
+                // Set links keep delivered messages, so this one may have arrived already.
                 flights.ended += usize::from(scenario.links == Links::Set);
             }
         }
         teller
     }
 
-    /// For those who only ask what led to what: what changed in a node is not put in words, which can
-    /// take longer than the step itself.
+    /// Skips describing state changes, which can take longer than the step itself. For callers that
+    /// only need causality.
     pub(crate) fn wordless(self) -> Self {
         Teller { wordless: true, ..self }
     }
@@ -246,13 +245,13 @@ impl<'a> Teller<'a> {
         }
     }
 
-    /// The messages that have neither arrived nor been dropped: who sent each, and to whom.
+    /// Returns the sender, receiver and content of each message in flight.
     pub(crate) fn on_their_way(&self) -> impl Iterator<Item = (NodeId, NodeId, &Value)> {
         let open = self.mail.iter().filter(|(_, flights)| flights.ended < flights.sent.len());
         open.map(|((from, to, message), _)| (*from, *to, message))
     }
 
-    /// Takes a step exactly as it says, and writes it down.
+    /// Takes `step` exactly as given, and records it.
     pub(crate) fn take(&mut self, step: &AnyStep) -> Result<(), String> {
         let at = step.node.index();
         let before = self.here.world.nodes.get(at).cloned();
@@ -308,8 +307,8 @@ impl<'a> Teller<'a> {
         Ok(())
     }
 
-    /// The number of the step that sent a message: the earliest that has not ended yet; where
-    /// links keep what they carry, the last that has.
+    /// Returns the number of the step that sent a message: that of the oldest copy in flight or, if
+    /// links keep delivered messages, that of the last delivered copy.
     fn trace_back(
         &mut self,
         kind: StepKind,
@@ -337,7 +336,7 @@ impl<'a> Teller<'a> {
     }
 }
 
-/// Notes what a handler sent, as messages on their way.
+/// Records a handler's sends as messages in flight.
 fn posted(mail: &mut Mail, from: NodeId, sent_at: usize, out: &AnyOutbox) -> Vec<Sent> {
     let mut sends = Vec::with_capacity(out.sends.len());
     for (place, (to, message)) in out.sends.iter().enumerate() {
@@ -348,7 +347,7 @@ fn posted(mail: &mut Mail, from: NodeId, sent_at: usize, out: &AnyOutbox) -> Vec
     sends
 }
 
-/// The action that a timer stands for, told by its node where that is known.
+/// Returns the transition-system action that a timer stands for, using the node's state if given.
 fn action(scenario: &AnyScenario, node: Option<&AnyNode>, timer: &Value) -> Option<String> {
     match node {
         Some(node) => scenario.protocol.action_at(&node.state, timer),
@@ -356,7 +355,7 @@ fn action(scenario: &AnyScenario, node: Option<&AnyNode>, timer: &Value) -> Opti
     }
 }
 
-/// What kind of step it is, and of what: `before` is its node before it, where that is known.
+/// Returns a step's kind and subject. `before` is its node before the step, if known.
 fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (StepKind, String) {
     match &as_told(scenario, act) {
         AnyAct::Deliver { message, .. } => (StepKind::Deliver, clear(message)),
@@ -374,11 +373,11 @@ fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (S
     }
 }
 
-/// What changed in a node: its state, its clock, its timers. That a timer is no longer set goes
-/// without saying where it has just fired, and where the node went down; and that an action is possible
-/// is no change.
+/// Describes the changes to a node's state, clock and timers. It omits the timer that just fired,
+/// timers lost in a crash, and changes in which actions are enabled.
 ///
-/// Only a step of its own changes a node: `state` is what its last change left, printed.
+/// `state` caches the node's printed state after its last change. Only the node's own steps change
+/// it.
 fn node_changes(
     scenario: &AnyScenario,
     state: &mut Option<Printout>,
@@ -413,7 +412,7 @@ fn node_changes(
     found
 }
 
-/// The timers of a node for which that holds, in order, as they print themselves.
+/// Returns the printed names of the node's timers that satisfy `holds`, in order.
 fn names(scenario: &AnyScenario, node: &AnyNode, holds: impl Fn(&Value) -> bool) -> Vec<String> {
     scenario.own_timers(node).filter(|timer| holds(timer)).map(clear).collect()
 }

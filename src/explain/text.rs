@@ -1,22 +1,22 @@
-//! The space-time diagram as text: a column for each node, time downward, remarks at the right.
+//! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
 use crate::explain::story::{Ending, Moment, StepKind, Story};
 use crate::shape::{folded, shortened};
 
-/// The columns a page has; only large clusters need more.
+/// The page width. Only large clusters exceed it.
 const PAGE: usize = 100;
-/// Where the first node's line stands: the step's number fits before it, and half a header.
+/// The column of the first node's line, leaving room for the step number and half a name.
 const FIRST: usize = 11;
-/// The room behind the last node's line, for its marks.
+/// The room for marks after the last node's line.
 const LAST: usize = 14;
-/// The same where there are actions, and no nodes.
+/// The same for a transition system.
 const ACTION: usize = 36;
-/// The least room for remarks.
+/// The minimum width of the notes.
 const REMARKS: usize = 32;
-/// Columns between two nodes' lines.
+/// The minimum and maximum distance between two nodes' lines.
 const PITCH: (usize, usize) = (8, 24);
 
-/// How a character is drawn, where colours are wanted.
+/// The style of a character in coloured output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Ink {
     Plain,
@@ -29,7 +29,7 @@ enum Ink {
 }
 
 impl Ink {
-    /// The parameters of the ANSI sequence that selects it (ECMA-48, "SGR").
+    /// Returns the parameters of its ANSI escape sequence (ECMA-48, "SGR").
     fn code(self) -> &'static str {
         match self {
             Ink::Plain => "0",
@@ -43,7 +43,7 @@ impl Ink {
     }
 }
 
-/// One line of the page, drawn on from any column.
+/// One line of output, which can be written at any column.
 #[derive(Clone, Default)]
 struct TextRow(Vec<(char, Ink)>);
 
@@ -76,12 +76,13 @@ impl TextRow {
 }
 
 impl Story {
-    /// The space-time diagram as plain text, at most 100 columns wide for up to seven nodes.
+    /// Returns the space-time diagram as plain text, at most 100 columns wide for up to seven
+    /// nodes.
     pub fn to_text(&self) -> String {
         self.to_page(false)
     }
 
-    /// The space-time diagram as text with ANSI colours, for a terminal.
+    /// Returns the space-time diagram as text with ANSI colours, for a terminal.
     pub fn to_coloured_text(&self) -> String {
         self.to_page(true)
     }
@@ -103,10 +104,10 @@ impl Story {
 
 struct Page<'a> {
     story: &'a Story,
-    /// The column of each node's line, by the node's place; none if it is not shown.
+    /// The column of each node's line, or `None` if the node is not drawn.
     lines: Vec<Option<usize>>,
     pitch: usize,
-    /// The room behind the last node's line, for its marks.
+    /// The room for marks after the last node's line.
     last: usize,
     remarks: usize,
     up: Vec<bool>,
@@ -122,7 +123,7 @@ impl<'a> Page<'a> {
         for (place, &node) in cast.iter().enumerate() {
             lines[node] = Some(FIRST + place * pitch);
         }
-        // Actions of a system without nodes are all there is beside its line.
+        // A transition system has a single line, so its actions get more room.
         let last = if story.has_nodes() { LAST } else { ACTION };
         let remarks = FIRST + (cast.len().max(1) - 1) * pitch + last;
         let up = (0..story.nodes.len()).map(|node| !story.down.contains(&node)).collect();
@@ -160,7 +161,7 @@ impl<'a> Page<'a> {
         self.rows.extend(rows);
     }
 
-    /// Names in boxes.
+    /// Draws the names in boxes.
     fn boxes(&self, names: &[(usize, &str)]) -> Vec<TextRow> {
         let mut rows = vec![TextRow::default(); 3];
         for (column, name) in names {
@@ -177,7 +178,7 @@ impl<'a> Page<'a> {
         rows
     }
 
-    /// Names that are too long to stand beside each other: every other one stands a row lower.
+    /// Draws names that are too long for boxes on two alternating rows.
     fn staggered(&self, names: &[(usize, &str)]) -> Vec<TextRow> {
         let mut rows = vec![TextRow::default(), TextRow::default(), self.lifelines()];
         for (place, (column, name)) in names.iter().enumerate() {
@@ -193,7 +194,7 @@ impl<'a> Page<'a> {
         rows
     }
 
-    /// A row with nothing but the nodes' lines.
+    /// Returns a row with only the nodes' lines.
     fn lifelines(&self) -> TextRow {
         let mut row = TextRow::default();
         for (node, column) in self.lines.iter().enumerate() {
@@ -234,7 +235,7 @@ impl<'a> Page<'a> {
         self.rows.push(self.lifelines());
     }
 
-    /// What is said of the run behind a step.
+    /// Draws the remarks that follow a step.
     fn between(&mut self, step: usize) {
         for remark in self.story.remarks_behind(step) {
             self.line(&format!("{}{remark}", " ".repeat(FIRST - 5)), Ink::Strong);
@@ -242,8 +243,8 @@ impl<'a> Page<'a> {
         }
     }
 
-    /// What is said of a step at the right: what the diagram had to shorten, what the step
-    /// changed, what it told.
+    /// Returns the notes on a step: its full subject unless the label is `whole`, its changes and
+    /// its events.
     fn remarks_on(&self, moment: &Moment, whole: bool) -> Vec<(String, Ink)> {
         let width = PAGE.saturating_sub(self.remarks).max(REMARKS);
         let mut said = Vec::new();
@@ -255,7 +256,8 @@ impl<'a> Page<'a> {
             }
             said.extend(lines.into_iter().map(|line| (line, ink)));
         };
-        // A reader takes a message to be what its sender did last; it is said if it is not.
+        // Readers assume that sending a message was the sender's last step, so note when it was
+        // not.
         let busy = |sent: &usize| {
             let mut between = self.story.steps[*sent..moment.number - 1].iter();
             between.any(|other| Some(other.node) == moment.from)
@@ -282,7 +284,7 @@ impl<'a> Page<'a> {
         said
     }
 
-    /// A message's arrow along the row. Says whether its label says everything.
+    /// Draws a message arrow, and returns whether its label shows the whole message.
     fn arrow(&self, row: &mut TextRow, moment: &Moment, from: usize) -> bool {
         let (Some(start), Some(end)) = (self.lines[from], self.lines[moment.node]) else {
             return false;
@@ -305,8 +307,8 @@ impl<'a> Page<'a> {
             (_, false) => "◀─",
         };
         row.put(if rightward { high - 2 } else { low + 1 }, head, ink);
-        // The label goes between the sender's line and the next one if it fits there, else along
-        // the whole arrow.
+        // The label goes between the sender's line and the next one if it fits, or else along the
+        // whole arrow.
         let (near, far) =
             if rightward { (low, low + self.pitch) } else { (high - self.pitch, high) };
         let room = |low: usize, high: usize| (high - low).saturating_sub(4);
@@ -320,7 +322,7 @@ impl<'a> Page<'a> {
         whole
     }
 
-    /// What happens at a node alone. Says whether its label says everything.
+    /// Draws a step that involves one node, and returns whether its label shows the whole subject.
     fn mark(&self, row: &mut TextRow, moment: &Moment) -> bool {
         let Some(column) = self.lines[moment.node] else { return false };
         let (sign, before, ink) = match moment.kind {
@@ -372,7 +374,7 @@ impl<'a> Page<'a> {
     }
 }
 
-/// Puts a label in the middle between two columns, with a space on each side if there is room.
+/// Centres a label between two columns, padded with spaces if there is room.
 fn label(row: &mut TextRow, low: usize, high: usize, text: &str, ink: Ink) {
     let width = text.chars().count();
     let padded = if width + 6 <= high - low { format!(" {text} ") } else { text.to_string() };
@@ -380,8 +382,7 @@ fn label(row: &mut TextRow, low: usize, high: usize, text: &str, ink: Ink) {
     row.put(left, &padded, ink);
 }
 
-/// Breaks a text into lines of at most that width, at spaces where there are any; the second and
-/// later lines are indented.
+/// Wraps `text` at `width`, at spaces where possible. Continuation lines are indented.
 pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let indented = (text.len() - text.trim_start().len()).min(width / 2);

@@ -1,7 +1,7 @@
-//! A naive leader election that tests tell stories of.
+//! A naive leader election for the tests of this module.
 //!
-//! A node whose timer fires asks everyone for their vote and leads with a majority. It keeps its
-//! vote in memory only, so that a restarted node votes a second time in the same term.
+//! A node whose timer fires requests votes, and becomes leader with a majority. Votes are kept only
+//! in memory, so a restarted node can vote twice in one term.
 
 use crate::invariants::{Agreement, Held};
 use crate::protocol::time::Units;
@@ -101,7 +101,7 @@ impl Protocol for Naive {
                 }
             }
             (_, Message::Append { term, command, .. }) => state.log.push((term, command)),
-            // Votes that come too late, and greetings.
+            // Late votes and pings need no action.
             (_, Message::Vote { .. } | Message::Ping) => {}
         }
     }
@@ -139,7 +139,7 @@ fn one_leader(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Naiv
     }
 }
 
-/// A cluster of that many nodes that may crash once and restart.
+/// Returns a cluster in which one node may crash and restart.
 pub(crate) fn scenario(nodes: usize) -> Scenario<Naive> {
     Scenario::new("naive-election", Naive, nodes)
         .timer("elections", |_| true, Firing::Times(2))
@@ -162,8 +162,7 @@ pub(crate) fn step(node: u8, act: Act<Naive>) -> Step<Naive> {
     Step::new(NodeId(node), act)
 }
 
-/// Two leaders in term 1, by a vote that a crash forgot; with one of every kind of step on the
-/// way.
+/// Returns a trace that elects two leaders in term 1 and has a step of every kind.
 pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
     let ask = || Message::RequestVote { term: 1 };
     let vote = || Message::Vote { term: 1 };
@@ -195,7 +194,7 @@ pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
     ]
 }
 
-/// Compares with a file under `goldens/`.
+/// Compares `found` with a file under `goldens/`.
 #[track_caller]
 pub(crate) fn golden(name: &str, found: &str) {
     crate::golden::golden(&format!("src/explain/goldens/{name}"), found);

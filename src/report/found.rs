@@ -1,4 +1,4 @@
-//! From what an engine found to its counterexample: made short, and in the scenario it runs in.
+//! Turns a violation into a shrunk counterexample and the scenario that it replays in.
 
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
@@ -9,8 +9,8 @@ use crate::simulate::{Failure, Later, Rerun};
 use crate::system::answer::blaming;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
-/// The counterexample of a violation that exploration found. Breadth first from the first world,
-/// it is the shortest within the scenario's bounds; behind a prefix or waypoints it is shrunk.
+/// Returns the counterexample of a violation found by exploration. A breadth-first search from the
+/// initial state finds a shortest one; after a prefix or waypoints it has to be shrunk.
 pub(crate) fn of_found(
     scenario: &AnyScenario,
     explored: &Exploration,
@@ -20,7 +20,7 @@ pub(crate) fn of_found(
     let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
     let trace = found.trace.clone();
     if explored.begun_at == 0 {
-        // Other ways to break it may take longer.
+        // Other counterexamples of the same invariant may be longer.
         let of_same = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let least = of_same.map(|one| one.trace.len()).min();
         let minimality = match least.is_none_or(|least| found.trace.len() <= least) {
@@ -41,21 +41,21 @@ pub(crate) fn of_found(
     }
 }
 
-/// A counterexample, and how it was made short.
+/// A counterexample with the statistics of shrinking it.
 pub(crate) struct Short {
-    /// The scenario it runs in.
+    /// The scenario that it replays in.
     pub(crate) scenario: AnyScenario,
     /// The counterexample.
     pub(crate) file: Counterexample,
-    /// How many steps it had.
+    /// The number of steps before shrinking.
     pub(crate) before: usize,
-    /// How many traces were replayed and runs made to make it short.
+    /// The number of replays and runs that shrinking took.
     pub(crate) tries: u64,
-    /// What each stage of that left.
+    /// The size after each stage.
     pub(crate) stages: Vec<Stage>,
 }
 
-/// Makes a trace short that breaks an invariant.
+/// Shrinks a trace that violates an invariant.
 pub(crate) fn short_trace(
     (scenario, trace, invariant): (&AnyScenario, &[AnyStep], &str),
     origin: Option<&Origin>,
@@ -69,7 +69,7 @@ pub(crate) fn short_trace(
     Ok(Short { scenario, file, before, tries, stages })
 }
 
-/// Makes a run simple that does not come to its goal.
+/// Simplifies the plan of a run that misses its progress goal.
 pub(crate) fn short_run(
     (scenario, origin, goal): (&AnyScenario, &Origin, &str),
     by: FoundBy,
@@ -82,9 +82,9 @@ pub(crate) fn short_run(
     Ok(Short { scenario, file, before, tries, stages })
 }
 
-/// The counterexample of a failing run, made short with that effort, if any is given: its steps, or
-/// the run itself where it makes no progress. There is none if a handler is not deterministic, or if
-/// the run was not recorded.
+/// Returns the counterexample of a failed run, shrunk if an effort is given: its steps, or the run
+/// itself if it stalled. Returns `None` if a handler is nondeterministic or the run was not
+/// recorded.
 pub(crate) fn of_failure(
     scenario: &AnyScenario,
     failure: &Failure,
@@ -113,7 +113,7 @@ pub(crate) fn of_failure(
     Some(short)
 }
 
-/// The counterexample of a failing run as it was found.
+/// Returns the counterexample of a failed run without shrinking it.
 fn as_found(
     scenario: &AnyScenario,
     failure: &Failure,

@@ -1,4 +1,4 @@
-//! What the engines found, as plain data: printed by command lines, written as JSON.
+//! The results of the engines as plain data, for printing and for JSON.
 
 pub(crate) mod found;
 pub(crate) mod recheck;
@@ -44,36 +44,36 @@ fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, checks_progress: bool
     evidence.verdict().in_names(scenario)
 }
 
-/// The system that was checked, in words.
+/// A description of the scenario that was checked.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct SystemReport {
-    /// The model.
+    /// The model's name.
     pub model: String,
-    /// The scenario.
+    /// The scenario's name.
     pub scenario: String,
-    /// The deliberate mistake, if any.
+    /// The enabled bug, if any.
     pub bug: Option<String>,
-    /// The numbers it was built from.
+    /// The parameters from which the scenario was built.
     pub parameters: BTreeMap<String, u64>,
-    /// What bounds or weakens a verdict on it.
+    /// The bounds and assumptions of an exploration.
     pub bounds: Vec<String>,
-    /// What bounds or weakens a verdict on its simulated runs.
+    /// The assumptions of a simulation.
     pub assumptions: Vec<String>,
-    /// The only invariant that was looked at, if one was named.
+    /// The only invariant that was checked, if one was selected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<String>,
-    /// Its invariants: name, sentence, and what each looks at.
+    /// The invariants: name, description and kind.
     pub invariants: Vec<(String, String, String)>,
-    /// Its goals: name and sentence.
+    /// The goals: name and description.
     pub goals: Vec<(String, String)>,
-    /// What each simulated run must come to in the time that it has behind its storm: name,
-    /// sentence, and that time.
+    /// The goal that each simulated run must reach after faults stop: name, description and
+    /// timeout.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress: Option<(String, String, String)>,
 }
 
 impl SystemReport {
-    /// The words of a scenario.
+    /// Describes a scenario.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> SystemReport {
         let invariant = |held: &crate::scenario::invariant::Invariant<P>| {
             (held.name.to_string(), held.sentence.to_string(), held.looks_at().to_string())
@@ -99,7 +99,7 @@ impl SystemReport {
         }
     }
 
-    /// With that invariant alone, if one is named: the others were not looked at.
+    /// Keeps only the invariant `only`, if one is given.
     pub(crate) fn only(mut self, only: Option<&str>) -> SystemReport {
         if let Some(only) = only {
             self.only = Some(only.to_string());
@@ -110,56 +110,56 @@ impl SystemReport {
     }
 }
 
-/// What an exploration found and covered.
+/// The result of an exploration.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct ExploreReport {
     /// What was explored.
     pub system: SystemReport,
-    /// What the exploration says.
+    /// The verdict.
     #[serde(flatten)]
     pub verdict: Verdict,
-    /// Different states.
+    /// The number of distinct states.
     pub states: usize,
-    /// Steps from them.
+    /// The number of transitions.
     pub transitions: u64,
-    /// The greatest depth.
+    /// The maximum depth.
     pub depth: u32,
-    /// States at each depth.
+    /// The number of states at each depth.
     pub levels: Vec<usize>,
     /// Whether every reachable state within the bounds was expanded.
     pub exhausted: bool,
-    /// Where it was ended early: the depth up to which every schedule was checked.
+    /// If the search stopped early, the depth up to which every schedule was checked.
     pub completed: Option<u32>,
-    /// Bounds that forbade something possible, in words.
+    /// The bounds that actually excluded a step.
     pub cut: Vec<String>,
-    /// Each goal, with the least depth at which it was reached.
+    /// Each goal, with the minimum depth at which it was reached.
     pub goals: Vec<(String, Option<u32>)>,
-    /// How often each marked line ran, also in the continuation that does not settle.
+    /// How often each marked line ran, including in a continuation that does not converge.
     pub marks: BTreeMap<String, u64>,
-    /// Worlds in which nothing was on its way to a live node.
+    /// The number of quiescent states, in which no message was in flight to a live node.
     pub quiet: u64,
-    /// The invariants by which it recovers, each with the most timeouts that it takes.
+    /// The recovery invariants that hold, each with the maximum number of timeouts needed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recovers: Vec<(String, u32)>,
     /// What was shown of each `recovers` and `settles` invariant that holds, with the cases covered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recovery: Vec<String>,
-    /// What may not have been put to the test, in words.
+    /// Notes on what may not have been tested.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested: Vec<String>,
-    /// The waypoints gone by, with the length of the way to each.
+    /// The waypoints that were passed, with the length of the path to each.
     pub waypoints: Vec<(String, usize)>,
-    /// How it was searched.
+    /// Statistics of the search.
     pub searched: Searched,
-    /// What was covered, if it was asked for and the search knows it.
+    /// The coverage, if it was requested and the search collects it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
-    /// The violations found, each by its shortest trace.
+    /// The counterexamples.
     pub counterexamples: Vec<CounterexampleReport>,
 }
 
 impl ExploreReport {
-    /// The report of an exploration.
+    /// Builds the report of an exploration.
     pub fn of<P: Saved>(
         scenario: &Scenario<P>,
         explored: &Exploration<P>,
@@ -206,51 +206,52 @@ impl ExploreReport {
     }
 }
 
-/// What a simulation found and covered.
+/// The result of a simulation.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct SimulateReport {
     /// What was simulated.
     pub system: SystemReport,
-    /// What the simulation says.
+    /// The verdict.
     #[serde(flatten)]
     pub verdict: Verdict,
     /// The seed.
     pub seed: u64,
-    /// Runs made.
+    /// The number of runs.
     pub runs: u64,
-    /// Where the runs' plans came from, if they were not drawn as the scenario says.
+    /// The source of the fault plans, unless they were sampled from the scenario's settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plans: Option<String>,
-    /// Whether every run was made twice and compared.
+    /// Whether every run was repeated to check determinism.
     #[serde(skip_serializing_if = "is_false")]
     pub twice: bool,
-    /// Runs that failed.
+    /// The number of failed runs.
     pub failures: u64,
-    /// Virtual time over all runs, in microseconds.
+    /// The total virtual time, in microseconds.
     pub virtual_micros: u64,
-    /// How often each kind of thing happened.
+    /// The counts of steps, requests and faults.
     pub tally: Tally,
     /// Each goal, with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
-    /// Each marked line: in how many runs it ran, and how often in all.
+    /// For each marked line, the number of runs that executed it and the total number of
+    /// executions.
     pub marks: BTreeMap<String, (u64, u64)>,
-    /// What may not have been put to the test, in words.
+    /// Notes on what may not have been tested.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested: Vec<String>,
-    /// The number of a run in which clients were hardly ever answered, where `untested` tells of such runs.
+    /// A run in which clients were rarely answered, if `untested` mentions such runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unserved: Option<u64>,
-    /// A fingerprint of everything that happened, in hexadecimal.
+    /// A fingerprint of all runs, in hexadecimal.
     pub digest: String,
-    /// What clients saw, where that was measured.
+    /// The latency and availability that clients saw, if measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub measured: Option<Measured>,
-    /// What guidance did, in a guided campaign.
+    /// Statistics of a guided simulation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guided: Option<Guided>,
-    /// The first failing run.
+    /// The first failed run.
     pub failure: Option<FailureReport>,
-    /// The first failing run of each other kind.
+    /// The first failed run of each other kind.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_failures: Vec<FailureReport>,
 }
@@ -259,37 +260,37 @@ fn is_false(it: &bool) -> bool {
     !it
 }
 
-/// A run that failed.
+/// A failed simulation run.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct FailureReport {
-    /// Its number.
+    /// The run's number.
     pub run: u64,
-    /// The invariant that does not hold.
+    /// The violated invariant.
     pub invariant: String,
-    /// Why.
+    /// Why it is violated.
     pub reason: String,
-    /// How many failing runs are of its kind, itself among them.
+    /// The number of failed runs of the same kind, including this one.
     pub alike: u64,
-    /// The seed it drew from: that of its campaign, or of the one that its entry was kept in.
+    /// The run's seed: that of its campaign, or of the campaign that added it to the corpus.
     #[serde(skip)]
     pub seed: u64,
-    /// What it drew, as a timeline.
+    /// Its fault plan, as a timeline.
     pub plan: String,
-    /// Its plan in TOML, if the campaign was guided: then it cannot be drawn again.
+    /// Its fault plan in TOML, if the campaign was guided. No seed reproduces such a plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toml: Option<String>,
-    /// How many steps it took; 0 where that is not known any more.
+    /// The number of steps, or 0 if it is no longer known.
     pub steps: usize,
-    /// How many traces were replayed and runs made to shrink it.
+    /// The number of replays and runs that shrinking took.
     pub tries: u64,
-    /// What each stage of shrinking left: its name, nodes and steps.
+    /// The name of each stage of shrinking, with the nodes and steps that remained.
     pub stages: Vec<Stage>,
-    /// Its counterexample; none if a handler is not deterministic, or if recording the run was interrupted.
+    /// Its counterexample. `None` if a handler is nondeterministic, or recording was interrupted.
     pub counterexample: Option<CounterexampleReport>,
 }
 
 impl SimulateReport {
-    /// The report of a simulation; its failing run is shrunk with that effort, if any is given.
+    /// Builds the report of a simulation, and shrinks its failed runs if an effort is given.
     pub fn of<P: Saved>(
         scenario: &Scenario<P>,
         campaign: &Campaign,
@@ -327,7 +328,7 @@ impl SimulateReport {
             goals: simulated.goals.iter().map(|(name, runs)| (owned(name), *runs)).collect(),
             marks: simulated.marks.clone(),
             untested: simulated.untested.clone(),
-            // A guided run is not made again by its number.
+            // A guided run cannot be repeated by its number.
             unserved: simulated
                 .one_unserved
                 .filter(|_| campaign.guided.is_none())
@@ -342,7 +343,7 @@ impl SimulateReport {
 }
 
 impl FailureReport {
-    /// What the books of a campaign from that seed say of a failing run.
+    /// Builds a report from what a campaign file records about a failed run.
     pub(crate) fn noted(seed: u64, kept: Kept) -> FailureReport {
         let Kept { run, invariant, reason, alike } = kept;
         FailureReport {
@@ -386,38 +387,38 @@ fn failure_report(
     report
 }
 
-/// A counterexample, told.
+/// A counterexample with its rendered trace.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct CounterexampleReport {
-    /// The invariant.
+    /// The violated invariant.
     pub invariant: String,
-    /// Why it does not hold.
+    /// Why it is violated.
     pub reason: String,
-    /// How many steps it takes.
+    /// The number of steps.
     pub steps: usize,
-    /// How many nodes it needs.
+    /// The number of nodes.
     pub nodes: usize,
     /// How short it is known to be.
     pub minimality: Minimality,
-    /// Who found it.
+    /// How it was found.
     pub found_by: FoundBy,
-    /// What the run that it is has in store, as a timeline; nothing where it is a list of steps.
+    /// The fault plan as a timeline, if the counterexample is a stalled run rather than a trace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<String>,
-    /// What becomes of the run that it is, if it is waited for ten times as long.
+    /// What happens to the stalled run with ten times the timeout.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub later: Option<Later>,
-    /// What may be wrong with the scenario and not with the protocol.
+    /// A hint that the scenario, rather than the protocol, may be at fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
     /// The text of its file.
     pub file: String,
-    /// What happens in it.
+    /// The rendered trace.
     pub story: Story,
 }
 
 impl CounterexampleReport {
-    /// The report of a counterexample in the scenario it runs in.
+    /// Builds the report of a counterexample, by replaying it in `scenario`.
     pub fn of<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> CounterexampleReport {
         CounterexampleReport::new(&scenario.saved_system(), &file.untyped(), &Undisturbed)
     }
@@ -472,15 +473,15 @@ fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> Story {
     }
 }
 
-/// What shrinking came to.
+/// The result of shrinking.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct ShrinkReport {
-    /// How many steps there were.
+    /// The number of steps before shrinking.
     pub before: usize,
-    /// How many traces were replayed and runs made.
+    /// The number of replays and runs.
     pub tries: u64,
-    /// What each stage left: its name, nodes and steps.
+    /// The name of each stage, with the nodes and steps that remained.
     pub stages: Vec<Stage>,
-    /// What is left.
+    /// The shrunk counterexample.
     pub counterexample: CounterexampleReport,
 }

@@ -14,7 +14,7 @@ use crate::system::starts::starts_in;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Verdict;
 
-/// What became of a saved counterexample.
+/// The result of replaying a saved counterexample.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ReplayReport {
     /// The model.
@@ -23,14 +23,15 @@ pub struct ReplayReport {
     pub scenario: String,
     /// The bug it was replayed with, if any.
     pub bug: Option<String>,
-    /// The invariant the file says it breaks; of a file that breaks nothing, what it breaks all the same.
+    /// The invariant named in the file. If the file records no violation, the invariant that the
+    /// replay violated, if any.
     pub invariant: String,
-    /// How many steps it takes.
+    /// The number of steps in the file.
     pub steps: usize,
-    /// Whether it is a run that is made again, and not a list of steps.
+    /// Whether the file holds a simulation run to repeat, rather than a list of steps.
     #[serde(skip_serializing_if = "is_false")]
     pub of_run: bool,
-    /// What became of it.
+    /// How the replay ended.
     #[serde(flatten)]
     pub outcome: ReplayOutcome,
     /// What looking for the violation again found, if the replay does not show it.
@@ -40,30 +41,30 @@ pub struct ReplayReport {
     pub result: Verdict,
 }
 
-/// What became of a saved counterexample.
+/// How the replay of a saved counterexample ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 pub enum ReplayOutcome {
-    /// It breaks its invariant.
+    /// The invariant is violated.
     Breaks {
-        /// Behind how many steps.
+        /// The number of steps up to the violation.
         after: usize,
-        /// Why.
+        /// Why it is violated.
         reason: String,
-        /// Whether that is exactly as recorded: behind the last step, for the recorded reason.
+        /// Whether the violation is exactly as recorded: after the last step, with the same reason.
         as_recorded: bool,
     },
-    /// Every step happened, and the invariant holds all the way. Another schedule may still violate it.
+    /// Every step was taken without a violation. Another schedule may still violate the invariant.
     RanToEnd,
-    /// A step could not happen: the system went another way.
+    /// A step was not enabled, so the replay diverged from the file.
     WentAnotherWay {
-        /// The step, from 1.
+        /// The step's number, counted from 1.
         at: usize,
-        /// The step in words.
+        /// A description of the step.
         step: String,
-        /// Why it could not happen.
+        /// Why it was not enabled.
         why: String,
-        /// What could have happened there.
+        /// The steps that were enabled instead.
         enabled: Vec<String>,
     },
 }

@@ -1,4 +1,5 @@
-//! A command line of one's own: hand your catalog to `splitbrain-cli`.
+//! A command line for a model with parameters and named bugs. For a plain list of scenarios, see
+//! the `scenarios` example.
 //!
 //! Try `cargo run --example toy -- check toy --bug always-grants`.
 

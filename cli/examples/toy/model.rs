@@ -1,9 +1,9 @@
-//! A lock of one server, and clients that ask it for the right to enter a room.
+//! A lock server, and clients that ask it for the right to enter a room.
 //!
-//! A client asks, waits for the grant, is inside, and says when it is done. The server keeps who
-//! is inside and who waits, in order, on disk.
+//! A client asks, waits for the grant, enters, and reports when it is done. The server keeps the
+//! holder and the queue of waiting clients on disk.
 //!
-//! Not modelled: a client that never says it is done, and messages that arrive twice.
+//! Not modelled: a client that never leaves, and duplicated messages.
 
 use splitbrain::catalog::{Ask, BugInfo, Engine, Model, Parameter, ScenarioInfo};
 use splitbrain::invariants::MutualExclusion;
@@ -13,13 +13,13 @@ use splitbrain::{
     To, Units, data,
 };
 
-/// A deliberate mistake.
+/// A deliberate bug.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bug {
-    /// The server grants what it has granted already.
+    /// The server grants the lock while it is held.
     AlwaysGrants,
-    /// The server forgets in a crash who is inside.
+    /// The server forgets the holder in a crash.
     ForgetsHolder,
 }
 
@@ -27,20 +27,20 @@ pub enum Bug {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Lock {
-    /// How many clients there are.
+    /// The number of clients.
     clients: u8,
-    /// The mistake, if any.
+    /// The enabled bug, if any.
     bug: Option<Bug>,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[data]
 pub enum State {
     /// The server.
     Server {
-        /// Who is inside.
+        /// The client that holds the lock.
         holder: Option<NodeId>,
-        /// Who waits, in order.
+        /// The waiting clients, in order.
         waiting: Vec<NodeId>,
     },
     /// A client.
@@ -50,26 +50,26 @@ pub enum State {
 /// Where a client is.
 #[data(Copy)]
 pub enum Place {
-    /// Outside, and wants nothing.
+    /// Outside, and not waiting.
     Outside,
-    /// At the door.
+    /// Waiting for the grant.
     Waiting,
     /// Inside.
     Inside,
 }
 
-/// What nodes say to each other.
+/// The messages between clients and the server.
 #[data(Saved)]
 pub enum Message {
-    /// May I enter?
+    /// Requests the lock.
     Ask,
-    /// You may.
+    /// Grants the lock.
     Grant,
-    /// I have left.
+    /// Releases the lock.
     Done,
 }
 
-/// What the outside asks of a client.
+/// The requests that a client accepts.
 #[data(Saved)]
 pub enum Input {
     /// Enter.
@@ -78,12 +78,12 @@ pub enum Input {
     Leave,
 }
 
-/// What a client tells the outside.
+/// The events that a client emits.
 #[data]
 pub enum Event {
-    /// It is inside.
+    /// The client has entered.
     Entered,
-    /// It is outside again.
+    /// The client has left.
     Left,
 }
 
@@ -134,7 +134,7 @@ impl Protocol for Lock {
                 *place = Place::Inside;
                 out.emit(Event::Entered);
             }
-            // A grant that nobody waits for comes of a bug only.
+            // Only a bug causes a grant that nobody is waiting for.
             (State::Client(Place::Outside | Place::Inside), Message::Grant) => {}
             (State::Server { .. }, Message::Grant) => unreachable!("only the server grants"),
             (State::Client(_), Message::Ask | Message::Done) => {
@@ -185,13 +185,13 @@ fn one_inside(room: &mut MutualExclusion<(), NodeId>, observed: &Observed<'_, Lo
     }
 }
 
-/// What a client asks as its k-th request: to enter and to leave, in turns.
+/// Returns a client's next request. Clients alternate between entering and leaving.
 fn request(lock: &Lock, client: ClientId, number: u32) -> Option<(To, Input)> {
     let input = if number.is_multiple_of(2) { Input::Enter } else { Input::Leave };
     (client.0 < lock.clients).then_some((To::Node(NodeId(client.0 + 1)), input))
 }
 
-/// The lock in the catalog.
+/// The catalog entry of the lock.
 pub struct LockModel;
 
 impl Model for LockModel {

@@ -2,25 +2,25 @@
 
 use clap::Args;
 
-/// What is measured, and how often.
+/// Selects the benchmarks and how often to run them.
 #[derive(Args, Clone, Debug)]
 pub struct Bench {
-    /// The works, by name or by kind; all of full size if none is named
+    /// The benchmarks, by name or by kind [default: all of full size]
     #[arg(value_name = "WORK")]
     pub works: Vec<String>,
-    /// Take the small sizes: all of them run in less than a minute
+    /// Use the small sizes, which take less than a minute in total
     #[arg(long)]
     pub short: bool,
-    /// Take what runs for minutes, too
+    /// Include the benchmarks that take minutes
     #[arg(long, conflicts_with = "short")]
     pub long: bool,
-    /// Run each row that often; the fastest counts
+    /// Run each row N times and report the fastest
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub repeat: u16,
-    /// Leave the other checkers out
+    /// Skip the other checkers
     #[arg(long)]
     pub only_ours: bool,
-    /// List the works, with the counts they must have
+    /// List the benchmarks with their expected counts
     #[arg(long)]
     pub list: bool,
     /// Measure one row in this process, and print it as a line of JSON

@@ -1,4 +1,4 @@
-//! The flags of `follow` and `cover`.
+//! The flags of `check-log` and `gen-tests`.
 
 use std::path::PathBuf;
 
@@ -11,33 +11,34 @@ use super::{Ends, Saving};
 pub(crate) struct Follow {
     /// The model
     pub(crate) model: String,
-    /// The log, as JSON lines or a JSON array, in any number of files; - is standard input
+    /// The log files, as JSON lines or a JSON array; - is standard input
     #[arg(required = true, value_name = "LOG")]
     pub(crate) logs: Vec<PathBuf>,
-    /// The scenario; the first made for simulating if none is named
+    /// The scenario [default: the first one meant for simulation]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Follow the model with this bug; a system has it if its log fits only so
+    /// Enable this bug in the model; if the log conforms only then, the system has the bug
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// What the log calls n0, n1 and so on: a,b,c
+    /// The log's names for the nodes n0, n1 and so on: a,b,c
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) names: Vec<String>,
-    /// What has a line each time, though the log may have none: all, send, send:KIND [default: each
-    /// kind that has a line]
+    /// What is always logged, even if this log has no example of it: all, send, send:KIND [default:
+    /// every kind that appears in the log]
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) always: Vec<String>,
-    /// What may happen without a line, though the log has some: send, send:KIND; life lets nodes
-    /// restart unlogged
+    /// What may happen without being logged, even if this log has examples of it: send, send:KIND,
+    /// life (restarts)
     #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) sometimes: Vec<String>,
-    /// Fields not to compare: host, state.commit, vote.id; FIELD=VALUE skips the lines that have that value
+    /// Fields to skip when comparing: host, state.commit, vote.id; FIELD=VALUE skips the lines with
+    /// that value
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
-    /// At most that many unlogged steps come before each line
+    /// Allow at most N unlogged steps before each line
     #[arg(long, value_name = "N")]
     pub(crate) unlogged: Option<u32>,
-    /// Try at most that many steps without getting further [default: a million]
+    /// Give up after trying N steps without matching another line [default: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) effort: Option<u64>,
     #[command(flatten)]
@@ -50,10 +51,11 @@ pub(crate) struct Follow {
 pub(crate) struct Cover {
     /// The model
     pub(crate) model: String,
-    /// Where the tests go, as tests/001.json, and their runs, as runs/001.json
+    /// Write the tests to DIR/tests and their traces to DIR/runs
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// The scenarios [default: all made for exploring that have the first one's nodes and protocol]
+    /// The scenarios [default: all explored scenarios with the same nodes and protocol as the
+    /// first]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) scenario: Vec<String>,
     /// Visit at most N states of each scenario, and take at most N random steps to find late deliveries

@@ -1,5 +1,4 @@
-//! The command line as clap sees it: with the parameters of the catalog's models as flags of the
-//! commands that build scenarios; and what was typed, understood or refused.
+//! Builds the clap command, with the models' parameters as flags, and parses the arguments.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -13,11 +12,11 @@ use super::{Asked, CommandLine};
 use crate::print::command::Command;
 use crate::session::exit;
 
-/// The commands that build scenarios, and so take a model's parameters.
+/// The commands that build scenarios, and therefore take a model's parameters.
 const BUILDERS: [&str; 7] = ["check", "explore", "simulate", "reach", "play", "follow", "cover"];
 
-/// Flags whose names a parameter may have, since models had them first. With such a model, the flag has
-/// its command in front: `--explore-checkpoint`.
+/// Flags that are newer than some models' parameters of the same name. For such a model, the flag
+/// is prefixed with its command: `--explore-checkpoint`.
 const YIELDING: [&str; 17] = [
     "by-name",
     "alike",
@@ -38,10 +37,10 @@ const YIELDING: [&str; 17] = [
     "effort",
 ];
 
-/// The whole command line, the parameters of the catalog's models included.
+/// Returns the whole command line, including the parameters of the catalog's models.
 ///
 /// # Panics
-/// When a parameter is called like a flag.
+/// If a parameter has the name of a flag.
 pub(crate) fn command(
     name: &'static str,
     version: &'static str,
@@ -158,12 +157,12 @@ fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String
     ]
 }
 
-/// What a parameter is, and which numbers it takes.
+/// Describes a parameter and its range.
 fn in_words(one: &Parameter) -> String {
     format!("{} {} to {}, default {}", one.about, one.range.start(), one.range.end(), one.default)
 }
 
-/// Adds every parameter of the catalog as a flag. Which of them a model has is said by the catalog.
+/// Adds the parameters of all models as flags. The catalog later rejects those of other models.
 fn with_parameters(mut command: clap::Command, builder: &str, catalog: &Catalog) -> clap::Command {
     let mut about: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
     for model in catalog.models() {
@@ -197,7 +196,7 @@ fn flag_of(parameter: &'static str, help: String) -> clap::Arg {
         .help_heading("Parameters of the models (`show MODEL` lists those of one)")
 }
 
-/// Lets flags yield their names to the parameters of the model that is named.
+/// Renames the flags that clash with parameters of the model named in `arguments`.
 fn with_flags_that_yield(
     mut command: clap::Command,
     arguments: &[OsString],
@@ -220,8 +219,8 @@ fn with_flags_that_yield(
     command
 }
 
-/// The command line as help tells it: with the parameters of the model that is named. Those of all models
-/// would hide the flags of a command.
+/// Prepares the help, which shows only the parameters of the model named in `arguments`. Those of
+/// all models would bury the command's own flags.
 fn with_those_of_one(
     mut command: clap::Command,
     arguments: &[OsString],
@@ -256,18 +255,18 @@ fn with_those_of_one(
     command
 }
 
-/// Why a command line was not understood, or that it asked for help.
+/// Why parsing did not produce a command to run.
 pub(crate) enum Refused {
-    /// Help and version, and mistakes that clap explains best.
+    /// A request for help or the version, or an error that clap explains well.
     Clap(clap::Error),
-    /// A mistake in our own words.
+    /// An error with our own message.
     Sentence(String),
 }
 
 impl Refused {
-    /// Tells it, and returns the exit code.
+    /// Prints the message, and returns the exit code.
     pub(crate) fn tell(&self, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
-        // Where neither can be written to, there is nobody to tell.
+        // There is nowhere to report a write error.
         match self {
             Refused::Clap(error) if error.use_stderr() => {
                 let _ = write!(err, "{}", error.render());
@@ -285,7 +284,7 @@ impl Refused {
     }
 }
 
-/// Understands a command line.
+/// Parses a command line.
 pub(crate) fn parse(
     mut command: clap::Command,
     arguments: &[OsString],
@@ -318,7 +317,7 @@ fn parameters(given: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
         .collect()
 }
 
-/// An unknown flag beside a model is perhaps meant as a parameter of it: name those there are.
+/// Improves the error for an unknown flag, which may be a misspelled parameter of the model.
 fn in_our_words(
     error: clap::Error,
     program: &str,
@@ -328,7 +327,7 @@ fn in_our_words(
     let words: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
     let builder = words.iter().find(|word| BUILDERS.contains(word));
     let model = words.iter().find_map(|word| catalog.model(word).ok());
-    // The parameters of a model that is left out are unknown, too.
+    // The parameters of a model that this build omits are unknown too.
     if let (Some(_), None, ErrorKind::UnknownArgument) = (builder, model, error.kind())
         && let Some(how) = words.iter().find_map(|word| catalog.left_out(word))
     {
@@ -341,7 +340,7 @@ fn in_our_words(
     let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidArg) else {
         return Refused::Clap(error);
     };
-    // What clap suggests may be a parameter of another model.
+    // clap may suggest a parameter of another model.
     let has = |model: &dyn AnyModel, flag: &str| {
         model.parameters().iter().any(|one| flag.strip_prefix("--") == Some(one.name))
     };

@@ -1,4 +1,4 @@
-//! The flags of long campaigns: how they end, what they keep, where they are told.
+//! The flags of long simulations: when they stop, and which files they write.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use splitbrain::simulate::{Campaign, Until};
 use crate::shard::Shard;
 use crate::values;
 
-/// How a long campaign ends, what it keeps, and where it is told.
+/// When a long simulation stops, and which files it writes.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Long {
-    /// Make runs for that long, whatever their number: 90s, 10m, 2h, 3d
+    /// Run for this much wall-clock time, instead of a number of runs: 90s, 10m, 2h, 3d
     #[arg(
         long = "for",
         value_name = "TIME",
@@ -21,7 +21,7 @@ pub(crate) struct Long {
         conflicts_with_all = ["runs", "virtual_time", "time"]
     )]
     pub(crate) for_time: Option<Duration>,
-    /// Make runs until they have lasted that long in virtual time, all together: 12h, 30d
+    /// Run until the total virtual time reaches TIME: 12h, 30d
     #[arg(
         long = "virtual",
         id = "virtual_time",
@@ -30,27 +30,26 @@ pub(crate) struct Long {
         conflicts_with = "runs"
     )]
     pub(crate) virtual_time: Option<Duration>,
-    /// Go on after a failing run, and keep that many different failures, each shrunk; --keep-going
-    /// keeps 5
+    /// Continue after a failure, and keep and shrink up to N different failures (--keep-going keeps
+    /// 5)
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) failures: Option<u16>,
-    /// Keep the campaign's books in this file, and go on from there if it exists: nothing is lost when
-    /// the process is killed
+    /// Save progress to FILE, and resume from it if it exists
     #[arg(long, value_name = "FILE")]
     pub(crate) campaign: Option<PathBuf>,
-    /// Make only this part of the runs, and keep it in the file of --campaign: 3/40 is the third of forty
+    /// Run only shard K of N, and save it to the --campaign file
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
-    /// Make one report of the files of all shards; give the other flags as the shards had them
+    /// Merge the files of all shards into one report; pass the same flags as to the shards
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub(crate) merge: Vec<PathBuf>,
-    /// Write a page there that tells what came of it, with pictures: report.html
+    /// Write an HTML report with charts to PATH
     #[arg(long, value_name = "PATH")]
     pub(crate) report: Option<PathBuf>,
 }
 
 impl Long {
-    /// The campaign with what these flags ask for.
+    /// Applies these flags to `campaign`.
     pub(crate) fn of(&self, campaign: Campaign) -> Campaign {
         let until = match (self.for_time, self.virtual_time) {
             (Some(_), _) => Until::Enough,

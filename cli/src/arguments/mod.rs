@@ -1,5 +1,5 @@
-//! Which commands and flags there are. The fixed ones are declared here; `line` adds the parameters
-//! of the catalog's models, and reads what was typed.
+//! Declares the commands and their flags. `line` adds the models' parameters and parses the
+//! arguments.
 
 mod again;
 mod bench;
@@ -31,7 +31,7 @@ pub(crate) use large::Large;
 pub(crate) use line::{command, parse};
 pub(crate) use long::Long;
 
-/// Explore every schedule of a small cluster, storm a large one, keep the shortest counterexamples.
+/// A model checker and simulator for distributed protocols.
 #[derive(Parser, Debug)]
 #[command(subcommand_required = true, arg_required_else_help = true, term_width = 100)]
 struct CommandLine {
@@ -41,16 +41,16 @@ struct CommandLine {
     command: Command,
 }
 
-/// What goes with every command.
+/// The flags that every command takes.
 #[derive(Args, Clone, Debug)]
 pub struct Common {
-    /// Answer in JSON, one document on standard output
+    /// Print the result as one JSON document on standard output
     #[arg(long, global = true, help_heading = "Everywhere")]
     pub json: bool,
-    /// Say what the engines are doing; twice says more (RUST_LOG works, too)
+    /// Log what the engines are doing; -vv logs more (RUST_LOG works too)
     #[arg(short, long, global = true, help_heading = "Everywhere", action = clap::ArgAction::Count)]
     pub verbose: u8,
-    /// Do not show how far the work is
+    /// Do not show progress
     #[arg(long, global = true, help_heading = "Everywhere")]
     pub no_progress: bool,
 }
@@ -60,35 +60,35 @@ pub struct Common {
 pub(crate) enum Command {
     /// List the models, their scenarios and their known bugs
     List(List),
-    /// Say what a model is: source, parameters, invariants, goals, bugs
+    /// Describe a model: its source, parameters, invariants, goals and bugs
     Show(Show),
-    /// Explore and simulate all of a model, or find one of its bugs
+    /// Explore and simulate all scenarios of a model, or find one of its known bugs
     Check(Check),
-    /// Let both engines find every known bug, and tell what it took
+    /// Find every known bug with both engines, and report the effort
     Bugs(Bugs),
-    /// Explore every schedule of one scenario, breadth first
+    /// Check every schedule of one scenario, breadth first
     Explore(Explore),
-    /// Run one scenario many times under drawn faults
+    /// Run one scenario many times with random schedules and faults
     Simulate(Simulate),
-    /// Make a saved counterexample shorter
+    /// Shorten a saved counterexample
     Shrink(Shrink),
-    /// Replay saved counterexamples: do they still break?
+    /// Check whether saved counterexamples still violate their invariants
     Replay(Replay),
-    /// Tell a saved counterexample as a diagram
+    /// Draw a saved counterexample as a diagram
     Explain(Explain),
-    /// Show a shortest run that reaches a goal, as a diagram
+    /// Draw a shortest trace that reaches a goal
     Reach(Reach),
-    /// Step through a model or a counterexample, on a page in the browser
+    /// Step through a model or a counterexample in the browser
     Play(Play),
-    /// Hold a log of a real system to its model: does a run explain it?
+    /// Check that a system's log conforms to its model (trace validation)
     Follow(Follow),
-    /// Make tests for a real system: few runs through all that its model does
+    /// Generate tests for a real system from its model
     Cover(Cover),
     /// Check a recorded history for linearizability
     Linearize(Linearize),
     /// Check recorded transactions against an isolation level
     Serialize(Serialize),
-    /// Measure exploration side by side with other checkers
+    /// Benchmark exploration against other checkers
     Bench(Bench),
     /// Print a completion script for a shell
     Completions {
@@ -99,40 +99,39 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct Bugs {
-    /// The model; all of them if none is named
+    /// The model [default: all models]
     pub(crate) model: Option<String>,
-    /// How many runs each bug has to show in
+    /// Simulate at most this many runs for each bug
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
-    /// The seed they draw from
+    /// The random seed
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
-    /// Save the shortest counterexample of each bug there, as MODEL-BUG.json
+    /// Save the shortest counterexample of each bug as DIR/MODEL-BUG.json
     #[arg(long, value_name = "DIR")]
     pub(crate) save: Option<PathBuf>,
-    /// Write the table there as a page of Markdown
+    /// Write the table to PATH as Markdown
     #[arg(long, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Count instead how many runs of each bug fail, and write that there: docs/hits.md
+    /// Measure each bug's failure rate instead, and write it to PATH: docs/hits.md
     #[arg(long, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
     pub(crate) hits: Option<PathBuf>,
-    /// Find instead each hard bug from many seeds, with guidance and without, and write there in how
-    /// many runs
+    /// Compare guided and unguided simulation on the hard bugs instead, and write the result to
+    /// PATH
     #[arg(long, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
     pub(crate) guidance: Option<PathBuf>,
-    /// From how many seeds, with --guidance
+    /// The number of seeds for --guidance
     #[arg(long, default_value_t = 20, requires = "guidance", value_parser = clap::value_parser!(u64).range(2..=1_000))]
     pub(crate) seeds: u64,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct List {
-    /// Write a page of Markdown there, and beside it a folder of that name with a page and a picture
-    /// for each model: docs/models.md
+    /// Write a Markdown index to PATH (docs/models.md), and a page and a diagram for each model to
+    /// the directory of the same name
     #[arg(long, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Count the states of the large scenarios anew, too; else the figures of the pages that are
-    /// there stay
+    /// Also recount the states of the large scenarios, instead of keeping the existing figures
     #[arg(long, requires = "markdown")]
     pub(crate) deep: bool,
 }
@@ -141,33 +140,32 @@ pub(crate) struct List {
 pub(crate) struct Show {
     /// The model
     pub(crate) model: String,
-    /// One scenario of it, with its bounds
+    /// Describe this scenario, with its bounds
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// One bug of it
+    /// Describe this bug
     #[arg(long)]
     pub(crate) bug: Option<String>,
 }
 
-/// Where counterexamples go.
+/// The flags for saving counterexamples.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Saving {
-    /// Where counterexamples are saved
+    /// Save counterexamples in DIR
     #[arg(long, value_name = "DIR", default_value = "found")]
     pub(crate) save: String,
-    /// Save no counterexamples
+    /// Do not save counterexamples
     #[arg(long, conflicts_with = "save")]
     pub(crate) no_save: bool,
 }
 
-/// When to end, however far the work is.
+/// The limits on time and memory.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Ends {
-    /// End each scenario after that long: 500ms, 60s, 5m, 2h
+    /// Stop each check after this long: 500ms, 60s, 5m, 2h
     #[arg(long, value_parser = values::span)]
     pub(crate) time: Option<Duration>,
-    /// The most memory that this process may take: 512M, 8G [default: three quarters of what is
-    /// there]
+    /// The memory limit: 512M, 8G [default: three quarters of the available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
     pub(crate) memory: Option<u64>,
 }
@@ -180,17 +178,16 @@ pub(crate) struct Check {
     /// Check every model
     #[arg(long, conflicts_with_all = ["model", "bug"])]
     pub(crate) all: bool,
-    /// Find this bug, in the scenarios known to expose it
+    /// Enable this bug, and find it in the scenarios known to expose it
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// Explore the large scenarios, too: minutes
+    /// Also explore the large scenarios, which takes minutes
     #[arg(long)]
     pub(crate) deep: bool,
-    /// How many runs each simulated scenario makes; 1000, or with --bug up to 10000, until the bug
-    /// shows
+    /// The number of runs for each simulated scenario [default: 1000, or up to 10000 with --bug]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
-    /// The seed of the runs
+    /// The random seed
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
     #[command(flatten)]
@@ -203,37 +200,37 @@ pub(crate) struct Check {
 pub(crate) struct Explore {
     /// The model
     pub(crate) model: String,
-    /// The scenario; the first made for exploring if none is named
+    /// The scenario [default: the first one meant for exploration]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Explore the model with this bug; without a scenario, in the one that exposes it
+    /// Enable this bug; the default scenario is then the one that exposes it
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// Follow worlds no deeper than that many steps
+    /// Explore schedules of at most this many steps
     #[arg(long)]
     pub(crate) depth: Option<u32>,
-    /// Store at most that many states
+    /// Stop after storing N states
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
     #[command(flatten)]
     pub(crate) ends: Ends,
-    /// Go on to a violation of each invariant that can break
+    /// Continue after a violation, to find a counterexample for every violated invariant
     #[arg(long, conflicts_with = "only")]
     pub(crate) all_invariants: bool,
-    /// End at violations of this invariant only
+    /// Check only this invariant
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
-    /// Tell up to that many ways to break each invariant that breaks, which differ in kind: for another reason, or by
-    /// other messages, timers or faults
+    /// Find up to N counterexamples for each violated invariant that differ in their reason,
+    /// messages, timers or faults
     #[arg(long, value_name = "N")]
     pub(crate) ways: Option<usize>,
-    /// Threads; they change nothing but the time [default: 1]
+    /// The number of threads, which does not affect the result [default: 1]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Search the full space: keep mail that the model says is dead
+    /// Keep messages that the model declares obsolete, instead of discarding them
     #[arg(long)]
     pub(crate) full: bool,
-    /// Store each state, though nodes be interchangeable and states differ only in their names
+    /// Disable symmetry reduction
     #[arg(long)]
     pub(crate) by_name: bool,
     /// Check that these nodes are symmetric: n0,n1,n2. Violated if a run shows that they differ, inconclusive if there
@@ -245,18 +242,18 @@ pub(crate) struct Explore {
         conflicts_with_all = ["by_name", "states", "reference", "coverage", "fingerprint", "web"]
     )]
     pub(crate) alike: Vec<String>,
-    /// Search plainly over whole worlds: slower by far, and what the fast search is held to
+    /// Use the slow reference search, against which the default search is tested
     #[arg(long)]
     pub(crate) reference: bool,
-    /// Where exact states take more bits than that, 64 or 128, tell them apart by fingerprints: less
-    /// memory, and the verdict says the odds that a state was missed
+    /// Store 64-bit or 128-bit fingerprints if exact states are larger. This saves memory, and the
+    /// report gives the probability of a missed state
     #[arg(long, value_name = "BITS", value_parser = values::fingerprint, conflicts_with = "web")]
     pub(crate) fingerprint: Option<Fingerprint>,
-    /// Say what was covered, too: what happened how often and what never, states by depth, and what
-    /// makes the space large
+    /// Also report coverage: handler calls, what never happened, states by depth, and what makes
+    /// the state space large
     #[arg(long, conflicts_with_all = ["reference", "web"])]
     pub(crate) coverage: bool,
-    /// Open stateright's Explorer there instead: 127.0.0.1:3000
+    /// Serve Stateright's Explorer at ADDR instead: 127.0.0.1:3000
     #[arg(long, value_name = "ADDR", conflicts_with = "json")]
     pub(crate) web: Option<SocketAddr>,
     #[command(flatten)]
@@ -269,54 +266,55 @@ pub(crate) struct Explore {
 pub(crate) struct Simulate {
     /// The model
     pub(crate) model: String,
-    /// The scenario; the first made for simulating if none is named
+    /// The scenario [default: the first one meant for simulation]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Simulate the model with this bug; without a scenario, in the one that exposes it
+    /// Enable this bug; the default scenario is then the one that exposes it
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// How many runs
+    /// The number of runs
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
     #[command(flatten)]
     pub(crate) long: Long,
-    /// The number of the first run
+    /// Start at run number K
     #[arg(long, value_name = "K", default_value_t = 0)]
     pub(crate) first_run: u64,
-    /// The seed they draw from
+    /// The random seed
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
-    /// Threads; they change nothing but the time [default: all cores]
+    /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Draw plans of this kind of trouble, within what the scenario allows: calm, flaky, partitions,
+    /// Sample fault plans from a preset, within what the scenario allows: calm, flaky, partitions,
     /// crashes, clocks, storm, jepsen
     #[arg(long, value_name = "NAME", value_parser = values::preset, conflicts_with = "plan")]
     pub(crate) preset: Option<Preset>,
-    /// Give all runs this plan, in TOML; what it leaves open, each draws by its own number
+    /// Use the fault plan in this TOML file for every run; anything it leaves open is still random
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<String>,
-    /// Print the plan of the first run in TOML, with its timeline, and run nothing
+    /// Print the fault plan of the first run as TOML, without running it
     #[arg(long)]
     pub(crate) print_plan: bool,
-    /// Give most runs the plans of earlier ones that showed something rare; a fifth stays blind
+    /// Mutate the plans of earlier runs that showed rare behaviour; a fifth of the runs stays
+    /// unguided
     #[arg(long, conflicts_with_all = ["campaign", "plan"])]
     pub(crate) guided: bool,
-    /// Begin with what guided runs have kept there, and keep there what these do
+    /// Load the corpus of --guided from DIR, and save new entries there
     #[arg(long, value_name = "DIR", requires = "guided", conflicts_with = "no_save")]
     pub(crate) corpus: Option<PathBuf>,
-    /// Go on after a failing run, to count how many there are
+    /// Continue after a failure, and count the failed runs
     #[arg(long)]
     pub(crate) keep_going: bool,
-    /// Make every run twice: where the two differ, a handler is no pure function
+    /// Repeat every run, and report a violation if the two differ
     #[arg(long)]
     pub(crate) twice: bool,
-    /// Leave the failing run as long as it is
+    /// Do not shrink the failed run
     #[arg(long)]
     pub(crate) no_shrink: bool,
     #[command(flatten)]
     pub(crate) ends: Ends,
-    /// Look for violations of this invariant only
+    /// Check only this invariant
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
     #[command(flatten)]
@@ -327,13 +325,13 @@ pub(crate) struct Simulate {
 pub(crate) struct Shrink {
     /// The counterexample
     pub(crate) file: PathBuf,
-    /// Where the short one goes; FILE itself is allowed [default: beside it, as .shrunk.json]
+    /// Write the result to PATH, which may be FILE itself [default: next to FILE, as .shrunk.json]
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
-    /// Replay at most that many traces; of a run, make a hundredth as many
+    /// Replay at most N candidate traces, or repeat a stalled run at most N/100 times
     #[arg(long, value_name = "N")]
     pub(crate) tries: Option<u64>,
-    /// The most states of the search for something shorter
+    /// Search at most N states for a shorter trace
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
     #[command(flatten)]
@@ -345,7 +343,7 @@ pub(crate) struct Replay {
     /// The counterexamples
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// Replay in the model without the file's bug: is it fixed?
+    /// Disable the file's bug, to check that the violation goes away
     #[arg(long)]
     pub(crate) without_bug: bool,
     #[command(flatten)]
@@ -356,10 +354,10 @@ pub(crate) struct Replay {
 pub(crate) struct Explain {
     /// The counterexample
     pub(crate) file: PathBuf,
-    /// As what
+    /// The output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Where it goes, instead of standard output
+    /// Write to PATH instead of standard output
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
 }
@@ -368,15 +366,15 @@ pub(crate) struct Explain {
 pub(crate) struct Reach {
     /// The model
     pub(crate) model: String,
-    /// The goal, as `show MODEL` names it
+    /// The goal; `show MODEL` lists them
     pub(crate) goal: String,
-    /// The scenario; the first explored one that has this goal if none is named
+    /// The scenario [default: the first explored one that has the goal]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// As what
+    /// The output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Where it goes, instead of standard output
+    /// Write to PATH instead of standard output
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
@@ -388,23 +386,23 @@ pub(crate) struct Play {
     /// The model, or a saved counterexample
     #[arg(value_name = "MODEL|FILE")]
     pub(crate) subject: String,
-    /// The scenario; the first made for exploring if none is named
+    /// The scenario [default: the first one meant for exploration]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Play the model with this bug; without a scenario, in the one that exposes it
+    /// Enable this bug; the default scenario is then the one that exposes it
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// The port of this machine at which the page is; 0 is any that is free
+    /// The local port to listen on; 0 picks a free one
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) port: u16,
-    /// Only print where the page is, and open no browser
+    /// Print the address without opening a browser
     #[arg(long)]
     pub(crate) no_open: bool,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Linearize {
-    /// The history: events in JSON, or in EDN or a log as Jepsen writes them; - is standard input
+    /// The history, as JSON or in Jepsen's EDN or log format; - is standard input
     pub(crate) history: PathBuf,
     /// The object to check against [default: inferred from the operations]
     #[arg(long = "as", value_name = "OBJECT", value_enum)]
@@ -415,17 +413,18 @@ pub(crate) struct Linearize {
     /// Ignore reads of nil, as Knossos does; by default nil means that there was no value
     #[arg(long)]
     pub(crate) nil_is_unknown: bool,
-    /// What `"ok": false` means in a whole operation [default: a cas, acquire or release was refused;
-    /// any other operation has an unknown outcome]
+    /// What `"ok": false` means in a record that holds a whole operation [default: a cas, acquire
+    /// or release was refused; any other operation has an unknown outcome]
     #[arg(long, value_name = "MEANING", value_enum)]
     pub(crate) ok_false: Option<OkFalse>,
-    /// Check that a cas, acquire, release or dequeue that failed without an error was rightly refused
+    /// Treat a cas, acquire, release or dequeue that failed without an error as refused, and check
+    /// that the refusal was correct
     #[arg(long)]
     pub(crate) fail_is_refusal: bool,
     /// Sort the events by `index`, or else by `time`
     #[arg(long)]
     pub(crate) sort: bool,
-    /// Visit at most that many states
+    /// Stop after visiting N states
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) states: Option<u64>,
     #[command(flatten)]
@@ -434,44 +433,44 @@ pub(crate) struct Linearize {
 
 #[derive(Args, Debug)]
 pub(crate) struct Serialize {
-    /// The history: transactions on lists or registers as Elle reads them, in JSON, EDN or a log; - is
+    /// The history: list or register transactions in Elle's format, as JSON, EDN or a log; - is
     /// standard input
     pub(crate) history: PathBuf,
-    /// The level that the database promises
+    /// The isolation level to check
     #[arg(long = "as", value_name = "LEVEL", value_enum, default_value_t = Level::Serializable)]
     pub(crate) level: Level,
     /// The initial value of each register [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
-    /// Search at most that many steps for an order of the writes, at each level; 0 asks only what the
-    /// reads show [default: 10 million, and 1,000 more for each transaction]
+    /// Search at most N steps for a write order at each level; 0 checks only the dependencies that
+    /// the reads show [default: 10 million, plus 1,000 per transaction]
     #[arg(long, value_name = "N")]
     pub(crate) steps: Option<u64>,
     #[command(flatten)]
     pub(crate) ends: Ends,
 }
 
-/// What a story can be told as.
+/// The output formats of a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(crate) enum Format {
-    /// A diagram in characters, and the steps in words
+    /// A text diagram, followed by the list of steps
     Text,
-    /// A drawing
+    /// An SVG diagram
     Svg,
-    /// A page that steps through it
+    /// A page for stepping through the trace
     Html,
-    /// A sequence diagram for READMEs and issues
+    /// A Mermaid sequence diagram, for READMEs and issues
     Mermaid,
-    /// Its states, for the tools around TLA+ and Quint
+    /// The states in the Informal Trace Format, for TLA+ and Quint tools
     Itf,
-    /// A log with vector clocks, for that viewer
+    /// A log with vector clocks, for ShiViz
     Shiviz,
-    /// The lines that a real system would write of it, for `follow`
+    /// The log that a real system would write, for `check-log`
     Log,
 }
 
 impl Format {
-    /// Its name in an answer in JSON, which is that on the command line.
+    /// Returns the format's name on the command line and in JSON.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Format::Text => "text",
@@ -485,19 +484,19 @@ impl Format {
     }
 }
 
-/// A command line that was understood.
+/// A parsed command line.
 #[derive(Debug)]
 pub(crate) struct Asked {
     pub(crate) common: Common,
     pub(crate) command: Command,
-    /// The same as it was typed, behind the program's name.
+    /// The original arguments, without the program's name.
     pub(crate) typed: Vec<OsString>,
-    /// The model's parameters that were given.
+    /// The model parameters that were given.
     pub(crate) parameters: BTreeMap<String, u64>,
 }
 
 impl Asked {
-    /// A request for a scenario of a model, with the parameters given.
+    /// Returns a request for a scenario with the given parameters.
     pub(crate) fn request(&self, scenario: &str, bug: Option<&str>) -> Request {
         Request {
             scenario: scenario.to_string(),

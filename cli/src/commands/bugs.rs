@@ -1,4 +1,4 @@
-//! `bugs`: what it takes either engine to find each known bug.
+//! `bugs`: measures the effort that each engine needs to find each known bug.
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
@@ -90,7 +90,7 @@ fn find(
     let threads = super::simulate::cores();
     let campaign = Campaign { threads, only, ..Campaign::new(bugs.runs, bugs.seed) };
     let (simulation, effort) = (request(bug.simulated.0), Some(Effort::default()));
-    // Without shrinking first: the seconds are those of finding it.
+    // Shrink afterwards, so that the time covers only finding the bug.
     let found = model.simulate(&simulation, &campaign, None, &mut watch)?;
     let seconds = clock.seconds();
     let shrunk = match &found.failure {
@@ -112,7 +112,7 @@ fn find(
     })
 }
 
-/// Saves the counterexample of a bug, if that is wanted and there is one.
+/// Saves the counterexample of a bug, if there is one and `--save` was given.
 fn save(
     bugs: &Bugs,
     model: &dyn AnyModel,
@@ -125,7 +125,7 @@ fn save(
     Ok(())
 }
 
-/// The row of a bug that only exploration finds in reason.
+/// Returns the row of a bug that simulation does not find in reasonable time.
 fn only_explored(
     model: &dyn AnyModel,
     bug: &'static BugInfo,
@@ -137,7 +137,7 @@ fn only_explored(
     Ok(Row { only_explored: Some(why), ..row(model, bug, explored) })
 }
 
-/// The row of a bug as far as exploration fills it.
+/// Returns a row with only the exploration columns filled in.
 fn row(model: &dyn AnyModel, bug: &'static BugInfo, explored: &ExploreReport) -> Row {
     Row {
         model: model.name(),
@@ -162,7 +162,8 @@ fn shortest<'a>(report: &'a ExploreReport, bug: &BugInfo) -> Option<&'a Countere
     report.counterexamples.iter().find(|one| one.invariant == bug.invariant)
 }
 
-/// What a run shrank to, if it broke what the bug is listed for: a handler that panics ends a run, too.
+/// Returns the shrunk counterexample if it violates the bug's invariant. A run may also fail by a
+/// panic.
 fn shrunk_to<'a>(report: &'a SimulateReport, bug: &BugInfo) -> Option<&'a CounterexampleReport> {
     let found = report.failure.as_ref()?.counterexample.as_ref()?;
     (found.invariant == bug.invariant).then_some(found)
@@ -184,7 +185,7 @@ fn simulated(
     })
 }
 
-/// `rivals`, or `storm with lease 3, skew 1`.
+/// Formats a scenario: `rivals`, or `storm with lease 3, skew 1`.
 fn with_settings((scenario, settings): (&str, &[(&str, u64)])) -> String {
     let settings: Vec<String> =
         settings.iter().map(|(name, value)| format!("{name} {value}")).collect();

@@ -1,7 +1,7 @@
-//! `completions`: a script that completes command lines in a shell.
+//! `completions`: prints a shell completion script.
 //!
-//! In the script, each model is a command below those that take one. So behind its name it is its own
-//! scenarios, bugs, goals and parameters that are offered.
+//! In the script, each model is a subcommand of the commands that take a model, so that only its
+//! own scenarios, bugs, goals and parameters are offered after its name.
 
 use clap::builder::{PossibleValuesParser, Resettable, Str};
 use clap::{Arg, Command};
@@ -23,7 +23,8 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
     for name in OF_MODELS {
         command = command.mut_subcommand(name, |whole| {
             let flags: Vec<&Arg> = whole.get_arguments().filter(|it| !it.is_positional()).collect();
-            // What a model decides is offered behind its name alone: zsh takes what comes first.
+            // Offer model-specific flags only after the model's name, because zsh uses the first
+            // match.
             let of_all = flags.iter().filter(|flag| {
                 let id = flag.get_id().as_str();
                 parameter(flag).is_none() && !["bug", "scenario", "only"].contains(&id)
@@ -32,7 +33,7 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
             itself.subcommands(models.iter().map(|known| known.below(&whole, &flags, shell)))
         });
     }
-    // Its own would have all of that once more.
+    // The `help` subcommand of clap would repeat the whole tree.
     let names = command.get_subcommands().map(|it| it.get_name().to_string());
     let names = PossibleValuesParser::new(names.collect::<Vec<_>>());
     let help = Command::new("help").about("Say more of a command");
@@ -44,7 +45,7 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
     Ok(exit::HOLDS)
 }
 
-/// What is offered behind the name of a model.
+/// The completions of one model.
 struct Known<'a> {
     model: &'a dyn AnyModel,
     invariants: Vec<String>,
@@ -71,19 +72,20 @@ impl Known<'_> {
         Ok(Known { model, invariants, goals })
     }
 
-    /// The model as a command below that one.
+    /// Returns the model as a subcommand of `whole`.
     fn below(&self, whole: &Command, flags: &[&Arg], shell: Shell) -> Command {
         let flags = flags.iter().filter_map(|flag| self.filled(flag, whole.get_name()));
         let model = plain(whole, self.model.name()).about(self.model.about()).args(flags);
         match (whole.get_name(), shell) {
-            // For fish there are no names but of commands and flags.
+            // The fish generator completes only commands and flags, not positional arguments.
             ("reach", Shell::Fish) => model.subcommands(self.goals.iter().map(Command::new)),
             ("reach", _) => model.arg(Arg::new("goal").value_parser(values(&self.goals))),
             _ => model,
         }
     }
 
-    /// A flag with the values that it can have for the model; none that is another model's parameter.
+    /// Returns `flag` with this model's possible values, or `None` if it is another model's
+    /// parameter.
     fn filled(&self, flag: &Arg, command: &str) -> Option<Arg> {
         let free = free(flag);
         if let Some(name) = parameter(flag) {
@@ -105,7 +107,7 @@ impl Known<'_> {
     }
 }
 
-/// The parameter of models that a flag is, if it is one.
+/// Returns the name of the model parameter that `flag` sets, if any.
 fn parameter(flag: &Arg) -> Option<&str> {
     flag.get_id().as_str().strip_prefix("parameter ")
 }
@@ -114,14 +116,14 @@ fn values(names: impl IntoIterator<Item = impl ToString>) -> PossibleValuesParse
     PossibleValuesParser::new(names.into_iter().map(|name| name.to_string()))
 }
 
-/// A command of that name, which says what the whole one does.
+/// Returns an empty command with the description of `whole`.
 fn plain(whole: &Command, name: &'static str) -> Command {
     Command::new(name)
         .about(Resettable::from(whole.get_about().cloned()))
         .disable_help_subcommand(true)
 }
 
-/// A flag free of its ties to arguments that are not there.
+/// Copies a flag without its constraints on other arguments, which may be absent.
 fn free(flag: &Arg) -> Arg {
     let value = match flag.get_id().as_str() {
         "preset" => values(Preset::ALL.map(Preset::name)).into(),

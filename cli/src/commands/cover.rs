@@ -1,4 +1,4 @@
-//! `cover`: tests for a real system, made from its model.
+//! `gen-tests`: generates tests for a real system from its model.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::print::{Mood, Page, count, of};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, exit};
 
-/// Makes the tests, writes them, and says what they cover.
+/// Generates and writes the tests, and prints what they cover.
 pub(super) fn cover(
     session: &mut Session<'_>,
     asked: &Asked,
@@ -143,7 +143,7 @@ fn late(page: &mut Page, covering: &Covering) {
     }
 }
 
-/// The cases by what reaches a node and by its role.
+/// Prints the number of cases for each kind of input and role.
 fn arms(page: &mut Page, covering: &Covering) {
     let roles: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.role.as_str()).collect();
     let kinds: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.what.as_str()).collect();

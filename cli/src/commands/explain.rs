@@ -1,4 +1,4 @@
-//! `explain`: a saved counterexample as a diagram.
+//! `explain`: renders a saved counterexample as a diagram.
 
 use serde_json::json;
 use splitbrain::catalog::AnyModel;
@@ -10,7 +10,7 @@ use crate::files::{is_standard, text_of};
 use crate::print::{Mood, Page};
 use crate::session::{Problem, Session, exit};
 
-/// Tells a file.
+/// Renders a file.
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, Problem> {
     let (place, text) = text_of(&explain.file)?;
     let model = session.catalog.model_of(&text, &place)?;
@@ -34,7 +34,7 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
     Ok(exit::HOLDS)
 }
 
-/// A file of that text and place in a format; its story is known already.
+/// Renders a counterexample in `format`, given the file's text and name, and its story.
 pub(super) fn told(
     model: &dyn AnyModel,
     format: Format,
@@ -44,7 +44,7 @@ pub(super) fn told(
     Ok(match format {
         Format::Text => in_text(story),
         Format::Svg => story.to_svg_highlighting(&model.highlights()),
-        // A whole run is too long to be stepped through: the page shows how it ends.
+        // A whole run is too long to step through, so the page shows only its end.
         Format::Html if holds_run(text) => {
             let picture = story.to_svg_highlighting(&model.highlights());
             format!("<!doctype html>\n<meta charset=\"utf-8\">\n{picture}")
@@ -61,12 +61,12 @@ pub(super) fn told(
     })
 }
 
-/// Whether a file holds a run that made no progress, and no steps.
+/// Returns whether a file holds a stalled run rather than a list of steps.
 fn holds_run(text: &str) -> bool {
     serde_json::from_str::<serde_json::Value>(text).is_ok_and(|file| !file["run"].is_null())
 }
 
-/// The diagram, and the steps in words below it.
+/// Returns the diagram, followed by the list of steps.
 pub(super) fn in_text(story: &Story) -> String {
     let mut page = Page::new(false);
     page.block(&story.to_text());

@@ -1,4 +1,4 @@
-//! `explore`: every schedule of one scenario.
+//! `explore`: checks every schedule of one scenario.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::print::{self, Page};
 use crate::progress::{Watch, memory_limit};
 use crate::session::{Problem, Session, code_of, exit};
 
-/// Explores a scenario, or opens it in stateright's Explorer.
+/// Explores a scenario, or opens it in Stateright's Explorer.
 pub(super) fn explore(
     session: &mut Session<'_>,
     asked: &Asked,
@@ -44,7 +44,7 @@ pub(super) fn explore(
     }
     let hosts = large.hosts.as_deref().zip(large.process);
     let peers = hosts.map(|(file, process)| join(session, file, process)).transpose()?;
-    // States have to go to disk before the whole process is at its limit.
+    // States must move to disk before the whole process reaches its limit.
     let taken = resident().filter(|_| !large.no_spill).unwrap_or(0);
     let limits = Limits {
         states: explore.states,
@@ -102,7 +102,7 @@ pub(super) fn answer(
         watch.wants_checkpoints_every(large.checkpoint_every);
     }
     let mut report = model.explore(request, limits, &mut watch).map_err(|error| match error {
-        // The fault may lie with the checkpoint or another process.
+        // The cause may be the checkpoint or another process, rather than the scenario.
         Error::Scenario(why) if limits.checkpoint.is_some() || limits.peers.is_some() => {
             Problem(why)
         }
@@ -174,7 +174,7 @@ fn in_json(
     Ok(value)
 }
 
-/// An invariant that is asked for must be one of the scenario's: nothing is skipped silently.
+/// Rejects an unknown invariant in `--only`, which would otherwise check nothing.
 pub(super) fn known_invariant(
     model: &dyn AnyModel,
     request: &Request,
@@ -204,7 +204,7 @@ fn serve(
     request: &Request,
     address: SocketAddr,
 ) -> Result<u8, Problem> {
-    // The server would panic on an address that is taken. Port 0 is any that is free.
+    // The server would panic on an address that is in use. This also resolves port 0.
     let bound = TcpListener::bind(address).and_then(|listener| listener.local_addr());
     let address = bound.map_err(|error| {
         Problem(format!("cannot listen on {address}: {error}; name a free address of this host"))

@@ -1,4 +1,4 @@
-//! `follow`: does a log of a real system fit its model?
+//! `check-log`: checks that the log of a real system conforms to its model (trace validation).
 
 use serde_json::json;
 use splitbrain::Verdict;
@@ -13,10 +13,11 @@ use crate::print::{Mood, Page};
 use crate::progress::Watch;
 use crate::session::{Problem, Session};
 
-/// A run of up to so many steps is drawn, if it explains the log. Of others the last steps are told.
+/// The longest conforming run that is drawn as a diagram. For other runs, the last steps are
+/// listed.
 const DRAWN: usize = 30;
 
-/// Looks for a run that explains the log, and tells it.
+/// Searches for a run of the model that produces the log, and prints it.
 pub(super) fn follow(
     session: &mut Session<'_>,
     asked: &Asked,

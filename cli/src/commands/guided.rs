@@ -1,5 +1,4 @@
-//! Guided campaigns: where their corpus is read and kept, and how a run whose plan was made can be
-//! had again.
+//! Guided simulation: reading and writing the corpus, and saving the plans of failed runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +11,7 @@ use splitbrain::simulate::{Campaign, Entry, Guidance};
 use crate::arguments::{Saving, Simulate};
 use crate::session::{Problem, Session};
 
-/// How the campaign is guided, if it is: with what was kept in the folder that is named.
+/// Returns the guidance settings with the corpus from `--corpus`, or `None` without `--guided`.
 pub(super) fn guidance(
     model: &dyn AnyModel,
     request: &Request,
@@ -32,7 +31,7 @@ pub(super) fn guidance(
     Ok(Some(Guidance { corpus, ..Guidance::default() }))
 }
 
-/// The entries of a corpus, in order; none where there is no such folder yet.
+/// Returns the files of a corpus in order, or none if the directory does not exist yet.
 fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
     if !folder.exists() {
         return Ok(Vec::new());
@@ -50,7 +49,7 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
     Ok(files)
 }
 
-/// Writes what a campaign kept, and did not begin with, behind what is in the folder.
+/// Appends the campaign's new corpus entries to the directory.
 pub(super) fn keep(
     report: &SimulateReport,
     campaign: &Campaign,
@@ -72,7 +71,7 @@ pub(super) fn keep(
     Ok(())
 }
 
-/// Saves the plans of failing runs that were guided, and returns where each is: no seed draws them.
+/// Saves the plans of failed guided runs, which no seed reproduces, and returns their paths.
 pub(super) fn failing_plans(
     session: &mut Session<'_>,
     report: &SimulateReport,

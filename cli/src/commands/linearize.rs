@@ -92,17 +92,17 @@ pub(super) fn stopped_reading(
     Answer { page, value, code: verdict.exit_code(), unsaved: None }.print(session)
 }
 
-/// The value that `--initial` gives.
+/// Parses the value of `--initial`.
 pub(super) fn initial(text: Option<&str>) -> Result<Option<Datum>, Problem> {
     text.map(value).transpose().map_err(|misread| {
         Problem(format!("--initial: {misread}; write one value, such as 0 or \"a\""))
     })
 }
 
-/// The names that Jepsen gives histories in the folder of a test.
+/// The names of the history files in a Jepsen test directory.
 const KEPT: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "history.txt.gz"];
 
-/// The text of a history, and the file that it was in.
+/// Reads a history, and returns the name of its file and its text.
 pub(super) fn text_of(path: &Path) -> Result<(String, String), Problem> {
     if is_standard(path) {
         return standard_input(text, "a history");
@@ -126,7 +126,7 @@ pub(super) fn text_of(path: &Path) -> Result<(String, String), Problem> {
     }
 }
 
-/// The text that these bytes are, unpacked if they are packed.
+/// Decodes a file, decompressing it first if it is gzipped.
 fn text(bytes: Vec<u8>) -> io::Result<String> {
     if !bytes.starts_with(&[0x1F, 0x8B]) {
         return decoded(bytes);

@@ -23,7 +23,7 @@ pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, Problem
     Ok(exit::HOLDS)
 }
 
-/// A model as data.
+/// Describes a model as JSON.
 pub(super) fn in_json(model: &dyn AnyModel) -> Value {
     let settings = |settings: &[(&'static str, u64)]| -> Value {
         settings.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()

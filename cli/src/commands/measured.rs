@@ -15,13 +15,13 @@ use crate::print::measured::{self, Compared, Found, Hits};
 use crate::progress::{Watch, interrupted, processor};
 use crate::session::{Problem, Session, exit};
 
-/// How many runs are made before it is asked again whether enough have failed.
+/// The number of runs between two checks of whether enough have failed.
 const CHUNK: u64 = 500;
 
-/// How many failing runs are enough to say how often runs fail.
+/// The number of failed runs that is enough to estimate a failure rate.
 const ENOUGH: u64 = 30;
 
-/// Bugs that a blind campaign makes about a hundred runs for, or more: model and name.
+/// The bugs that unguided simulation needs about a hundred runs or more to find.
 const HARD: [(&str, &str); 20] = [
     ("raft", "stale-vote-count"),
     ("raft", "commit-old-term"),
@@ -45,7 +45,7 @@ const HARD: [(&str, &str); 20] = [
     ("write_ahead_log", "recovered-unsynced"),
 ];
 
-/// Every bug of the models asked for that simulation finds in reason.
+/// Returns the bugs of the requested models that simulation finds in reasonable time.
 fn simulated<'a>(
     session: &Session<'a>,
     bugs: &Bugs,
@@ -74,7 +74,7 @@ fn ended() -> Result<(), Problem> {
     }
 }
 
-/// Counts how many runs of each bug fail: until enough do, or as many are made as are asked for.
+/// Measures each bug's failure rate, until enough runs have failed or `--runs` is reached.
 pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Result<u8, Problem> {
     let mut rows = Vec::new();
     for (model, bug) in simulated(session, bugs)? {
@@ -101,7 +101,7 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     told(session, &json!({ "hits": rows }), path)
 }
 
-/// Finds each hard bug from many seeds, with guidance and without.
+/// Finds each hard bug from many seeds, with and without guidance.
 pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Result<u8, Problem> {
     let mut rows = Vec::new();
     if bugs.seed.checked_add(bugs.seeds).is_none() {
@@ -114,14 +114,14 @@ pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> R
         let title = format!("{} {}", model.name(), bug.name);
         let mut watch = Watch::new(&title, &Ends::default(), session.progress)?;
         let mut until_found = |seed, guided| -> Result<(u64, u64), Problem> {
-            // On one thread, whose processor time is what a campaign takes.
+            // Use one thread, so that its CPU time is that of the campaign.
             let only = Some(bug.invariant.to_string());
             let campaign = Campaign { only, guided, ..Campaign::new(bugs.runs, seed) };
             let before = processor();
             let report = model.simulate(&request(bug), &campaign, None, &mut watch)?;
             let took = ((processor() - before) * 1e3) as u64;
             ended()?;
-            // Who finds nothing stands behind all who do, and so does who was ended before.
+            // A campaign that finds nothing ranks after all that find the bug.
             Ok((report.failure.map_or(bugs.runs + 1, |_| report.runs), took))
         };
         let (mut blind, mut guided) = (Found::default(), Found::default());
@@ -138,7 +138,7 @@ pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> R
     told(session, &json!({ "guidance": rows }), path)
 }
 
-/// The beginning of the command that a page is written by.
+/// Returns the start of the command that generates a page.
 fn command(session: &Session<'_>, bugs: &Bugs) -> Command {
     let command = Command::new(session.program, "bugs");
     bugs.model.iter().fold(command, |command, model| command.name(model))

@@ -1,4 +1,4 @@
-//! The commands, a file each.
+//! The commands, one file each.
 
 mod advice;
 mod bugs;
@@ -30,7 +30,7 @@ use crate::print::Page;
 use crate::session::{Problem, Session};
 use crate::workshop;
 
-/// Carries out a command and returns its exit code.
+/// Runs a command and returns its exit code.
 pub(crate) fn perform(session: &mut Session<'_>, asked: &Asked) -> Result<u8, Problem> {
     try_what_is_written(&asked.command)?;
     match &asked.command {
@@ -54,17 +54,18 @@ pub(crate) fn perform(session: &mut Session<'_>, asked: &Asked) -> Result<u8, Pr
     }
 }
 
-/// The answer to one scenario: for people, for machines, and as an exit code.
+/// The result of one check: as text, as JSON, and as an exit code.
 struct Answer {
     page: Page,
     value: Value,
     code: u8,
-    /// Something that could not be written: told once the report is out. The verdict is what it is.
+    /// A write error, which is printed as a warning after the report and does not affect the exit
+    /// code.
     unsaved: Option<Problem>,
 }
 
 impl Answer {
-    /// Prints it, as the only answer of its command.
+    /// Prints the result as the command's only output.
     fn print(self, session: &mut Session<'_>) -> Result<u8, Problem> {
         match session.json {
             true => session.say_json(&self.value)?,
@@ -77,7 +78,7 @@ impl Answer {
     }
 }
 
-/// The name of the file of a counterexample.
+/// Returns the file name of a counterexample, without an extension.
 fn file_name(model: &str, what: &str, invariant: &str) -> String {
     format!("{model}-{what}-{invariant}").replace(['/', '\\', ' '], "-")
 }

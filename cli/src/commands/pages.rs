@@ -1,4 +1,5 @@
-//! `list --markdown`: a page for each model, with its picture and the figures of its scenarios.
+//! `list --markdown`: generates a page for each model, with a diagram and the sizes of its
+//! scenarios.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,14 +18,14 @@ use crate::print::pages::{self, Figures, Picture};
 use crate::progress::{Watch, interrupted};
 use crate::session::{Problem, Session, exit};
 
-/// Writes the page at that path and the models' pages in the folder beside it.
+/// Writes the index to `path`, and the models' pages to the directory of the same name.
 pub(super) fn write(session: &mut Session<'_>, path: &Path, deep: bool) -> Result<u8, Problem> {
     let folder = path.with_extension("");
     let folder_name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut files = Vec::new();
     for model in session.catalog.models() {
         let page = folder.join(model.name()).with_extension("md");
-        // A page that is not there yet has no figures to keep.
+        // A new page has no figures to keep.
         let before = std::fs::read_to_string(&page).unwrap_or_default();
         let (systems, figures) = counted(session, model, deep, &pages::figures(&before))?;
         let (picture, story) = picture(session, model)?;
@@ -49,7 +50,7 @@ pub(super) fn write(session: &mut Session<'_>, path: &Path, deep: bool) -> Resul
 
 type Counted = (Vec<SystemReport>, BTreeMap<String, Figures>);
 
-/// The systems of a model's scenarios, and what exploration counts in those that it explores.
+/// Describes each scenario of a model, and measures those that are explored.
 fn counted(
     session: &Session<'_>,
     model: &dyn AnyModel,
@@ -98,7 +99,7 @@ fn counted(
     Ok((systems, figures))
 }
 
-/// A shortest run to the goal that the model names for its picture.
+/// Returns a shortest trace to the goal that the model names for its diagram.
 fn picture(session: &Session<'_>, model: &dyn AnyModel) -> Result<(Picture, Story), Problem> {
     let (scenario, goal) = match model.picture() {
         Some((scenario, goal)) => (scenario.to_string(), goal.to_string()),

@@ -1,4 +1,4 @@
-//! `play`: a page on which one steps through a model or a counterexample.
+//! `play`: serves a page for stepping through a model or a counterexample.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -26,7 +26,7 @@ pub(super) fn play(session: &mut Session<'_>, asked: &Asked, play: &Play) -> Res
     Ok(exit::HOLDS)
 }
 
-/// What is played: a model of that name, or else a file.
+/// Resolves the argument as a model's name, or else as a file.
 fn subject(
     session: &Session<'_>,
     asked: &Asked,
@@ -58,7 +58,7 @@ fn subject(
     Ok(session.catalog.model_of(&text, &place)?.play_file(&text, &place)?)
 }
 
-/// Opens the user's browser. Where there is none, the address was printed.
+/// Opens the user's browser. Failure is ignored, because the address has been printed.
 fn open(address: String) {
     let opener = match std::env::consts::OS {
         "macos" => "open",

@@ -1,4 +1,4 @@
-//! `reach`: a shortest run that reaches a goal.
+//! `reach`: finds a shortest trace that reaches a goal.
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Request, choose_among};
@@ -12,7 +12,7 @@ use crate::print::{Mood, Page, length};
 use crate::progress::{Watch, memory_limit};
 use crate::session::{Problem, Session, exit};
 
-/// Looks for the run and shows it.
+/// Searches for the trace and prints it.
 pub(super) fn reach(
     session: &mut Session<'_>,
     asked: &Asked,
@@ -62,7 +62,7 @@ pub(super) fn reach(
     Ok(exit::HOLDS)
 }
 
-/// The first explored scenario that has this goal.
+/// Returns the first explored scenario that has `goal`.
 fn scenario_with(model: &dyn AnyModel, goal: &str) -> Result<String, Problem> {
     let mut goals: Vec<String> = Vec::new();
     for engine in [Engine::Explore, Engine::ExploreDeep] {
@@ -86,7 +86,7 @@ fn scenario_with(model: &dyn AnyModel, goal: &str) -> Result<String, Problem> {
     )))
 }
 
-/// What a goal says.
+/// Returns the description of a goal.
 fn sentence_of(model: &dyn AnyModel, request: &Request, goal: &str) -> Result<String, Problem> {
     let system = model.describe(request)?;
     let found = system.goals.into_iter().find(|(name, _)| name == goal);

@@ -1,4 +1,4 @@
-//! `replay`: whether saved counterexamples still break.
+//! `replay`: checks whether saved counterexamples still violate their invariants.
 
 use serde_json::{Value, json};
 use splitbrain::report::{Recheck, ReplayReport};
@@ -9,7 +9,7 @@ use crate::print::{self, Page};
 use crate::progress::{Watch, interrupted};
 use crate::session::{Problem, Session, exit};
 
-/// Replays files; one that cannot be read does not keep the others from being replayed.
+/// Replays the files. An unreadable file does not stop the others from being replayed.
 pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, Problem> {
     let mut code = exit::HOLDS;
     let mut values: Vec<Value> = Vec::new();
@@ -70,7 +70,7 @@ fn replayed(
 }
 
 fn code_of(report: &ReplayReport) -> u8 {
-    // A file whose known bug does not show is no success. A saved run has no violation to show.
+    // It is not a pass if a known bug no longer shows. A saved run without a violation is exempt.
     let bug = report.bug.as_deref().filter(|_| !report.invariant.is_empty());
     crate::session::code_of(&report.result, bug)
 }

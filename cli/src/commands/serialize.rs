@@ -1,4 +1,4 @@
-//! `serialize`: checks recorded transactions against an isolation level.
+//! `check-isolation`: checks recorded transactions against an isolation level.
 
 use splitbrain::invariants::Isolation;
 use splitbrain_histories::Misread;

@@ -56,7 +56,7 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
     }
 }
 
-/// Makes the runs of one shard, from where its file ends.
+/// Runs one shard, resuming from its file if that exists.
 pub(super) fn run(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
@@ -130,7 +130,7 @@ pub(super) fn run(
     Answer { page, value, code, unsaved: None }.print(session)
 }
 
-/// Describes the runs of a shard that were made, but not checked to their end.
+/// Describes the runs of a shard that were not checked to their end.
 fn unchecked_runs(books: &Books) -> Vec<String> {
     let kinds = [
         (books.cut_short, "reached the limit on steps"),
@@ -145,7 +145,7 @@ struct Writer<'a> {
     watch: Watch,
     write: &'a dyn Fn(Books) -> Result<(), Problem>,
     clock: &'a Stopwatch,
-    /// When it writes next, in seconds of the clock.
+    /// The time of the next write, in seconds on `clock`.
     due: f64,
     written: Result<(), Problem>,
 }
@@ -166,13 +166,13 @@ impl Observer for Writer<'_> {
         let began = self.clock.seconds();
         if last || began >= self.due {
             self.written = (self.write)(books());
-            // The file grows with each run. Writing it takes a fiftieth of the time at most.
+            // The file grows with each run. Spend at most 2 % of the time writing it.
             self.due = began + ((self.clock.seconds() - began) * 50.0).max(2.0);
         }
     }
 }
 
-/// Gives a campaign the books that these shards add up to, if any are named.
+/// Merges the shards in `paths`, if any, into the state that `whole` resumes from.
 pub(super) fn merge(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
@@ -214,10 +214,10 @@ pub(super) fn merge(
     Err(Problem(format!("{}; run each shard to its end, and name all files", gaps.join(", "))))
 }
 
-/// A message names so many missing or unfinished shards.
+/// The maximum number of missing or unfinished shards that an error lists.
 const MOST_GAPS: usize = 10;
 
-/// The shards by their numbers, each with the name of its file.
+/// Reads the shards, and returns them by number with the names of their files.
 fn read_all(
     (model, request): (&dyn AnyModel, &Request),
     whole: &Campaign,
@@ -244,7 +244,7 @@ fn read_all(
     Ok(parts)
 }
 
-/// Names the file whose books the engine refuses.
+/// Adds the file's name to an error from the engine.
 fn in_file(place: &str, error: Error) -> Problem {
     match error {
         Error::Scenario(why) => Problem(format!("{place}: {why}")),

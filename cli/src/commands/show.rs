@@ -1,4 +1,4 @@
-//! `show`: one model at length.
+//! `show`: describes one model.
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Request};
@@ -8,7 +8,7 @@ use crate::arguments::Show;
 use crate::print::{Mood, Page, catalog, progress_in_words};
 use crate::session::{Problem, Session, exit};
 
-/// Shows a model, a scenario of it or a bug of it.
+/// Describes a model, or one of its scenarios or bugs.
 pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem> {
     let model = session.catalog.model(&show.model)?;
     let systems = systems(model, show)?;
@@ -41,7 +41,7 @@ pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem
     Ok(exit::HOLDS)
 }
 
-/// The systems that are meant: of the scenario named, of those that expose the bug, or all.
+/// Describes the named scenario, or those that expose the named bug, or else all.
 fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, Problem> {
     let bug = show.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
     let mut scenarios: Vec<&str> = match (&show.scenario, bug) {
@@ -61,7 +61,7 @@ fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, Probl
     described.collect()
 }
 
-/// The bounds of a scenario.
+/// Prints the bounds of a scenario.
 fn bounds(page: &mut Page, system: &SystemReport) {
     page.gap();
     page.row("scenario", &system.scenario);
@@ -73,7 +73,8 @@ fn bounds(page: &mut Page, system: &SystemReport) {
     }
 }
 
-/// The invariants and goals of these systems, each once; goals of progress of those simulated.
+/// Prints the invariants and goals without duplicates, and the progress goals of simulated
+/// scenarios.
 fn promises(
     page: &mut Page,
     model: &dyn AnyModel,

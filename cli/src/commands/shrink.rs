@@ -1,4 +1,4 @@
-//! `shrink`: makes a saved counterexample shorter.
+//! `shrink`: shortens a saved counterexample.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ use crate::print::{self, Page};
 use crate::progress::Watch;
 use crate::session::{Problem, Session};
 
-/// Shrinks a file, and saves the short one beside it or where it is asked for.
+/// Shrinks a file, and saves the result next to it or to `--out`.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, Problem> {
     let (place, text) = text_of(&shrink.file)?;
     let path = shrink.out.clone().map_or_else(|| beside(&shrink.file), Ok)?;
@@ -31,7 +31,7 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
     let mut watch = Watch::new(&place, &shrink.ends, session.progress)?;
     let program = session.program;
     let report = model.shrink(&text, &place, effort, &mut watch).map_err(|error| match error {
-        // The engine does not know what this program is called.
+        // The engine's own message does not know this program's name.
         Error::NothingToShrink(why) => Problem(format!(
             "there is nothing to shrink: {why}; `{}` says what became of it",
             Command::new(program, "replay").file(&place)
@@ -49,7 +49,7 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
     if let Some(path) = &path {
         write_whole(path, &report.counterexample.file)?;
     } else if !session.json {
-        // Whoever reads it wants the file, and nothing else.
+        // With `--out -`, standard output must contain only the file.
         session.say(&report.counterexample.file)?;
         return Ok(code);
     }

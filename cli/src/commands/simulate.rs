@@ -1,4 +1,4 @@
-//! `simulate`: many runs of one scenario under drawn faults.
+//! `simulate`: runs one scenario many times with random schedules and faults.
 
 use std::path::Path;
 use std::time::Duration;
@@ -70,7 +70,7 @@ pub(super) fn simulate(
     answer(session, model, &request, what, effort, &simulate.long, ends, saving)?.print(session)
 }
 
-/// Where the runs' plans come from.
+/// Returns the source of the fault plans.
 fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result<Plans, Problem> {
     let Some(path) = &simulate.plan else {
         return Ok(simulate.preset.map_or(Plans::Drawn, Plans::Preset));
@@ -83,7 +83,7 @@ fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result
     })
 }
 
-/// Prints the plan of the first run: its timeline, and itself.
+/// Prints the plan of the first run as TOML, with its timeline as a comment.
 fn print_plan(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
@@ -105,12 +105,12 @@ fn print_plan(
     Ok(exit::HOLDS)
 }
 
-/// How many threads this machine runs at a time.
+/// Returns the number of available cores.
 pub(super) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Makes the runs of a campaign, from where its books end if it has some, and keeps its books.
+/// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
 fn made(
     session: &Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
@@ -146,15 +146,15 @@ fn made(
             }
         }
     };
-    // What it had come to is not lost.
+    // The campaign cannot resume, but its results so far can still be reported.
     match model.as_it_stood(request, &campaign, &why, &mut watch) {
         Err(Error::Scenario(why)) => Err(keeper.unfit(&why)),
         report => Ok((system.of(report?), None)),
     }
 }
 
-/// Simulates a scenario and saves what it finds. `script` is the file that its plan came from, if one
-/// did, and `corpus` the folder of a guided campaign.
+/// Simulates a scenario and saves its counterexamples. `script` is the value of `--plan`, and
+/// `corpus` that of `--corpus`.
 #[expect(clippy::too_many_arguments, reason = "each is one part of what was asked")]
 pub(super) fn answer(
     session: &mut Session<'_>,
@@ -175,7 +175,7 @@ pub(super) fn answer(
             saved.push(None);
             continue;
         };
-        // Its own name: what exploration found is often the shorter one, and not to be lost.
+        // Use a name that differs from exploration's, whose counterexample is often shorter.
         let how = if campaign.guided.is_some() { "guided" } else { "simulated" };
         let name = format!("{}-{how}", file_name(model.name(), what, &one.invariant));
         let name = if place == 0 { name } else { format!("{name}-{}", place + 1) };
@@ -246,7 +246,7 @@ pub(super) fn answer(
     Ok(Answer { page, value, code, unsaved })
 }
 
-/// What to ask for where a scenario does not hold that is made for exploring alone.
+/// Returns the commands to suggest if a scenario that is meant for exploration does not hold.
 fn instead(
     program: &str,
     model: &dyn AnyModel,
@@ -265,12 +265,12 @@ fn instead(
     Ok(instead.map(|command| command.to_string()).to_vec())
 }
 
-/// The failures that were kept, the first run's first.
+/// Returns the kept failures, the earliest first.
 fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
     report.failure.iter().chain(&report.other_failures)
 }
 
-/// The command that makes one run again, by its seed and number.
+/// Returns the command that repeats one run, given its seed and number.
 fn again(
     (program, model, request): (&str, &dyn AnyModel, &Request),
     (campaign, script): (&Campaign, Option<&str>),
@@ -296,7 +296,7 @@ fn again(
     if campaign.twice {
         command = command.flag("twice");
     }
-    // Its plan was made from those of all runs before it.
+    // A guided run's plan depends on all earlier runs.
     let all = campaign.guided.is_some() && made.is_none();
     let (seed, first, runs) = match all {
         true => (campaign.seed, campaign.first, report.runs),

@@ -1,8 +1,8 @@
-//! The server behind the page of `play`.
+//! The server for the `play` page.
 //!
-//! The server keeps no state but searches that go on: each request says by which steps one got where
-//! one is, and of which file, if one was opened on the page. It listens on this machine alone, and
-//! answers only who asked for it by that address, so that no page from elsewhere can read from it.
+//! The server is stateless apart from running searches: each request has the steps taken so far,
+//! and the file that was opened on the page, if any. It listens only on the loopback interface, and
+//! checks the `Host` and `Origin` headers so that no other site can read from it.
 
 mod http;
 
@@ -24,14 +24,14 @@ use http::{Answer, Connection, response_head};
 
 /// The number of connections that are served at once. A browser opens up to six.
 const THREADS: usize = 8;
-/// A search ends after that many seconds.
+/// The time limit of a search, in seconds.
 const PATIENCE: f64 = 20.0;
-/// A search says how far it is after that many seconds, each time.
+/// The interval between progress reports, in seconds.
 const PAUSE: f64 = 0.25;
-/// A search stores at most that many states.
+/// The maximum number of states in a search.
 const STATES: usize = 5_000_000;
 
-/// A page that is being served.
+/// The server.
 pub(crate) struct Table<'a> {
     listener: TcpListener,
     catalog: &'a Catalog,
@@ -39,7 +39,7 @@ pub(crate) struct Table<'a> {
     port: u16,
 }
 
-/// What the page asks.
+/// The body of a request from the page.
 #[derive(Deserialize)]
 struct Asked {
     /// The codes of the steps so far.
@@ -52,7 +52,7 @@ struct Asked {
 }
 
 impl<'a> Table<'a> {
-    /// Listens at that port of this machine; at any that is free, if it is 0.
+    /// Listens on the loopback interface. Port 0 picks a free port.
     pub(crate) fn open(catalog: &'a Catalog, play: Play, port: u16) -> Result<Self, Problem> {
         let refused = |error: &dyn std::fmt::Display| {
             Problem(format!("cannot listen at port {port}: {error}; `--port 0` takes a free one"))
@@ -63,12 +63,12 @@ impl<'a> Table<'a> {
         Ok(Table { listener, catalog, play, port })
     }
 
-    /// Where the page is.
+    /// Returns the page's URL.
     pub(crate) fn address(&self) -> String {
         format!("http://127.0.0.1:{}/", self.port)
     }
 
-    /// Answers until the server ends.
+    /// Serves requests until the process ends.
     pub(crate) fn serve(&self) {
         thread::scope(|scope| {
             for _ in 0..THREADS {
@@ -99,7 +99,7 @@ impl<'a> Table<'a> {
         connection.respond(answer)
     }
 
-    /// Returns the path and the question of a request from the page, or the answer to any other request.
+    /// Returns the path and body of a request from the page, or the response to any other request.
     fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Asked), Answer> {
         let head = connection.head()?;
         if !is_ours(self.port, head.header("Host"), head.header("Origin")) {
@@ -117,7 +117,7 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// What is played: the file that was opened on the page, or else what the command names.
+    /// Returns what to play: the file that was opened on the page, or else the command's argument.
     fn subject(&self, asked: &Asked) -> Result<Cow<'_, Play>, Answer> {
         let Some(text) = &asked.file else { return Ok(Cow::Borrowed(&self.play)) };
         let place = "this file";
@@ -127,7 +127,7 @@ impl<'a> Table<'a> {
     }
 }
 
-/// Whether a request names this server as its `host`, and comes from no page but ours.
+/// Returns whether a request is addressed to this server and does not come from another site.
 fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
     // Clients leave out the default port (RFC 9110, section 4.2.3).
     let with_port = |it: &str| if it.contains(':') { it.to_string() } else { format!("{it}:80") };
@@ -138,7 +138,7 @@ fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
         && origin.is_none_or(is_own_page)
 }
 
-/// What has happened and what can; the same as a file, or as a page.
+/// Responds with the current view, or with the trace as a file or a standalone page.
 fn told(play: &Play, asked: &Asked, url: &str) -> Answer {
     match url {
         "/save" => (200, "application/json", play.save(&asked.way).unwrap_or_default()),
@@ -147,8 +147,8 @@ fn told(play: &Play, asked: &Asked, url: &str) -> Answer {
     }
 }
 
-/// Searches, and says now and then how far it is: a line each, the answer last. Who does not listen any
-/// more has cancelled the search.
+/// Runs a search, streaming one line per progress report and then the result. The client cancels
+/// the search by disconnecting.
 fn find(play: &Play, asked: &Asked, socket: TcpStream) -> io::Result<()> {
     let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
@@ -162,7 +162,7 @@ fn find(play: &Play, asked: &Asked, socket: TcpStream) -> io::Result<()> {
     search.lines.end()
 }
 
-/// An answer whose lines are sent as they come: in chunks (RFC 9112, section 7.1).
+/// A response that is streamed line by line, with chunked encoding (RFC 9112, section 7.1).
 struct Lines(Box<dyn Write + Send>);
 
 impl Lines {
@@ -183,11 +183,11 @@ impl Lines {
     }
 }
 
-/// A search that somebody waits for.
+/// The observer of a search that a client is waiting for.
 struct Search {
     lines: Lines,
     watch: Stopwatch,
-    /// When it last said how far it is.
+    /// The time of the last progress report.
     said: f64,
 }
 
@@ -217,7 +217,7 @@ mod tests {
 
     use super::*;
 
-    /// Sends these lines to a server of this test, and returns the whole answer.
+    /// Sends `lines` to this test's server, and returns the whole response.
     fn ask(port: u16, lines: &str) -> String {
         let mut socket = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it listens");
         let lines = lines.replace("PORT", &port.to_string()).replace('\n', "\r\n");
@@ -227,7 +227,7 @@ mod tests {
         answer
     }
 
-    /// A file of another system than the one that is served.
+    /// Returns a file of a scenario other than the one that is served.
     fn play_a_file(catalog: &Catalog) -> String {
         let model = catalog.model("raft").expect("a model of the catalog");
         let (scenario, bug) = ("election".to_string(), Some("forgot-vote".to_string()));

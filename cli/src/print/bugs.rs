@@ -1,4 +1,4 @@
-//! The table of bugs, for a terminal and as a page of Markdown.
+//! The table of known bugs, for a terminal and as Markdown.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use splitbrain::catalog::Equivalent;
 
 use super::count;
 
-/// What it took to find one bug.
+/// The effort needed to find one bug.
 #[derive(Debug, Serialize)]
 pub(crate) struct Row {
     pub(crate) model: &'static str,
@@ -21,9 +21,9 @@ pub(crate) struct Row {
     /// The scenario simulated, with its parameters where they differ from the scenario's.
     pub(crate) simulated_in: String,
     pub(crate) simulated: Option<Simulated>,
-    /// Why only exploration finds it in reason, if it is so.
+    /// Why simulation does not find it in reasonable time, if that is the case.
     pub(crate) only_explored: Option<&'static str>,
-    /// In how many runs the faulty line ran.
+    /// The number of runs that executed the faulty line.
     pub(crate) line_ran_in: u64,
 }
 
@@ -38,22 +38,22 @@ pub(crate) struct Explored {
 /// What simulation found.
 #[derive(Debug, Serialize)]
 pub(crate) struct Simulated {
-    /// How many runs it took, the failing one included.
+    /// The number of runs, including the failed one.
     pub(crate) runs: u64,
-    /// Wall-clock seconds up to there: the one figure that differs from day to day.
+    /// The wall-clock time, which is the only figure that is not reproducible.
     pub(crate) seconds: f64,
     pub(crate) found_steps: usize,
     pub(crate) shrunk_steps: usize,
     pub(crate) minimality: String,
 }
 
-/// What stands where an engine did not find a bug.
+/// The cell for a bug that an engine did not find.
 const NOT_FOUND: &str = "not reached";
 
-/// What stands where simulation is not asked to find it.
+/// The cell for a bug that is not simulated.
 const NOT_SIMULATED: &str = "–";
 
-/// The columns that tell what it took.
+/// Returns the measured columns of a row.
 fn figures(row: &Row) -> [String; 6] {
     let explored = row.explored.as_ref();
     let simulated = row.simulated.as_ref();
@@ -79,7 +79,7 @@ fn figures(row: &Row) -> [String; 6] {
     ]
 }
 
-/// The table for a terminal. The seconds are left out: they differ from day to day.
+/// Returns the table for a terminal. It omits the seconds, so that the output is reproducible.
 pub(crate) fn table(rows: &[Row]) -> String {
     let mut lines = vec![
         ["bug", "breaks", "shortest", "states", "runs to find", "line ran in", "found → shrunk"]
@@ -101,7 +101,7 @@ pub(crate) fn table(rows: &[Row]) -> String {
     text
 }
 
-/// The page.
+/// Returns the Markdown page.
 pub(crate) fn markdown(
     rows: &[Row],
     equivalents: &[(&'static str, &'static Equivalent)],
@@ -160,7 +160,7 @@ pub(crate) fn markdown(
     text
 }
 
-/// The table of one model, and what is to be said of its rows.
+/// Appends the table of one model and the notes on its rows.
 fn table_of(text: &mut String, rows: &[Row]) {
     let model = rows[0].model;
     let _ = write!(

@@ -1,11 +1,11 @@
-//! What there is: the list of models, and one model at length.
+//! Prints the list of models, and the description of one model.
 
 use splitbrain::catalog::{AnyModel, Catalog, Engine};
 
 use super::command::Command;
 use super::{Mood, Page};
 
-/// What an engine does with a scenario, in words.
+/// Describes how a scenario is checked.
 pub(crate) fn engine_in_words(engine: Engine) -> &'static str {
     match engine {
         Engine::Explore => "explored",
@@ -14,7 +14,7 @@ pub(crate) fn engine_in_words(engine: Engine) -> &'static str {
     }
 }
 
-/// All models.
+/// Prints all models.
 pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
     for model in catalog.models() {
         page.gap();
@@ -49,7 +49,7 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
     }
 }
 
-/// One model at length, but for its invariants and goals, which its scenarios know.
+/// Prints one model, except for its invariants and goals, which belong to its scenarios.
 pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
     page.headline(Mood::Plain, model.name());
     page.row_of(0, "", model.about());
@@ -77,7 +77,7 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
     page.table("scenarios", &scenarios.collect::<Vec<_>>());
 }
 
-/// The bugs of a model.
+/// Prints the known bugs of a model.
 pub(crate) fn bugs(page: &mut Page, model: &dyn AnyModel) {
     let bugs = model.bugs().iter().map(|bug| {
         let (explored, simulated) = (bug.explored.0, bug.simulated.0);

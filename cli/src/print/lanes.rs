@@ -1,5 +1,5 @@
-//! Operations as bars in lanes, a lane for each process, time from left to right. Only the order of
-//! beginnings and ends is to scale.
+//! Draws operations as bars, with one row per process and time from left to right. Only the order
+//! of invocations and responses is to scale.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use splitbrain_histories::record::Process;
 /// An operation to be drawn.
 pub(crate) struct Bar {
     pub(crate) lane: Process,
-    /// Its beginning and its end, in events; no end where it goes on beyond the picture.
+    /// The indices of its first and last event. `to` is `None` if it extends beyond the picture.
     pub(crate) from: usize,
     pub(crate) to: Option<usize>,
-    /// Whether nobody knows what became of it.
+    /// Whether its outcome is unknown.
     pub(crate) unknown: bool,
     pub(crate) text: String,
 }
@@ -29,7 +29,7 @@ pub(crate) fn picture(bars: &[Bar]) -> String {
     bars.sort_by_key(|bar| bar.from);
     let mut lanes: BTreeMap<(&Process, usize), Vec<&Bar>> = BTreeMap::new();
     for bar in bars {
-        // A drain is several operations at once: each has a line of its own.
+        // A drain is several concurrent operations, so each needs its own row.
         let is_free = |row: &usize| match lanes.get(&(&bar.lane, *row)).and_then(|bars| bars.last())
         {
             Some(before) => before.to.is_none_or(|to| to < bar.from),
@@ -49,7 +49,7 @@ pub(crate) fn picture(bars: &[Bar]) -> String {
         let mut line: Vec<char> = Vec::new();
         for (at, bar) in bars.iter().enumerate() {
             let from = columns[&bar.from];
-            // What never ended makes room for what the same process began next.
+            // An operation without a response ends before the next operation of its process.
             let beyond = bars.get(at + 1).map_or(last + 2, |next| columns[&next.from] - 2);
             let to = bar.to.map_or(beyond, |to| columns[&to]);
             line.resize(from, ' ');
@@ -77,7 +77,7 @@ fn end_of(bar: &Bar) -> &'static str {
     }
 }
 
-/// A column for each event, so that every text fits between the ends of its bar, and the last one.
+/// Assigns each event a column so that every text fits into its bar. Also returns the last column.
 fn columns(bars: &[Bar]) -> (BTreeMap<usize, usize>, usize) {
     let ends = bars.iter().flat_map(|bar| [Some(bar.from), bar.to]);
     let mut events: Vec<usize> = ends.flatten().collect();

@@ -8,9 +8,9 @@ use splitbrain_histories::record::Process;
 use super::lanes::{Bar, picture};
 use super::{Mood, Page, count, of};
 
-/// Columns that the picture may take.
+/// The maximum width of the picture.
 const WIDEST: usize = 96;
-/// Operations that the picture may show.
+/// The maximum number of operations in the picture.
 const MOST: usize = 10;
 
 /// Prints the headline of a verdict, and returns the verdict and its exit code as JSON.
@@ -94,7 +94,7 @@ fn answers(checked: &Checked) -> String {
     if checked.answers.unchecked.is_empty() { said + ", none ignored" } else { said }
 }
 
-/// Prints the surroundings of a violation.
+/// Prints the context of a violation.
 fn explain(page: &mut Page, looked: &Looked) {
     let Told::Violated { operation, own, placed, situations, others, undecided, key } =
         &looked.told
@@ -135,7 +135,7 @@ fn explain(page: &mut Page, looked: &Looked) {
     }
 }
 
-/// What came of the other keys, where they do not all hold.
+/// Counts the other keys that are violated or undecided.
 fn besides(violated: usize, undecided: usize) -> Vec<String> {
     let are = |number, one, more| if number == 1 { one } else { more };
     let violated = (violated > 0).then(|| {
@@ -149,7 +149,7 @@ fn besides(violated: usize, undecided: usize) -> Vec<String> {
     violated.into_iter().chain(undecided).collect()
 }
 
-/// Why nothing can be wrong, so many operations having ended.
+/// Explains a vacuous verdict, given the number of completed operations.
 fn vacuous(checked: &Checked, ended: usize) -> &'static str {
     match ended {
         _ if !checked.answers.unchecked.is_empty() => {
@@ -171,7 +171,7 @@ fn told(one: &Operation) -> String {
     }
 }
 
-/// Whether an answer is more than that the operation was done.
+/// Returns whether a response is more than an acknowledgement.
 fn says_something(answer: &str) -> bool {
     !["written", "swapped", "granted", "released", "enqueued", "done"].contains(&answer)
 }
@@ -191,7 +191,7 @@ fn broken(
     let more = answers.len().saturating_sub(SHOWN);
     answers.truncate(SHOWN);
     let possible = match answers.as_slice() {
-        // Others may fit, too: not every state is always looked for.
+        // Other responses may be valid too: the search does not always list every state.
         [one] => format!("{one} would fit"),
         answers if more > 0 => {
             format!("{} or {} more would fit", answers.join(", "), count(more as u64))
@@ -205,7 +205,7 @@ fn broken(
     format!("process {process}: {asked}{key} → {answer} ({place}) cannot be placed: {possible}")
 }
 
-/// What a client's habits may have to do with an answer that has no place.
+/// Suggests a recording convention that could explain an invalid response.
 fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
     let answer = one.answered.as_deref()?;
     if answer == "nil" && one.asked == "read" {
@@ -227,7 +227,7 @@ fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
     Some(format!("{other} and {answer} are one value to your clients: then write both alike"))
 }
 
-/// The states the object could be in, a few of them.
+/// Lists the first few states that the object could be in.
 fn states(situations: &[Situation]) -> Vec<String> {
     const SHOWN: usize = 8;
     let mut states: Vec<String> = situations.iter().map(|one| one.state.clone()).collect();
@@ -269,14 +269,14 @@ pub(super) fn many(number: u64, one: &str, more: &str) -> String {
     }
 }
 
-/// How places are named: by lines, where these tell operations apart.
+/// Formats positions in the input: by line, with columns if operations share a line.
 struct Places {
     columns: bool,
 }
 
 impl Places {
     fn of(looked: &Looked) -> Places {
-        // The dequeues of a drain have the same place.
+        // The dequeues of a drain share one position.
         let share_line = |two: &[Operation]| {
             two[0].begun.line == two[1].begun.line && two[0].begun != two[1].begun
         };
@@ -289,7 +289,7 @@ impl Places {
             false => place.line.to_string(),
         };
         match one.ended {
-            // The beginning and the end are one record.
+            // The invocation and the response are one record.
             Some(ended) if ended == one.begun => format!("line {}", place(ended)),
             Some(ended) => format!("lines {} and {}", place(one.begun), place(ended)),
             None => format!("line {}, without an end", place(one.begun)),
@@ -297,12 +297,12 @@ impl Places {
     }
 }
 
-/// The operations around one that has no place, drawn.
+/// A picture of the operations around one that cannot be linearized.
 struct Window {
     drawn: String,
-    /// Those of them that have a place, in the order in which they have it.
+    /// The drawn operations that were linearized, in linearization order.
     placed: Vec<usize>,
-    /// How many were open at the time and are not drawn.
+    /// The number of concurrent operations that are not drawn.
     left_out: usize,
 }
 
@@ -319,7 +319,7 @@ impl Window {
         let (ends, never): (Vec<usize>, Vec<usize>) =
             open.iter().partition(|&&at| all[at].to.is_some());
         let last: Vec<usize> = placed.iter().rev().copied().collect();
-        // In the order in which they matter: what is open, what was placed last, and then the rest.
+        // By priority: concurrent operations, the last ones linearized, and then the rest.
         let (few, rest) = ends.split_at(ends.len().min(3));
         let wishes = few.iter().chain(last.iter().take(6)).chain(rest).chain(never.iter().rev());
         let mut chosen = vec![operation];

@@ -1,4 +1,4 @@
-//! Pages of what was measured by many runs: how often each bug shows, and what guidance is worth.
+//! Markdown pages on the failure rate of each bug, and on the effect of guidance.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::count;
 use crate::ranks::{quartiles, two_sided};
 
-/// How many runs of a bug failed.
+/// The number of runs that failed for one bug.
 #[derive(Debug, Serialize)]
 pub(crate) struct Hits {
     pub(crate) model: &'static str,
@@ -16,7 +16,7 @@ pub(crate) struct Hits {
     pub(crate) failed: u64,
 }
 
-/// What it took to find a bug with guidance and without.
+/// The effort needed to find a bug with and without guidance.
 #[derive(Debug, Serialize)]
 pub(crate) struct Compared {
     pub(crate) model: &'static str,
@@ -25,30 +25,30 @@ pub(crate) struct Compared {
     pub(crate) guided: Found,
 }
 
-/// What it took to find a bug from each seed.
+/// The effort needed to find a bug from each seed.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Found {
-    /// How many runs; one more than were asked for where it was not found.
+    /// The number of runs, or the limit plus one if the bug was not found.
     runs: Vec<u64>,
-    /// How many milliseconds of a processor.
+    /// The CPU time in milliseconds.
     millis: Vec<u64>,
 }
 
 impl Found {
-    /// Adds what it took from one more seed: runs, and milliseconds.
+    /// Adds the runs and milliseconds of one more seed.
     pub(crate) fn push(&mut self, (runs, millis): (u64, u64)) {
         self.runs.push(runs);
         self.millis.push(millis);
     }
 
-    /// The median of the time it took.
+    /// Returns the median time in seconds.
     fn took(&self) -> String {
         let [_, median, _] = quartiles(&self.millis);
         format!("{}.{:02}", median / 1_000, median % 1_000 / 10)
     }
 }
 
-/// The page of hits.
+/// Returns the page of failure rates.
 pub(crate) fn hits(rows: &[Hits], command: &str, most: u64, seed: u64) -> String {
     let mut page = format!(
         "# How often simulation finds each bug\n\n\
@@ -72,10 +72,10 @@ pub(crate) fn hits(rows: &[Hits], command: &str, most: u64, seed: u64) -> String
     page
 }
 
-/// How unlikely a difference must be by chance to be told as one.
+/// The significance level.
 const SURE: f64 = 0.05;
 
-/// The table of what guidance is worth.
+/// Returns the table that compares guided and unguided simulation.
 pub(crate) fn guidance(rows: &[Compared], command: &str, most: u64) -> String {
     let mut page = format!(
         "<!-- written by `{command}` -->\n\n\
@@ -95,7 +95,7 @@ pub(crate) fn guidance(rows: &[Compared], command: &str, most: u64) -> String {
         let took = [blind, guided].map(Found::took);
         let (blind, guided) = (&blind.runs, &guided.runs);
         let p = two_sided(blind, guided);
-        // Which of two samples is the lesser is a question of ranks, too.
+        // The direction of the difference is also decided by ranks.
         let pairs = blind.iter().flat_map(|one| guided.iter().map(move |other| one.cmp(other)));
         let sooner: i64 = pairs.map(|order| order as i64).sum();
         let (place, word) = match (p < SURE, sooner > 0) {

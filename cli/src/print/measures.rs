@@ -1,4 +1,4 @@
-//! What clients saw of a simulation, in rows.
+//! Prints what the clients of a simulation saw, and its further failures.
 
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::simulate::{Requests, Slice};
@@ -6,7 +6,7 @@ use splitbrain::simulate::{Requests, Slice};
 use super::command::Command;
 use super::{Page, count};
 
-/// Prints what was measured, where something was.
+/// Prints the measurements. Without `details`, only the requests are counted.
 pub(crate) fn measured(page: &mut Page, report: &SimulateReport) {
     let Some(measured) = &report.measured else { return taken(page, report) };
     if let Some(requests) = &measured.requests {
@@ -20,7 +20,7 @@ pub(crate) fn measured(page: &mut Page, report: &SimulateReport) {
     page.list("counted", &counts.collect::<Vec<_>>(), ", ");
 }
 
-/// How many requests there were, where nobody knows which were answered.
+/// Prints the number of requests, for scenarios that do not recognise responses.
 fn taken(page: &mut Page, report: &SimulateReport) {
     let requests = report.tally.requests;
     let each = (requests * 10).checked_div(report.runs).unwrap_or(0);
@@ -42,7 +42,7 @@ fn what_became(requests: &Requests) -> String {
     said
 }
 
-/// The percentiles in one line.
+/// Formats the latency percentiles.
 fn latency(requests: &Requests) -> String {
     let Some(latency) = &requests.latency else { return String::new() };
     let named = [
@@ -70,7 +70,8 @@ fn availability(requests: &Requests) -> String {
     }
 }
 
-/// A share in per cent, rounded down, so that only all is all; none of nothing.
+/// Formats a percentage, rounded down so that only the whole is 100 %. Returns `None` if `whole` is
+/// 0.
 pub(crate) fn share(part: u64, whole: u64) -> Option<String> {
     let tenths = u128::from(part) * 1_000;
     let tenths = tenths.checked_div(u128::from(whole))? as u64;
@@ -80,12 +81,12 @@ pub(crate) fn share(part: u64, whole: u64) -> Option<String> {
     })
 }
 
-/// A number of tenths: `12.3`.
+/// Formats a number of tenths: `12.3`.
 pub(crate) fn tenths_in_words(tenths: u64) -> String {
     format!("{}.{}", count(tenths / 10), tenths % 10)
 }
 
-/// Microseconds to three digits, in the unit that suits them: `1.23 ms`, `45.6 s`.
+/// Formats microseconds with three digits: `1.23 ms`, `45.6 s`.
 pub(crate) fn short(micros: u64) -> String {
     let (unit, name) = match micros {
         0..1_000 => return format!("{micros} µs"),
@@ -100,7 +101,7 @@ pub(crate) fn short(micros: u64) -> String {
     }
 }
 
-/// Prints the failures beside the first, briefly: `saved` is where each one's counterexample is.
+/// Briefly prints the failures after the first. `saved` has the path of each counterexample.
 pub(crate) fn others(
     page: &mut Page,
     program: &str,
@@ -134,7 +135,7 @@ pub(crate) fn others(
     }
 }
 
-/// How many failing runs are like one, in words.
+/// Describes how many failed runs are of the same kind.
 pub(crate) fn alike(failure: &FailureReport) -> String {
     match failure.alike {
         1 => "the only run of its kind".to_string(),
@@ -142,7 +143,7 @@ pub(crate) fn alike(failure: &FailureReport) -> String {
     }
 }
 
-/// Virtual time in words, for rows and pages.
+/// Formats virtual time.
 pub(crate) fn lasted(micros: u64) -> String {
     super::simulate::virtual_time(micros / 1_000_000)
 }

@@ -1,10 +1,10 @@
-//! Whole numbers in answers in JSON.
+//! Large integers in JSON output.
 
 use serde_json::Value;
 use splitbrain::exact::ROUNDED_FROM;
 
-/// Puts text beside each number that JavaScript and jq round: `seed_text` beside `seed`. The number
-/// stays for who reads it as it is.
+/// Adds a string copy of each integer that JavaScript and jq would round: `seed_text` next to
+/// `seed`.
 pub(crate) fn with_texts(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(with_texts),

@@ -1,4 +1,4 @@
-//! The models as pages of Markdown.
+//! Renders the models as Markdown pages.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,7 +10,7 @@ use super::catalog::engine_in_words;
 use super::command::Command;
 use super::{count, of};
 
-/// What exploration counts in a scenario.
+/// The size of an explored scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Figures {
     pub(crate) states: u64,
@@ -18,18 +18,18 @@ pub(crate) struct Figures {
     pub(crate) depth: u32,
 }
 
-/// What a model's picture shows.
+/// What a model's diagram shows.
 #[derive(Debug)]
 pub(crate) struct Picture {
     pub(crate) scenario: String,
     pub(crate) goal: String,
-    /// What the goal says.
+    /// The goal's description.
     pub(crate) sentence: String,
-    /// How long the run is, in words.
+    /// The trace's length, formatted.
     pub(crate) length: String,
 }
 
-/// The page that lists the models.
+/// Returns the page that lists the models.
 pub(crate) fn index(catalog: &Catalog, folder: &str, command: &str) -> String {
     let mut text = format!(
         "# The models\n\nEach model is a protocol as a pure state machine, with what must hold of \
@@ -59,7 +59,7 @@ pub(crate) fn index(catalog: &Catalog, folder: &str, command: &str) -> String {
     text
 }
 
-/// The page of one model.
+/// Returns the page of one model.
 pub(crate) fn model(
     model: &dyn AnyModel,
     systems: &[SystemReport],
@@ -96,7 +96,7 @@ pub(crate) fn model(
     text
 }
 
-/// Invariants and goals, each once.
+/// Appends the tables of invariants and goals, without duplicates.
 fn promises(text: &mut String, model: &dyn AnyModel, systems: &[SystemReport]) {
     text.push_str(
         "\n## What must hold\n\n| invariant | what it says | looks at | broken by |\n|---|---|---|---|\n",
@@ -128,7 +128,7 @@ fn promises(text: &mut String, model: &dyn AnyModel, systems: &[SystemReport]) {
     }
 }
 
-/// Where the figures of a scenario are not known.
+/// The cell for a figure that is not known.
 const UNKNOWN: &str = "–";
 
 fn scenarios(text: &mut String, model: &dyn AnyModel, figures: &BTreeMap<String, Figures>) {
@@ -173,15 +173,15 @@ fn bugs(text: &mut String, model: &dyn AnyModel) {
     }
 }
 
-/// The first comment of a module as Markdown, up to where it says what is not modelled, and without
-/// its first paragraph, which says what the model is, as the head of the page does.
+/// Converts a module's doc comment to Markdown. It omits the first paragraph, which repeats the
+/// head of the page, and everything from "Not modelled" on.
 fn prose(source: &str) -> String {
     let comment = source.lines().map_while(|line| line.strip_prefix("//!"));
     let lines = comment.map(|line| line.strip_prefix(' ').unwrap_or(line));
     let told = lines.take_while(|line| !line.starts_with("Not modelled"));
     let mut prose = String::new();
     for line in told.skip_while(|line| !line.is_empty()) {
-        // Its headings are below those of the page.
+        // Nest its headings under those of the page.
         if line.starts_with('#') {
             prose.push_str("##");
         }
@@ -194,7 +194,7 @@ fn prose(source: &str) -> String {
     }
 }
 
-/// Links between items of code lead nowhere on a page.
+/// Removes intra-doc links, which do not work in plain Markdown.
 fn without_links(line: &str) -> String {
     let mut rest = line;
     let mut plain = String::new();
@@ -212,7 +212,7 @@ fn without_links(line: &str) -> String {
     without_paths(&plain)
 }
 
-/// The same of links whose target is a path of code: `[option](super::Options)`.
+/// Removes links whose target is a Rust path: `[option](super::Options)`.
 fn without_paths(line: &str) -> String {
     let Some((before, target)) = line.split_once("](") else { return line.to_string() };
     let (Some((head, text)), Some((path, after))) =
@@ -227,7 +227,7 @@ fn without_paths(line: &str) -> String {
     }
 }
 
-/// The figures that a page has, by scenario.
+/// Parses the figures of each scenario from an existing page.
 pub(crate) fn figures(page: &str) -> BTreeMap<String, Figures> {
     let rows = page.lines().filter_map(|line| {
         let cells: Vec<&str> = line.split('|').map(str::trim).collect();

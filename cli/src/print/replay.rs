@@ -1,4 +1,4 @@
-//! What became of a saved counterexample.
+//! The report of `replay`.
 
 use splitbrain::Verdict;
 use splitbrain::report::{ReplayOutcome, ReplayReport};
@@ -6,7 +6,7 @@ use splitbrain::shrink::Standing;
 
 use super::{Mood, Page, of};
 
-/// Prints what became of a saved counterexample.
+/// Prints the result of replaying a saved counterexample.
 pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
     let recorded = report.steps as u64;
     match &report.outcome {

@@ -1,4 +1,4 @@
-//! The report of `serialize`.
+//! The report of `check-isolation`.
 
 use std::collections::BTreeSet;
 
@@ -140,7 +140,7 @@ impl Judged {
         }
     }
 
-    /// Whether it takes columns to tell the transactions apart.
+    /// Returns whether transactions share a line, so that positions need columns.
     fn share_lines(&self) -> bool {
         let mut lines = BTreeSet::new();
         !self.history.listings().iter().all(|one| lines.insert(one.begun.line))
@@ -258,7 +258,7 @@ fn not_shown(keys: usize) -> String {
     )
 }
 
-/// What the way in which a history was recorded may have to do with an anomaly.
+/// Suggests a recording convention that could explain an anomaly.
 fn hint(anomaly: &Anomaly) -> Option<&'static str> {
     (anomaly.phenomenon == Phenomenon::GarbageRead).then_some(
         "registers have that value at first (say so with --initial), the history lacks the write, or \

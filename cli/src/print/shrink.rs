@@ -1,10 +1,10 @@
-//! What shrinking came to.
+//! The report of `shrink`.
 
 use splitbrain::report::ShrinkReport;
 
 use super::{Mood, Page, counterexample, of};
 
-/// Prints what shrinking came to, and where it is.
+/// Prints the shrunk counterexample and where it was saved.
 pub(crate) fn shrunk(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: &str) {
     let one = &report.counterexample;
     let (before, after) = (of(report.before as u64, "step"), one.steps as u64);

@@ -1,4 +1,5 @@
-//! What happened, as a table: a row for each kind, a column for each thing a node can be.
+//! The table of handler calls: one row per kind of message, timer or input, and one column per
+//! variant of the node's state.
 
 use splitbrain::explore::coverage::{Arm, Coverage, Kind, Sort};
 use splitbrain::report::ExploreReport;
@@ -6,17 +7,17 @@ use splitbrain::report::ExploreReport;
 use super::nodes;
 use crate::print::{INDENT, Page, WIDTH, count, of};
 
-/// Columns before a number.
+/// The padding before a number.
 const GAP: usize = 2;
 
-/// Names longer than that are cut.
+/// The maximum length of a name.
 const LONGEST: usize = 40;
 
 const LEGEND: &str = "A call is a local state and what happened to it, counted once, whatever the \
                       rest of the world was. Of idle calls nothing came; of (n), nothing ever did. \
                       ·: never met.";
 
-/// The table, then goals, and what never happened.
+/// Prints the table, the goals, and what never happened.
 pub(super) fn happened(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
     page.row_of(0, "", LEGEND);
     if !report.exhausted {
@@ -37,7 +38,7 @@ pub(super) fn happened(page: &mut Page, report: &ExploreReport, coverage: &Cover
     page.list("never", &never.collect::<Vec<_>>(), " · ");
 }
 
-/// A column: its title in two lines, and a cell for each kind.
+/// A column: a two-line title, and one cell per kind.
 struct Column {
     title: (String, String),
     cells: Vec<String>,
@@ -79,7 +80,7 @@ fn table(page: &mut Page, coverage: &Coverage) {
     let at: Vec<String> = kinds.iter().map(|kind| nodes(&kind.nodes)).collect();
     let last = GAP + at.iter().map(|at| at.chars().count()).max().unwrap_or(0);
     let numbers = by_variant.iter().chain(&rest).map(Column::width).sum::<usize>();
-    // Variants side by side, if they fit; else each kind tells of its own below.
+    // Variants are columns if they fit. Otherwise they are listed below each row.
     let fits = INDENT + widest + numbers + last <= WIDTH;
     let shown: Vec<&Column> = by_variant.iter().filter(|_| fits).chain(&rest).collect();
     let line = |label: &str, cell: &dyn Fn(&Column) -> String, at: &str| {
@@ -102,7 +103,7 @@ fn table(page: &mut Page, coverage: &Coverage) {
     }
 }
 
-/// Calls of local states that were not looked at, or have no variant.
+/// Counts the calls in local states that were not inspected or have no variant.
 fn beyond(kind: &Kind) -> Arm {
     let calls = kind.calls - kind.by_variant.iter().map(|arm| arm.calls).sum::<u64>();
     let idle = kind.idle - kind.by_variant.iter().map(|arm| arm.idle).sum::<u64>();
@@ -117,7 +118,7 @@ fn arm(arm: Arm) -> String {
     }
 }
 
-/// How many calls were idle, where that is asked.
+/// Returns the number of idle calls, for the kinds to which that applies.
 fn idle(kind: &Kind) -> String {
     match kind.sort {
         Sort::Message | Sort::Timer | Sort::Input => count(kind.idle),
@@ -144,7 +145,7 @@ fn label(kind: &Kind) -> String {
     }
 }
 
-/// The goals that were reached, and by how many calls.
+/// Lists the goals that were reached, each with its number of calls.
 fn goals(coverage: &Coverage) -> Vec<String> {
     let missed = |goal: &str| {
         let mut goals = coverage.never.iter().filter(|never| never.sort == Sort::Goal);

@@ -1,4 +1,5 @@
-//! What makes the space large: what each part of a state can be, and what to bound first.
+//! Explains the size of the state space: how many values each part of a state takes, and what to
+//! bound first.
 
 use splitbrain::NodeId;
 use splitbrain::explore::DeadMail;
@@ -8,10 +9,10 @@ use splitbrain::report::ExploreReport;
 use super::{many, nodes};
 use crate::print::{LABEL, Page, count, of};
 
-/// So many parts of each thing are told; the rest are counted.
+/// The maximum number of parts that are listed for each component.
 const TOLD: usize = 6;
 
-/// So many things to bound are told.
+/// The maximum number of suggestions for what to bound.
 const LEVERS: usize = 4;
 
 const LEGEND: &str = "A state is a slot of each node (a local state with a mailbox), what is spent \
@@ -21,7 +22,7 @@ const LEGEND: &str = "A state is a slot of each node (a local state with a mailb
 const CAVEAT: &str = "These are counts of the parts: how many states it saves depends on how often \
                       they occur together.";
 
-/// What each part of a state can be, and what to bound first.
+/// Prints how many values each part of a state takes, and what to bound first.
 pub(super) fn large(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
     page.row_of(0, "", LEGEND);
     for alike in alike(&coverage.nodes) {
@@ -42,7 +43,7 @@ pub(super) fn large(page: &mut Page, report: &ExploreReport, coverage: &Coverage
     page.row("idle mail", &idle_mail(report, coverage));
 }
 
-/// Nodes that can be the same, told once.
+/// Groups the nodes that have the same counts.
 fn alike(all: &[NodeForms]) -> Vec<Vec<&NodeForms>> {
     let mut groups: Vec<Vec<&NodeForms>> = Vec::new();
     for node in all {
@@ -73,7 +74,7 @@ fn of_nodes(page: &mut Page, alike: &[&NodeForms]) {
     parts(page, "  mail", mails, ("mailbox", "mailboxes"));
 }
 
-/// How many forms there are, and how many would be left without each part.
+/// Prints the number of distinct values, and how many would remain without each part.
 fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &str)) {
     let mut total = many(forms.count, one, several);
     if forms.looked_at < forms.count {
@@ -118,7 +119,7 @@ fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &st
 fn told(lever: &Lever) -> String {
     let name = &lever.name;
     let what = match lever.of {
-        // `its clock` is no field of the state.
+        // `its clock` is not a field of the state.
         LeverOf::Field if name.contains(' ') => format!("{name}: local states"),
         LeverOf::Field => format!("field {name}: local states"),
         LeverOf::Messages => format!("message {name}: mailboxes"),
@@ -142,7 +143,7 @@ fn told(lever: &Lever) -> String {
     format!("{what} {}{more}", gains.join(", "))
 }
 
-/// Messages of which mostly nothing comes, while nobody has said that they are dead.
+/// Lists the messages that mostly have no effect but are not declared obsolete.
 fn idle_mail(report: &ExploreReport, coverage: &Coverage) -> String {
     let messages = coverage.kinds.iter().filter(|kind| kind.sort == Sort::Message);
     let idle: Vec<String> = messages

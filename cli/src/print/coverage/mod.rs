@@ -1,5 +1,5 @@
-//! What an exploration covered: what happened and what never did, states by depth, and what makes
-//! the space large.
+//! The coverage report of an exploration: handler calls, states by depth, and what makes the state
+//! space large.
 
 mod happened;
 mod large;
@@ -9,10 +9,10 @@ use splitbrain::report::ExploreReport;
 
 use super::{INDENT, LABEL, Mood, Page, WIDTH, count, of};
 
-/// More depths than that are drawn, but not told one by one.
+/// The maximum number of depths whose counts are listed.
 const DEPTHS: usize = 40;
 
-/// Prints what was covered, or why that is not known.
+/// Prints the coverage, or why it is not available.
 pub(crate) fn covered(page: &mut Page, report: &ExploreReport) {
     page.gap();
     let Some(coverage) = &report.coverage else {
@@ -29,7 +29,7 @@ pub(crate) fn covered(page: &mut Page, report: &ExploreReport) {
     large::large(page, report, coverage);
 }
 
-/// A little picture of the levels, and their numbers if they are not too many.
+/// Prints a sparkline of the states per depth, and the counts if there are few.
 fn depths(page: &mut Page, levels: &[usize]) {
     let (picture, each) = picture(levels, WIDTH - INDENT - LABEL);
     page.row(&format!("0 to {}", levels.len().saturating_sub(1)), &picture);
@@ -46,8 +46,7 @@ fn depths(page: &mut Page, levels: &[usize]) {
     }
 }
 
-/// The levels as marks of eight heights, in at most that many columns, and how many levels a mark
-/// stands for.
+/// Returns a sparkline of at most `room` columns, and the number of depths per column.
 fn picture(levels: &[usize], room: usize) -> (String, usize) {
     const MARKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let each = levels.len().div_ceil(room).max(1);
@@ -57,7 +56,7 @@ fn picture(levels: &[usize], room: usize) -> (String, usize) {
     (sums.iter().map(|states| MARKS[height(states)]).collect(), each)
 }
 
-/// Nodes with runs of them shortened: `n0–n2 n4`.
+/// Formats nodes with ranges collapsed: `n0–n2 n4`.
 fn nodes(nodes: &[NodeId]) -> String {
     let mut runs: Vec<(u8, u8)> = Vec::new();
     for node in nodes {

@@ -1,5 +1,4 @@
-//! The pictures of the page, drawn as SVG. Where lines and bars stand is computed in floats: nothing
-//! else depends on it.
+//! The report's SVG charts. Floating-point numbers affect only their geometry.
 
 use std::fmt::Write;
 
@@ -9,7 +8,7 @@ use super::put;
 use crate::print::count;
 use crate::print::measures::short;
 
-/// The size of a picture, and the edges of what is drawn in it.
+/// The size of a chart, and the edges of its plot area.
 const WIDTH: f64 = 840.0;
 const HEIGHT: f64 = 270.0;
 const LEFT: f64 = 52.0;
@@ -17,12 +16,12 @@ const RIGHT: f64 = WIDTH - 14.0;
 const TOP: f64 = 38.0;
 const BOTTOM: f64 = HEIGHT - 46.0;
 
-/// Columns of the picture of how long clients waited.
+/// The number of columns in the latency chart.
 const COLUMNS: usize = 72;
-/// The most columns of the picture of when clients were served.
+/// The maximum number of columns in the availability chart.
 const MOST_COLUMNS: usize = 140;
 
-/// How long clients waited: columns over a logarithmic scale, and where the percentiles lie.
+/// Returns the latency histogram on a logarithmic scale, with the percentiles marked.
 pub(super) fn latency(latency: &Percentiles) -> String {
     let least = latency.buckets.first().map_or(1, |bucket| bucket.from.max(1)) as f64;
     let most = (latency.max as f64).max(least * 1.5);
@@ -31,7 +30,7 @@ pub(super) fn latency(latency: &Percentiles) -> String {
     let wide = (RIGHT - LEFT) / COLUMNS as f64;
     let mut columns = [0.0_f64; COLUMNS];
     for bucket in &latency.buckets {
-        // What a bucket holds is spread over the columns it reaches into.
+        // Spread each bucket over the columns that it overlaps.
         let (from, to) = (x(bucket.from as f64), x(bucket.to as f64 + 1.0));
         for (place, column) in columns.iter_mut().enumerate() {
             let begins = LEFT + place as f64 * wide;
@@ -72,7 +71,7 @@ pub(super) fn latency(latency: &Percentiles) -> String {
     for (name, micros) in marks {
         let at = x(micros as f64);
         line(&mut svg, "mark", (at, TOP - 8.0), (at, BOTTOM));
-        // A label that would lie on the one before is left out: the table has them all.
+        // Skip a label that would overlap the previous one. The table lists them all.
         let half = name.len() as f64 * 3.6;
         if at - half >= free {
             text(&mut svg, "marked middle", (at, TOP - 13.0), name);
@@ -83,7 +82,8 @@ pub(super) fn latency(latency: &Percentiles) -> String {
     ended(svg)
 }
 
-/// Where a logarithmic scale is marked: at its powers of ten, and between them where there are few.
+/// Returns the ticks of a logarithmic scale: powers of ten, and steps between them if there are
+/// few.
 fn ticks(low: f64, high: f64) -> Vec<(f64, String)> {
     let parts: &[f64] = match high - low {
         wide if wide > 3.0 => &[1.0],
@@ -96,14 +96,14 @@ fn ticks(low: f64, high: f64) -> Vec<(f64, String)> {
     inside.map(|micros| (micros, round_span(micros))).collect()
 }
 
-/// A round number of which two to four fit below the highest.
+/// Returns a round step that gives two to four grid lines below `highest`.
 fn round_step(highest: f64) -> f64 {
     let power = 10_f64.powf(highest.log10().floor());
     let steps = [0.2, 0.5, 1.0, 2.0].map(|part| (part * power).max(1.0).floor());
     steps.into_iter().find(|step| highest / step < 5.0).unwrap_or(5.0 * power)
 }
 
-/// A round span in words: `30 ms`.
+/// Formats a round duration: `30 ms`.
 fn round_span(micros: f64) -> String {
     match micros {
         second if second >= 1e6 => format!("{} s", second / 1e6),
@@ -112,7 +112,7 @@ fn round_span(micros: f64) -> String {
     }
 }
 
-/// When clients were served, second by second: the storm, and behind it what came after.
+/// Returns the chart of availability per second, during and after faults.
 pub(super) fn availability(availability: &Availability) -> String {
     let seconds = |slices: usize| slices as u64 * availability.slice_micros / 1_000_000;
     let phases = [("stormy", &availability.stormy), ("healed", &availability.healed)];
@@ -147,8 +147,7 @@ pub(super) fn availability(availability: &Availability) -> String {
             "stormy" => format!("storm, {}", said(sum)),
             _ => format!("healed, {}", said(sum)),
         };
-        // The label of a few columns at the right edge would end beyond it, and that of a few at the
-        // left on the next one's.
+        // Keep the label of a narrow phase inside the chart and clear of the previous label.
         let begins = left.max(free);
         let (at, side) = match begins + label.len() as f64 * 8.0 > RIGHT {
             true => (RIGHT, " end"),
@@ -185,7 +184,7 @@ pub(super) fn availability(availability: &Availability) -> String {
     ended(svg)
 }
 
-/// A small bar in a table: so many of so many.
+/// Returns a small bar that shows `part` of `whole`.
 pub(super) fn bar(part: u64, whole: u64) -> String {
     let share = if whole == 0 { 0.0 } else { part as f64 / whole as f64 };
     format!(
@@ -209,7 +208,7 @@ fn ended(mut svg: String) -> String {
     svg
 }
 
-/// What the columns count, and what they stand at.
+/// Draws the axis titles.
 fn titles(svg: &mut String, counted: &str, along: &str) {
     text(svg, "tick", (4.0, 12.0), counted);
     text(svg, "tick end", (RIGHT, HEIGHT - 8.0), along);

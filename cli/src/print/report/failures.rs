@@ -1,4 +1,4 @@
-//! The failures of a simulation, each with its story and its diagram.
+//! The failures of a simulation, each with its steps and its diagram.
 
 use std::fmt::Write;
 
@@ -10,7 +10,7 @@ use crate::print::measures::alike;
 use crate::print::of;
 use crate::print::simulate::steps;
 
-/// Every failure that was kept.
+/// Appends every failure that was kept.
 pub(super) fn failures(body: &mut String, told: &Told<'_>) {
     let report = told.report;
     let failures: Vec<&FailureReport> =
@@ -61,7 +61,7 @@ fn diagram(body: &mut String, one: &CounterexampleReport) {
         _ => format!(", the last {} of them shown", one.story.steps.len()),
     };
     let later = one.later.map_or(String::new(), |later| format!("; {}", later.in_words()));
-    // As an image: the classes of one drawing are not those of the page, nor of another.
+    // Embed it as an image, so that its CSS classes do not clash with the page or other diagrams.
     put!(
         body,
         "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps} \
@@ -76,7 +76,7 @@ fn diagram(body: &mut String, one: &CounterexampleReport) {
     );
 }
 
-/// A text as a part of an address.
+/// Percent-encodes `text` for a data URL.
 fn percent_encoded(text: &str) -> String {
     let mut encoded = String::with_capacity(text.len() * 2);
     for byte in text.bytes() {
@@ -86,7 +86,7 @@ fn percent_encoded(text: &str) -> String {
             }
             b',' | b';' | b'(' | b')' => encoded.push(char::from(byte)),
             other => {
-                // Writing to a text cannot fail.
+                // Writing to a `String` cannot fail.
                 let _ = write!(encoded, "%{other:02X}");
             }
         }

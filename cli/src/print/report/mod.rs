@@ -1,5 +1,5 @@
-//! A simulation as a page of HTML: one file that needs nothing else, light or dark as the reader
-//! prefers, the same for the same campaign.
+//! The HTML report of a simulation: one self-contained, reproducible file with a light and a dark
+//! theme.
 
 mod charts;
 mod failures;
@@ -16,22 +16,21 @@ use super::{count, of, progress_in_words};
 
 const STYLE: &str = include_str!("style.css");
 
-/// What is told.
+/// The contents of the report.
 pub(crate) struct Told<'a> {
     pub(crate) report: &'a SimulateReport,
-    /// How many runs there were to be, if that was asked.
+    /// The requested number of runs, if the campaign was limited by runs.
     pub(crate) asked: Option<u64>,
-    /// What the program is called.
+    /// The program's name.
     pub(crate) program: &'a str,
-    /// Of each failure that was kept: where its counterexample is, and the command that makes its run
-    /// again.
+    /// For each kept failure: the path of its counterexample, and the command that repeats its run.
     pub(crate) saved: &'a [Option<String>],
     pub(crate) again: &'a [String],
-    /// What to ask for instead, where a scenario that is made for exploring alone does not hold.
+    /// The commands to suggest if a scenario that is meant for exploration fails in simulation.
     pub(crate) instead: &'a [String],
 }
 
-/// The page.
+/// Returns the page.
 pub(crate) fn page(told: &Told<'_>) -> String {
     let report = told.report;
     let mut body = String::new();
@@ -56,7 +55,7 @@ pub(crate) fn page(told: &Told<'_>) -> String {
     )
 }
 
-/// Appends to a text, which cannot fail.
+/// Appends a line to a `String`, which cannot fail.
 macro_rules! put {
     ($text:expr, $($words:tt)*) => {{
         let _ = writeln!($text, $($words)*);
@@ -64,7 +63,7 @@ macro_rules! put {
 }
 use put;
 
-/// A text as it may stand anywhere in the page.
+/// Escapes `text` for use in elements and attributes.
 fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -141,10 +140,10 @@ fn tiles(body: &mut String, report: &SimulateReport) {
     put!(body, "</div>");
 }
 
-/// A figure, what it is of, and what else belongs to it.
+/// A figure, its label, and a secondary figure.
 struct Tile(String, String, String);
 
-/// The tiles of what became of requests.
+/// Returns the tiles about requests.
 fn of_requests(requests: &Requests) -> Vec<Tile> {
     let mut all = vec![Tile(
         count(requests.answered),
