@@ -184,7 +184,7 @@ pub fn scenario(managers: u8) -> Scenario<PaxosCommit> {
     let scenario = Scenario::new("commit-by-messages", system, nodes).links(Links::Set);
     // Each is said once at most, in any order: a client for each.
     says.fold(scenario, |scenario, message| scenario.client([(leader, message)]))
-        .inputs_in_world_if(|world, _, message| {
+        .global_input_guard(|world, _, message| {
             let managers = world.nodes.len() as u8 - ACCEPTORS - 1;
             PaxosCommit { managers }.may_say(world, message)
         })

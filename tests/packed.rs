@@ -196,10 +196,10 @@ fn a_claim_that_a_bug_makes_false_is_given_up_and_the_full_space_searched() {
 
 #[test]
 fn mail_stays_where_something_else_looks_at_it() {
-    let quiet = Invariant::quiet("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
+    let quiet = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
     for scenario in [
         counters(Claim::True).links(splitbrain::Links::Fifo),
-        counters(Claim::True).boundary("little mail", |_, world| world.mail.len() < 9),
+        counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
         counters(Claim::True).invariant(quiet),
     ] {
         let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
@@ -397,11 +397,11 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
 
 #[test]
 fn a_single_node_is_looked_at_again_once_it_is_quiet() {
-    let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(Invariant::quiet(
-        "two",
-        "No quiet node has counted to two.",
-        |_, nodes| if nodes[0].state == 2 { broken("it has") } else { Ok(()) },
-    ));
+    let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(
+        Invariant::quiescent("two", "No quiet node has counted to two.", |_, nodes| {
+            if nodes[0].state == 2 { broken("it has") } else { Ok(()) }
+        }),
+    );
     let packed = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
     let plain = Limits { plain: true, ..Limits::default() };
     let plain = explore(&scenario, &plain, &mut Undisturbed).expect("sound");

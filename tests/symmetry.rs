@@ -432,7 +432,7 @@ fn it_is_noticed_where_names_matter() {
         ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
         (
             "a boundary names n0",
-            few(plain.clone()).node_boundary("n0 hears little", hears_little),
+            few(plain.clone()).node_constraint("n0 hears little", hears_little),
             "boundary",
         ),
         ("recovery names n0", few(plain).invariant(recovers), "depends on names"),

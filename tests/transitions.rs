@@ -260,7 +260,8 @@ fn a_transition_system_has_a_search_of_its_own_that_tells_what_others_do() {
         all_tell_the_same(&paxos_commit::scenario(ONE_MANAGER).depth(6)).searched,
         all_tell_the_same(&countdown()).searched,
         all_tell_the_same(&countdown().depth(2)).searched,
-        all_tell_the_same(&countdown().node_boundary("above 4", |_, _, it| it.state > 4)).searched,
+        all_tell_the_same(&countdown().node_constraint("above 4", |_, _, it| it.state > 4))
+            .searched,
     ];
     assert!(explored.iter().all(|it| !it.packed && it.fallback.is_none()), "{explored:?}");
     let fires_once = countdown().timer("down", |_| true, Firing::Times(1));
@@ -321,7 +322,7 @@ impl<const COMPACT: bool> Drawn<COMPACT> {
             }))
             .always("good", "It is never in the bad state.", |drawn, state| *state != drawn.bad)
             .sometimes("far", "It comes far.", |_, state| *state > 9)
-            .node_boundary("no further than the last", |drawn, _, it| it.state <= drawn.last);
+            .node_constraint("no further than the last", |drawn, _, it| it.state <= drawn.last);
         assert!(!all_tell_the_same(&scenario).searched.packed);
     }
 }

@@ -1,6 +1,7 @@
 //! The engines, and one of them at one work.
 
 use serde::{Deserialize, Serialize};
+use splitbrain::InvariantKind;
 use splitbrain::catalog::{Model, build};
 use splitbrain::explore::oracle::Oracle;
 use splitbrain::explore::{Exploration, Limits};
@@ -169,7 +170,9 @@ fn of_catalog<M: Model>(
     match build(model, scenario, None, &given) {
         Ok(mut scenario) => {
             // What is measured is the search, and not the questions behind it.
-            scenario.invariants.retain(|asked| !matches!(asked.looks_at(), "settles" | "recovers"));
+            scenario.invariants.retain(|asked| {
+                !matches!(asked.kind(), InvariantKind::Converges | InvariantKind::Recovers)
+            });
             ours(engine, scenario)
         }
         Err(misfit) => Outcome::Failed { why: misfit.to_string() },

@@ -166,7 +166,7 @@ fn queries(apportioned: u64, requests: Requests) -> Result<Queries, String> {
     let answered = calm.storm.answered.ok_or("clients wait for answers")?;
     calm.storm = Storm::default()
         .lasts(20.s(), Span::ZERO)
-        .kinds(FaultKinds::NONE)
+        .fault_kinds(FaultKinds::NONE)
         .clients(3, requests)
         .answered(answered);
     let (_, steps) = record(&calm, &plan(3, 20.s()), (1, 0), None);

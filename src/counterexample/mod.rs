@@ -18,7 +18,7 @@ use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, Invariant, Scope, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope, Violation};
 use crate::shape::clear;
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
@@ -394,7 +394,8 @@ impl<P: Protocol> Counterexample<P> {
     /// starts with "once calm" were written by releases that always assumed it.
     fn with_its_losses<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
-        let is_own = |it: &Invariant<P>| it.name == self.invariant && it.looks_at() == "recovers";
+        let is_own =
+            |it: &Invariant<P>| it.name == self.invariant && it.kind() == InvariantKind::Recovers;
         if !self.reason.starts_with(WITHOUT_LOSS)
             && let Some(at) = scenario.invariants.iter().position(is_own)
             && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[at].scope
@@ -449,7 +450,7 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns a note if the timed run of `settles` starts by losing messages, which no step shows.
     fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
-        if invariant.looks_at() != "settles" || !scenario.loses_freely() {
+        if invariant.kind() != InvariantKind::Converges || !scenario.loses_freely() {
             return None;
         }
         let there = follow_all(scenario, &self.steps).ok()?;
@@ -465,7 +466,7 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns a hint if a state counts as quiescent although timers are set.
     fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
         let held = scenario.find_invariant(&self.invariant)?;
-        if held.looks_at() != "quiet" || scenario.protocol.as_transitions().is_some() {
+        if held.kind() != InvariantKind::Quiescent || scenario.protocol.as_transitions().is_some() {
             return None;
         }
         let there = follow_all(scenario, &self.steps).ok()?;
@@ -596,10 +597,10 @@ impl<P: Saved> Counterexample<P> {
 }
 
 /// Returns whether two reasons describe the same state, when the file was recorded with
-/// [`Invariant::settles`] or [`Invariant::quiet`] and the model now uses [`Invariant::recovers`].
+/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses [`Invariant::recovers`].
 ///
-/// [`Invariant::settles`]: crate::Invariant::settles
-/// [`Invariant::quiet`]: crate::Invariant::quiet
+/// [`Invariant::converges`]: crate::Invariant::converges
+/// [`Invariant::quiescent`]: crate::Invariant::quiescent
 /// [`Invariant::recovers`]: crate::Invariant::recovers
 fn is_legacy_reason(recorded: &str, reason: &str) -> bool {
     fn world<'t>(text: &'t str, before: &str) -> Option<&'t str> {

@@ -490,7 +490,7 @@ mod tests {
             .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
             .clocks(Clocks::none())
             .may_crash([NodeId(1)])
-            .inputs_if(|_, _, _| false);
+            .input_guard(|_, _, _| false);
         let explored =
             explore(&small, &Limits::default(), &mut Undisturbed).expect("a sound scenario");
         let shortest = &explored.found[0];

@@ -165,7 +165,7 @@ mod tests {
         let small = scenario(3)
             .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
             .clocks(Clocks::none())
-            .inputs_if(|_, _, _| false);
+            .input_guard(|_, _, _| false);
         let found = explore(&small, &Limits::default(), &mut Undisturbed).expect("sound").found;
         let plain = reference::explore(&small, &Limits::default(), &mut Undisturbed);
         assert_eq!(found[0].trace, plain.expect("sound").found[0].trace);

@@ -10,7 +10,7 @@ use crate::explore::findings::Findings;
 use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
-use crate::scenario::invariant::DETERMINISTIC;
+use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
 use crate::shape::{Shape, clear};
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::replay;
@@ -52,7 +52,8 @@ pub(crate) fn add_ways(
         let name = first.invariant.clone();
         let mut held = scenario.invariants.iter().filter(|held| held.name == name);
         // Checking single states finds neither recovery violations nor nondeterminism.
-        let is_seen = name != DETERMINISTIC && held.all(|held| held.looks_at() != "recovers");
+        let is_seen =
+            name != DETERMINISTIC && held.all(|held| held.kind() != InvariantKind::Recovers);
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested

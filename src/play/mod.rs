@@ -700,7 +700,7 @@ mod tests {
 
     #[test]
     fn a_search_goes_on_from_where_one_stands() {
-        let small = scenario(3).clocks(Clocks::none()).inputs_if(|_, _, _| false);
+        let small = scenario(3).clocks(Clocks::none()).input_guard(|_, _, _| false);
         let play = Play::new(&small, &[]);
         let begun = of(&play.look("").menu.next, StepKind::Timeout)[0].code.clone();
         let limits = Limits::default();

@@ -76,7 +76,7 @@ impl SystemReport {
     /// Describes a scenario.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> SystemReport {
         let invariant = |held: &crate::scenario::invariant::Invariant<P>| {
-            (held.name.to_string(), held.sentence.to_string(), held.looks_at().to_string())
+            (held.name.to_string(), held.sentence.to_string(), held.kind().as_str().to_string())
         };
         SystemReport {
             model: scenario.model.clone(),

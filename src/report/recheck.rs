@@ -8,7 +8,7 @@ use crate::explore::{Exploration, Limits, explore};
 use crate::observer::{LooksOnly, Observer};
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
 use crate::shrink::Standing;
 use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
 use crate::simulate::{Campaign, Rerun, simulate};
@@ -318,7 +318,9 @@ impl<'a> Hunt<'a> {
         };
         if let Some(found) = explored.found.iter().find(|found| found.invariant == *invariant) {
             // Within another budget, other things may happen after faults stop.
-            let recovery = ["recovers", "settles"].iter().any(|it| scenario.has_invariant_on(it));
+            let recovery = [InvariantKind::Recovers, InvariantKind::Converges]
+                .into_iter()
+                .any(|kind| scenario.has_invariant(kind));
             if self.is_near_trace && recovery {
                 self.confirm(&found.trace)?;
                 let why = format!("the invariant is violated only within {what}");

@@ -480,10 +480,6 @@ impl<P: Protocol> Scenario<P> {
         self.invariants.iter().any(|invariant| invariant.kind() == kind)
     }
 
-    pub(crate) fn has_invariant_on(&self, kind: &str) -> bool {
-        self.invariants.iter().any(|invariant| invariant.kind().as_str() == kind)
-    }
-
     /// Returns the names of the history invariants, in the order of their monitors.
     pub(crate) fn histories(&self) -> impl Iterator<Item = &'static str> {
         self.invariants.iter().filter(|it| it.kind() == InvariantKind::History).map(|it| it.name)

@@ -7,7 +7,7 @@ use crate::protocol::choices::Chooser;
 use crate::protocol::node::Node;
 use crate::random::{Purpose, below, stream};
 use crate::scenario::budget::{Faults, Ledger};
-use crate::scenario::invariant::Violation;
+use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
 use crate::system::calm::Undecided;
@@ -139,7 +139,9 @@ pub(crate) fn around(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
         bounded.boundary.clone_from(&scenario.boundary);
     }
     // What happens after faults stop depends on which kinds of fault there are.
-    if scenario.has_invariant_on("recovers") || scenario.has_invariant_on("settles") {
+    if scenario.has_invariant(InvariantKind::Recovers)
+        || scenario.has_invariant(InvariantKind::Converges)
+    {
         let (spent, allowed) = (bounded.faults, scenario.faults);
         bounded.faults = Faults {
             crashes: spent.crashes.max(allowed.crashes.min(1)),

@@ -198,7 +198,7 @@ fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
         false => Ok(()),
     };
     let log = complete(&[asks(0, "Enter"), asks(1, "Knock")]);
-    let found = doors().invariant(Invariant::quiet("out", "n0 is out.", is_out)).follow(&log);
+    let found = doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).follow(&log);
     assert_eq!(found.headline(), "the log fits a run that breaks out", "{found}");
 
     let recovers = Invariant::recovers("gets-out", "n0 gets out.", Calm::default(), is_out);

@@ -27,7 +27,7 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
     let with = |faults| beacons().faults(faults);
     let back = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let clocks = Clocks { of: vec![A], until: 9, apart: 2, tick: 1.s() };
-    let quiet = || Invariant::quiet("calm", "All is well at rest.", |_, _| Ok(()));
+    let quiet = || Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(()));
     for (what, scenario, kinds) in [
         ("nothing", beacons(), slow),
         ("drops", with(Faults { drops: 1, ..Faults::NONE }), lossy),
@@ -47,9 +47,11 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
         ),
         ("crashes that lose mail", with(back).links(Links::Fifo), slow),
         ("crashes that bring rest", with(back).invariant(quiet()), slow),
-        ("kinds that are named", beacons().storm(Storm::default().kinds(FaultKinds::ALL)), {
-            FaultKinds::ALL
-        }),
+        (
+            "kinds that are named",
+            beacons().storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false)),
+            { FaultKinds::ALL },
+        ),
     ] {
         assert_eq!(scenario.storm_kinds(), kinds, "{what}");
     }
@@ -81,7 +83,7 @@ impl Observer for Keeps {
 
 #[test]
 fn a_campaign_that_drew_every_kind_is_told_and_not_gone_on_with() {
-    let named = beacons(3).storm(Storm::default().kinds(FaultKinds::ALL));
+    let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
     let mut observer = Keeps::default();
     let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("sound");
     let books = observer.0.expect("its books");
@@ -140,7 +142,7 @@ fn clients_ask_their_lanes_again_and_again_unless_each_input_may_come_but_once()
     let free = Scenario { invariants: Vec::new(), ..till() };
     assert!(made(&free, 10).tally.requests > 300, "{:?}", made(&free, 10).tally);
     let once = till().storm(Storm::default().repeats(false));
-    let named = till().storm(Storm::default().kinds(FaultKinds::NONE));
+    let named = till().storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false));
     for (scenario, how) in [(once, "as it says"), (named, "as it did")] {
         let requests = scenario.simulate(20, 1).covered.requests;
         // Some runs are over before all is asked.

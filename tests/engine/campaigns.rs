@@ -95,11 +95,10 @@ fn fragile() -> Scenario<Beacon> {
             if node.state.beats < 50 { Ok(()) } else { broken(format!("{me} beats on")) }
         });
     let mut scenario = beacons(3).invariant(late).invariant(early);
-    scenario.storm = Storm::default().lasts(5.s(), 0.s()).kinds(FaultKinds {
-        crashes: true,
-        partitions: true,
-        ..FaultKinds::NONE
-    });
+    scenario.storm = Storm::default()
+        .lasts(5.s(), 0.s())
+        .fault_kinds(FaultKinds { crashes: true, partitions: true, ..FaultKinds::NONE })
+        .repeats(false);
     scenario
 }
 
@@ -130,7 +129,8 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 fn books_of_a_model_that_has_changed_since_are_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
-        scenario.storm = Storm::default().lasts(5.s(), 0.s()).kinds(FaultKinds::NONE);
+        scenario.storm =
+            Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
         scenario
     };
     let mut observer = Sated::default();
@@ -238,7 +238,8 @@ fn runs_made_to_shrink_a_failure_have_no_books() {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
         if beats < 40 { Ok(()) } else { broken(format!("{beats} beats")) }
     }));
-    scenario.storm = Storm::default().lasts(5.s(), 0.s()).kinds(FaultKinds::NONE);
+    scenario.storm =
+        Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
     scenario.least_nodes = 1;
     let mut listens = Listens::default();
     let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("it makes sense");

@@ -43,7 +43,7 @@ fn counter(first: Span) -> Scenario<Counter> {
 
 #[test]
 fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
-    let comes_back = Invariant::settles("back", "It comes back to zero.", 1.s(), |_, nodes| {
+    let comes_back = Invariant::converges("back", "It comes back to zero.", 1.s(), |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });
     let limits = Limits { all_invariants: true, ..Limits::default() };
@@ -51,7 +51,7 @@ fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
         for (scenario, states) in [
             (counter(first), plain),
             (counter(first).invariant(comes_back.clone()), timed),
-            (counter(first).tells_lengths_of_timers(), timed),
+            (counter(first).keep_timer_delays(), timed),
         ] {
             let found = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
             let plainly = reference::explore(&scenario, &limits, &mut Undisturbed);
@@ -65,8 +65,8 @@ fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
 #[test]
 fn a_run_ends_at_the_boundary_and_says_so() {
     let below = |scenario: Scenario<Counter>, by_world| match by_world {
-        true => scenario.boundary("below two", |_, world| world.nodes[0].state < 2),
-        false => scenario.node_boundary("below two", |_, _, node| node.state < 2),
+        true => scenario.constraint("below two", |_, world| world.nodes[0].state < 2),
+        false => scenario.node_constraint("below two", |_, _, node| node.state < 2),
     };
     counter(1.ms()).simulate(20, 1).assert_violates("no-three");
     for by_world in [false, true] {
@@ -83,7 +83,7 @@ fn a_run_ends_at_the_boundary_and_says_so() {
 
 #[test]
 fn what_looks_at_messages_alone_says_so_where_a_timer_is_set() {
-    let zero = Invariant::quiet("ends-at-zero", "It ends at zero.", |_, nodes| {
+    let zero = Invariant::quiescent("ends-at-zero", "It ends at zero.", |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });
     let checked = counter(1.ms()).invariant(zero).explore();

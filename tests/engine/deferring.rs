@@ -75,7 +75,7 @@ fn scenario(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 
 /// With the invariant that finds a receiver that waits for ever.
 fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
-    scenario(links, numbers).invariant(Invariant::quiet(
+    scenario(links, numbers).invariant(Invariant::quiescent(
         "all-taken",
         "In the end as many numbers are taken as were sent.",
         |_, nodes| match (nodes[0].state, nodes[1].state) {
@@ -256,11 +256,12 @@ fn a_continuation_leaves_messages_waiting_too() {
         let mut scenario = scenario(links, &[2, 1])
             .timer("again", |()| true, Firing::Times(1))
             .faults(Faults { drops: 2, ..Faults::NONE })
-            .invariant(Invariant::settles("taken", "Both are taken.", 3.s(), |_, nodes| {
-                match (nodes[0].state, nodes[1].state) {
-                    (0, _) | (_, 2) => Ok(()),
-                    (_, taken) => broken(format!("n1 is at {taken}")),
-                }
+            .invariant(Invariant::converges("taken", "Both are taken.", 3.s(), |_, nodes| match (
+                nodes[0].state,
+                nodes[1].state,
+            ) {
+                (0, _) | (_, 2) => Ok(()),
+                (_, taken) => broken(format!("n1 is at {taken}")),
             }));
         scenario.protocol.again = true;
         let explored = explored(&scenario);
@@ -316,7 +317,7 @@ impl Protocol for Gate {
 #[test]
 fn a_run_is_not_quiet_while_a_deferred_message_can_be_delivered() {
     let last = |_: &Gate, nodes: &Nodes<Gate>| nodes[1].state == (true, 9);
-    let all_through = Invariant::quiet(
+    let all_through = Invariant::quiescent(
         "all-through",
         "Behind an open gate, nothing is waiting.",
         |_, nodes: &Nodes<Gate>| match nodes[1].state {

@@ -100,7 +100,7 @@ impl Protocol for Journal {
 
 fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
     let storm = Storm::default()
-        .kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
         .clients(3, |_, ClientId(client), asked| {
             (asked < 80).then(|| (To::Node(A), 3 * asked as u8 + client))
         })

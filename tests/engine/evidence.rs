@@ -51,7 +51,7 @@ fn a_check_that_panics_is_a_finding_with_a_trace_that_replays() {
             "its check panicked: boom",
         ),
         (
-            puppets().invariant(Invariant::quiet("deaf", "None hears.", |_, nodes| {
+            puppets().invariant(Invariant::quiescent("deaf", "None hears.", |_, nodes| {
                 assert!(nodes[1].state.notes.is_empty(), "boom");
                 Ok(())
             })),
@@ -186,11 +186,11 @@ impl Protocol for Catch {
 fn a_protocol_at_rest_only_in_the_beginning_is_not_tested_at_rest() {
     for (for_ever, named) in [(true, 1), (false, 0)] {
         // A ball that is lost brings rest, too.
-        let storm = Storm::default().kinds(FaultKinds::NONE);
+        let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
         let scenario = Scenario::new("catch", Catch { for_ever }, 2)
             .goal(begins())
             .storm(storm)
-            .invariant(Invariant::quiet("calm", "All is well at rest.", |_, _| Ok(())));
+            .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
         let simulated = simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("sound");
         let all = [
             explored(&scenario, false).untested,

@@ -211,7 +211,7 @@ fn a_verdict_says_no_more_than_what_was_covered() {
 #[test]
 fn an_invariant_of_quiet_worlds_is_vacuous_where_no_world_is_quiet() {
     let calm = || {
-        Invariant::quiet(
+        Invariant::quiescent(
             "calm",
             "When nothing is on its way, all is well.",
             |_: &Chatter, _| Ok(()),
@@ -284,7 +284,7 @@ fn worlds_past_a_boundary_are_checked_and_not_followed() {
         world.nodes.iter().all(|node| node.state.kept < 2)
     };
     let slow = [(A, Order::Keep(1)), (A, Order::Keep(2)), (A, Order::Keep(3))];
-    let bounded = || puppets(1, &[&slow]).boundary("no node keeps more than 1", below_two);
+    let bounded = || puppets(1, &[&slow]).constraint("no node keeps more than 1", below_two);
     let explored = all(&bounded().goal(reaches(9)).invariant(keeps_below(2)));
     assert_eq!(explored.states, 2);
     assert_eq!(explored.cut.into_iter().collect::<Vec<_>>(), [Bound::Boundary]);
@@ -296,7 +296,7 @@ fn worlds_past_a_boundary_are_checked_and_not_followed() {
 fn a_goal_is_reached_though_its_nodes_were_first_met_past_the_boundary() {
     let scenario = puppets(2, &[&[(A, Order::Send(B, 1)), (A, Order::Keep(1))]])
         .faults(Faults { drops: 1, ..Faults::NONE })
-        .boundary("n0 keeps nothing while its message is on its way", |_, world| {
+        .constraint("n0 keeps nothing while its message is on its way", |_, world| {
             world.nodes[0].state.kept == 0 || world.mail[1].is_empty()
         })
         .goal(Goal::nodes("kept-unheard", "n0 keeps 1, and n1 has heard nothing.", |_, nodes| {
@@ -432,7 +432,7 @@ impl Protocol for Stillborn {
 #[test]
 fn a_node_that_panics_as_it_starts_is_reported_and_nothing_is_asked_of_its_world() {
     let scenario = Scenario::new("stillborn", Stillborn, 2)
-        .boundary("n0 is up", |_, world| world.nodes[0].up)
+        .constraint("n0 is up", |_, world| world.nodes[0].up)
         .goal(Goal::nodes("up", "n0 is up.", |_, nodes| nodes[0].up))
         .waypoint("n0 is up", |_, nodes| nodes[0].up);
     let explored = all(&scenario);

@@ -75,7 +75,7 @@ fn ladders(below: Rung) -> Scenario<Ladder> {
     };
     Scenario::new("ladders", Ladder, 5)
         .invariant(Invariant::node("below", "Nobody stands at the top.", check))
-        .storm(Storm::default().lasts(20.s(), 0.s()).kinds(kinds))
+        .storm(Storm::default().lasts(20.s(), 0.s()).fault_kinds(kinds).repeats(false))
 }
 
 fn guided(runs: u64, seed: u64) -> Campaign {

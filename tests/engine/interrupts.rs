@@ -44,7 +44,7 @@ impl Protocol for Counter {
 }
 
 fn counters(stormy: Span) -> Scenario<Counter> {
-    let storm = Storm::default().lasts(stormy, 1.s()).kinds(FaultKinds::NONE);
+    let storm = Storm::default().lasts(stormy, 1.s()).fault_kinds(FaultKinds::NONE).repeats(false);
     Scenario::new("counters", Counter, 2)
         .storm(Storm { steps: u64::MAX, ..storm })
         .invariant(Invariant::node("any", "Anything goes.", |_, _, _| Ok(())))

@@ -251,7 +251,7 @@ fn no_recovery_rests_on_liars() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     for invariant in [
         Invariant::recovers(name, sentence, Calm::default(), all_believe),
-        Invariant::settles(name, sentence, 5.s(), all_believe),
+        Invariant::converges(name, sentence, 5.s(), all_believe),
     ] {
         let scenario =
             |guesses| lied_to(three(guesses).faults(faults)).invariant(invariant.clone());
@@ -328,8 +328,8 @@ fn mistakes_in_naming_liars_are_told() {
         (|| drop(three(false).with_liars([(NodeId(3), vec![1])])), "the cluster ends at n2"),
         (|| drop(three(false).with_liars([(LIAR, vec![1]), (LIAR, vec![2])])), "n0 is named twice"),
         (|| drop(lied_to(three(false)).with_liars([(NodeId(1), vec![1])])), "in one call"),
-        (|| drop(lied_to(three(false).boundary("anywhere", |_, _| true))), "`boundary` cannot"),
-        (|| drop(lied_to(three(false).inputs_if(|_, _, _| true))), "say it behind `with_liars`"),
+        (|| drop(lied_to(three(false).constraint("anywhere", |_, _| true))), "`boundary` cannot"),
+        (|| drop(lied_to(three(false).input_guard(|_, _, _| true))), "say it behind `with_liars`"),
     ];
     for (mistake, expected) in table {
         let panic = std::panic::catch_unwind(mistake).expect_err(expected);

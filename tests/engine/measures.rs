@@ -49,7 +49,7 @@ impl Protocol for Shop {
 /// The shop, whose clients wait.
 pub fn shop() -> Scenario<Shop> {
     let storm = Storm::default()
-        .kinds(FaultKinds { partitions: true, loss: true, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { partitions: true, loss: true, ..FaultKinds::NONE })
         .clients(2, |_, ClientId(client), k| Some((To::Node(COUNTER), Order(client, k))))
         .answered(|Served(Order(client, k))| Some((ClientId(*client), *k)))
         .counts("first orders", |Served(Order(_, k))| *k == 0)

@@ -28,7 +28,7 @@ pub enum Said {
 pub fn any_fault<P: Protocol>() -> Storm<P> {
     let all = FaultKinds { wipes: true, patterns: true, slow: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { waves: true, corrections: true, networks: true, power: true, ..all };
-    Storm::default().lasts(10.s(), 0.s()).kinds(kinds)
+    Storm::default().lasts(10.s(), 0.s()).fault_kinds(kinds).repeats(false)
 }
 
 /// A source sends a number until it is confirmed, and then the next.

@@ -1,4 +1,4 @@
-//! Inputs that depend on everything that was sent (`Scenario::inputs_in_world_if`): as a leader of Paxos
+//! Inputs that depend on everything that was sent (`Scenario::global_input_guard`): as a leader of Paxos
 //! Commit in TLA+ acts on the set of messages sent.
 
 use splitbrain::explore::{Limits, explore, oracle};
@@ -48,7 +48,7 @@ fn scenario(links: Links) -> Scenario<Leader> {
             scenario.client([(To::Node(NodeId(node)), say)])
         })
         .links(links)
-        .inputs_in_world_if(|world, _, say| {
+        .global_input_guard(|world, _, say| {
             let sent = world.mail[0].letters();
             let prepared = |who| sent.iter().any(|it| it.from == NodeId(who));
             *say != Say::Commit || prepared(1) && prepared(2)

@@ -18,7 +18,7 @@ fn stormy(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
     (scenario.nodes, scenario.least_nodes) = (5, 5);
     scenario.clocks.of = (0..5).map(NodeId).collect();
-    scenario.storm = scenario.storm.lasts(5.s(), 0.s()).kinds(kinds);
+    scenario.storm = scenario.storm.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
     scenario.protocol.beats = 500;
     scenario
 }
@@ -211,7 +211,7 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
     };
     let lossy = || "stormy = \"9s\"\nnetwork = \"lossy\"".to_string();
     let mut tame = beacons(3);
-    tame.storm = tame.storm.kinds(FaultKinds::NONE);
+    tame.storm = tame.storm.fault_kinds(FaultKinds::NONE).repeats(false);
     tame.clocks.of = vec![A];
     for (scenario, text, line, parts) in [
         (

@@ -61,7 +61,7 @@ impl Protocol for Tank {
 
 /// Exploration sends `requests` requests; simulation sends many more.
 fn tanks(tank: Tank, nodes: usize, requests: usize) -> Scenario<Tank> {
-    let storm = Storm::default().lasts(10.s(), 1.s()).kinds(FaultKinds::NONE).repeats(true);
+    let storm = Storm::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::NONE).repeats(true);
     Scenario::new("tanks", tank, nodes)
         .client(vec![(To::Any, ()); requests])
         .storm(storm)

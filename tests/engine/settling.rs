@@ -1,4 +1,4 @@
-//! `Invariant::settles`: one continuation from everything reached, without further faults.
+//! `Invariant::converges`: one continuation from everything reached, without further faults.
 
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
@@ -74,7 +74,7 @@ fn scenario(retries: bool) -> Scenario<Caller> {
     Scenario::new("caller", Caller { retries }, 2)
         .client([(To::Node(NodeId(0)), ())])
         .timer("retries", |()| true, splitbrain::Firing::Times(1))
-        .invariant(Invariant::settles("answered", "Who asked is answered.", 2.s(), |_, nodes| {
+        .invariant(Invariant::converges("answered", "Who asked is answered.", 2.s(), |_, nodes| {
             match nodes[0].state {
                 Call::Waiting => broken("n0 waits for its answer"),
                 Call::Not | Call::Answered => Ok(()),
@@ -148,7 +148,7 @@ fn lines_that_run_while_it_does_not_settle_are_counted() {
 #[test]
 fn simulation_asks_when_the_storm_ends() {
     let storm = Storm::default()
-        .kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
         .clients(1, |_, _, asked| (asked == 0).then_some((To::Node(NodeId(0)), ())))
         .lasts(5.s(), 5.s());
     let run = |retries| {
@@ -168,7 +168,7 @@ fn simulation_asks_when_the_storm_ends() {
 #[test]
 fn simulation_asks_at_rest_where_nothing_is_lost_freely() {
     let storm = Storm::default()
-        .kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
         .clients(1, |_, _, asked| (asked == 0).then_some((To::Node(NodeId(0)), ())))
         .lasts(5.s(), 5.s());
     let scenario = Scenario { links: Links::Fifo, ..scenario(false).storm(storm) };
@@ -220,7 +220,7 @@ fn what_is_ignored_is_on_its_way_all_the_same() {
     let scenario = Scenario::new("doorbell", Doorbell, 2)
         .client([(To::Node(NodeId(0)), ())])
         .lost_only_when_down()
-        .invariant(Invariant::settles("silent", "It falls silent.", 2.s(), |_, nodes| {
+        .invariant(Invariant::converges("silent", "It falls silent.", 2.s(), |_, nodes| {
             if nodes[1].state { broken("n1 hears the bell") } else { Ok(()) }
         }));
     let found = both(&scenario);
@@ -266,9 +266,14 @@ fn it_is_followed_until_twenty_thousand_things_have_happened() {
     let explored = |last| {
         let scenario = Scenario::new("counting", Counting { last }, 1)
             .timer("counts", |_| true, splitbrain::Firing::Times(1))
-            .invariant(Invariant::settles("ends", "It comes to the last.", 60.s(), |it, nodes| {
-                if nodes[0].state < it.last { broken("it counts") } else { Ok(()) }
-            }));
+            .invariant(Invariant::converges(
+                "ends",
+                "It comes to the last.",
+                60.s(),
+                |it, nodes| {
+                    if nodes[0].state < it.last { broken("it counts") } else { Ok(()) }
+                },
+            ));
         explore(&scenario, &Limits::default(), &mut Undisturbed).expect("it makes sense")
     };
     let found = explored(20_000);

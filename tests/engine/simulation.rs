@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::beacon::{BEAT, Beacon, Heard, Memory, beacons, calm};
+use splitbrain::InvariantKind;
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Simulation, Storm, Tally,
     TimedFault, record, run, simulate,
@@ -338,7 +339,7 @@ fn each_kind_of_fault_is_drawn_where_it_is_allowed_and_nowhere_else() {
     ];
     for (allowed, kinds) in kinds.into_iter().enumerate() {
         let mut scenario = with_clocks(10);
-        scenario.storm = scenario.storm.lasts(5.s(), 0.s()).kinds(kinds);
+        scenario.storm = scenario.storm.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
         scenario.protocol.beats = 500;
         let tally = storms(&scenario, 20).tally;
         for (kind, count) in counts.iter().enumerate() {
@@ -358,8 +359,12 @@ fn a_run_without_progress_after_the_storm_fails_by_the_name_of_the_goal() {
     let lasting = |beats| {
         let mut scenario = beacons(2);
         scenario.protocol.beats = beats;
-        scenario.storm =
-            scenario.storm.lasts(1.s(), 1.s()).kinds(FaultKinds::NONE).progress(hears_on());
+        scenario.storm = scenario
+            .storm
+            .lasts(1.s(), 1.s())
+            .fault_kinds(FaultKinds::NONE)
+            .repeats(false)
+            .progress(hears_on());
         scenario
     };
     assert!(storms(&lasting(1_000), 5).verdict.holds());
@@ -395,7 +400,7 @@ fn fragile() -> Vec<Invariant<Beacon>> {
                 few(world.mail.iter().map(|mail| mail.letters().len() as u32).sum())
             },
         ),
-        Invariant::quiet("quiet", "Where all is quiet, no beat was the fifth.", |_, nodes| {
+        Invariant::quiescent("quiet", "Where all is quiet, no beat was the fifth.", |_, nodes| {
             few(nodes[0].state.beats)
         }),
         Invariant::history("history", "Less than 5 numbers are heard.", 0, |count, observed| {
@@ -408,7 +413,7 @@ fn fragile() -> Vec<Invariant<Beacon>> {
 #[test]
 fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
     for invariant in fragile() {
-        let (name, calm) = (invariant.name, invariant.looks_at() == "quiet");
+        let (name, calm) = (invariant.name, invariant.kind() == InvariantKind::Quiescent);
         // Numbers pile up on a slow network, and are never all heard there.
         let latency = if calm { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
         let mut scenario = beacons(3).invariant(invariant);
@@ -427,7 +432,7 @@ fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
 #[test]
 fn a_quiet_invariant_is_not_looked_at_while_something_is_on_its_way() {
     let heard = || {
-        Invariant::quiet("all-heard", "Where all is quiet, all was heard.", |_, nodes| {
+        Invariant::quiescent("all-heard", "Where all is quiet, all was heard.", |_, nodes| {
             let said: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
             let heard: usize = nodes.iter().map(|node| node.state.heard.len()).sum();
             if said as usize == heard { Ok(()) } else { broken(format!("{heard} of {said}")) }
@@ -533,7 +538,7 @@ fn what_a_run_broke_is_told_beside_the_handler_that_is_no_function() {
 fn a_run_that_goes_otherwise_the_second_time_is_reported() {
     let once = Campaign::new(20, 1);
     let twice = Campaign { twice: true, ..once.clone() };
-    let calm = Storm::default().kinds(FaultKinds::NONE).lasts(5.s(), 0.s());
+    let calm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(5.s(), 0.s());
     let moody = Scenario::new("moody", Moody, 2).storm(calm);
     let made = |campaign| simulate(&moody, campaign, &mut Undisturbed).expect("it makes sense");
     assert!(made(&once).verdict.holds(), "whoever looks once sees nothing");

@@ -87,7 +87,11 @@ fn callers(nodes: usize, asks_again: bool) -> Scenario<Caller> {
     });
     let mut scenario = Scenario::new("callers", Caller { asks_again, panics: false }, nodes);
     scenario.least_nodes = 2;
-    scenario.storm = Storm::default().lasts(5.s(), 2.s()).kinds(FaultKinds::ALL).progress(answered);
+    scenario.storm = Storm::default()
+        .lasts(5.s(), 2.s())
+        .fault_kinds(FaultKinds::ALL)
+        .repeats(false)
+        .progress(answered);
     scenario
 }
 
@@ -443,8 +447,11 @@ fn nodes_that_stand_still_as_they_should_have_come_to_it() {
             true => Goal::nodes(stays, "All is well.", |_, _| true),
             false => Goal::nodes(never, "Nothing is well.", |_, _| false),
         };
-        scenario.storm =
-            Storm::default().lasts(1.s(), 1.s()).kinds(FaultKinds::NONE).progress(goal);
+        scenario.storm = Storm::default()
+            .lasts(1.s(), 1.s())
+            .fault_kinds(FaultKinds::NONE)
+            .repeats(false)
+            .progress(goal);
         scenario.may_crash = Some(Vec::new());
         let made = simulate(&scenario, &Campaign::new(3, 1), &mut Undisturbed).expect("runs");
         let violated =

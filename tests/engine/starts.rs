@@ -167,7 +167,7 @@ impl Protocol for Timers {
 #[test]
 fn the_oracle_tells_what_breaks_though_a_start_before_it_is_outside_the_boundary() {
     let scenario = Scenario::new("timers", Timers, 1)
-        .node_boundary("the node set a timer", |_, _, node| node.state != Some(0))
+        .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
             match nodes.iter().any(|node| node.state == Some(2)) {
                 true => broken("it did"),

@@ -85,7 +85,7 @@ fn wanted(_: &Desk, asked: &Asked) -> Option<(To, Wanted)> {
 fn desk(takes: Option<Span>) -> Scenario<Desk> {
     let storm = Storm::default()
         .lasts(10.s(), 0.s())
-        .kinds(FaultKinds::NONE)
+        .fault_kinds(FaultKinds::NONE)
         .operations(9, &["read", "write"], 10, wanted)
         .answered(|wanted| Some((wanted.client, wanted.number)));
     Scenario::new("desk", Desk { takes, room: 99 }, 1)

@@ -230,7 +230,7 @@ fn an_input_that_is_not_accepted_is_not_offered() {
 #[test]
 fn a_perfect_detector_suspects_only_a_node_that_is_down() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
-    let scenario = puppets(&[&[(A, Order::Suspect(B))]]).faults(faults).may_crash([B]).inputs_if(
+    let scenario = puppets(&[&[(A, Order::Suspect(B))]]).faults(faults).may_crash([B]).input_guard(
         |nodes, _, order| match order {
             Order::Suspect(node) => !nodes[node.index()].up,
             _ => true,

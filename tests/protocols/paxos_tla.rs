@@ -178,7 +178,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
     let nodes = ACCEPTORS + usize::from(ballots);
     let mut scenario = Scenario::new("paxos-tla", Specification, nodes)
         .links(Links::Set)
-        .inputs_if(is_safe)
+        .input_guard(is_safe)
         .invariant(Invariant::nodes("agreement", "At most one value is chosen.", |_, nodes| {
             let votes: Votes = acceptors()
                 .flat_map(|acceptor| match &nodes[acceptor.index()].state {

@@ -3,6 +3,7 @@
 use super::table::{Table, claims, scenarios, with_a_sink};
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
+use splitbrain::InvariantKind;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
@@ -136,7 +137,7 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         .faults(bare.faults)
         .clocks(bare.clocks.clone())
         .may_crash((0..bare.nodes).map(NodeId::at))
-        .boundary("at most 3 messages on their way", |_, world| in_flight(world) <= 3);
+        .constraint("at most 3 messages on their way", |_, world| in_flight(world) <= 3);
     for (number, rule) in (0..).zip(&bare.timers) {
         let (name, of, firing) =
             (rule.name.clone(), Timers::Exactly(Inner(number)), rule.firing.clone());
@@ -200,7 +201,7 @@ proptest! {
         if let Some(ignored) = ignored {
             bare.protocol = Table { ignored, ..with_a_sink(bare.protocol) };
         }
-        bare.invariants.retain(|held| held.looks_at() != "world");
+        bare.invariants.retain(|held| held.kind() != InvariantKind::World);
         let shell = in_a_shell(&bare, outside);
         let (bare, shell) = (explored(&bare), explored(&shell));
         prop_assert_eq!(told(&bare), told(&shell));
@@ -213,7 +214,7 @@ proptest! {
     #[test]
     fn an_embedded_protocol_is_simulated_like_the_bare_one(bare in scenarios(), seed: u64) {
         let mut bare = bare;
-        bare.invariants.retain(|held| held.looks_at() != "world");
+        bare.invariants.retain(|held| held.kind() != InvariantKind::World);
         // Messages that are answered, and doubled on their way, would be too many too soon.
         let table = &mut bare.protocol;
         for effect in table.messages.iter_mut().flat_map(|rule| &mut rule.effects) {

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
+use splitbrain::InvariantKind;
 use splitbrain::explore::oracle;
 use splitbrain::explore::{
     DeadMail, Exploration, Fingerprint, Limits, Searched, explore, reference,
@@ -152,24 +153,24 @@ proptest! {
         }
         if bounded == 2 {
             scenario = scenario
-                .node_boundary("no node but n0 is in state 2", |_, me, node| {
+                .node_constraint("no node but n0 is in state 2", |_, me, node| {
                     me == NodeId(0) || node.state != 2
                 });
         }
         match detector {
             0 => {
-                scenario = scenario.inputs_if(|nodes, _, input| {
+                scenario = scenario.input_guard(|nodes, _, input| {
                     nodes.iter().any(|node| !node.up || node.state > *input)
                 });
             }
             1 => {
-                scenario = scenario.inputs_about_if(
+                scenario = scenario.input_guard_about(
                     |input| NodeId(*input),
                     |input, node| !node.up || node.state == (*input + 1) % 3,
                 );
             }
             2 => {
-                scenario = scenario.inputs_in_world_if(|world, me, input| {
+                scenario = scenario.global_input_guard(|world, me, input| {
                     let mut mail = world.mail.iter().flat_map(|mail| mail.letters());
                     world.nodes[me.index()].state == 0 || mail.any(|it| it.message == *input)
                 });
@@ -222,7 +223,7 @@ proptest! {
         let boundary = scenario.boundary.clone().filter(|_| bounded);
         let mut scenario = Scenario { depth: Some(depth), boundary, ..scenario };
         if offered {
-            scenario = scenario.inputs_if(|nodes, _, input| {
+            scenario = scenario.input_guard(|nodes, _, input| {
                 nodes.iter().any(|node| !node.up || node.state > *input)
             });
         }
@@ -287,7 +288,7 @@ proptest! {
         scenario.boundary = None;
         scenario.patience.clear();
         scenario.links = if set { Links::Set } else { Links::Unordered };
-        scenario.invariants.retain(|held| !["world", "quiet"].contains(&held.looks_at()));
+        scenario.invariants.retain(|held| ![InvariantKind::World, InvariantKind::Quiescent].contains(&held.kind()));
         scenario.depth = Some(9);
         let limits = Limits { all_invariants: true, states: Some(10_000), ..Limits::default() };
         let in_full = Limits { full: true, ..limits.clone() };

@@ -177,7 +177,7 @@ fn scenario(
         .timer("timers 0", |timer| *timer == 0, Firing::Times(2))
         .timer("timers 1", |timer| *timer == 1, Firing::Turns(vec![NodeId(1), NodeId(0)]))
         .timer("timers 2", |timer| *timer == 2, Firing::Times(1))
-        .boundary("at most 3 messages on their way", |_, world| {
+        .constraint("at most 3 messages on their way", |_, world| {
             world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3
         })
         .invariant(Invariant::node("node", "No node is in state 2 and down.", |_, _, node| {
@@ -232,11 +232,12 @@ fn scenario(
         }));
     if links != Links::Set {
         scenario = scenario
-            .invariant(Invariant::quiet("quiet", "Quiet nodes agree.", |_, nodes| {
-                match nodes.windows(2).all(|pair| pair[0].state == pair[1].state) {
-                    true => Ok(()),
-                    false => broken("quiet nodes differ"),
-                }
+            .invariant(Invariant::quiescent("quiet", "Quiet nodes agree.", |_, nodes| match nodes
+                .windows(2)
+                .all(|pair| pair[0].state == pair[1].state)
+            {
+                true => Ok(()),
+                false => broken("quiet nodes differ"),
             }))
             .timers_wait_for(
                 "timer 2 waits for messages 2 to its node",

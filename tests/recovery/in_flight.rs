@@ -144,7 +144,7 @@ fn chosen_despite_loss() -> Invariant<Duel> {
 fn proposers(acceptors: u8, proposers: usize, timer: bool) -> Scenario<Duel> {
     Scenario::new("duel", Duel { acceptors, timer }, usize::from(acceptors) + proposers)
         .timer("retries", |()| true, Firing::Times(0))
-        .node_boundary("the first round", |_, _, node| node.state.ballot.0 <= 1)
+        .node_constraint("the first round", |_, _, node| node.state.ballot.0 <= 1)
 }
 
 #[test]
@@ -251,7 +251,7 @@ impl Protocol for PingPong {
 
 fn ping_pong(declared: bool, counts_from_zero: bool) -> Scenario<PingPong> {
     let scenario = Scenario::new("ping-pong", PingPong { declared, counts_from_zero }, 3);
-    let scenario = scenario.node_boundary("terms up to 6", |_, _, node| node.state <= 6);
+    let scenario = scenario.node_constraint("terms up to 6", |_, _, node| node.state <= 6);
     recovers(scenario, |_, _| when(false, "it goes on"))
 }
 
@@ -296,7 +296,7 @@ fn a_simulation_leaves_nodes_down_if_the_scenario_has_no_restarts() {
         let scenario = Scenario::new("commit", Commit, 3).links(Links::Fifo).faults(faults);
         let scenario = scenario
             .may_crash([FIRST])
-            .storm(Storm::default().lasts(200.ms(), 1.s()).kinds(crashes));
+            .storm(Storm::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false));
         recovers(scenario, |_, nodes| {
             when(nodes.iter().all(|node| node.state != Party::Prepared), "it blocks")
         })

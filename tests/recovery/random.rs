@@ -336,7 +336,7 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
         let scenario = Scenario::new("random", tables, 2)
             .links(if fifo { Links::Fifo } else { Links::Unordered })
             .faults(Faults { crashes, restarts, drops, ..Faults::NONE })
-            .boundary("at most 2 letters to a node", |_, world| {
+            .constraint("at most 2 letters to a node", |_, world| {
                 world.mail.iter().all(|mail| mail.letters().len() <= 2)
             })
             .invariant(recovers);

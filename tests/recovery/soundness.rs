@@ -145,7 +145,7 @@ impl Protocol for Leapfrog {
 #[test]
 fn a_loop_that_renumbers_its_messages_is_fair() {
     let scenario = Scenario::new("leapfrog", Leapfrog, 1)
-        .node_boundary("terms up to 2", |_, _, node| node.state <= Some(2));
+        .node_constraint("terms up to 2", |_, _, node| node.state <= Some(2));
     let scenario = recovers(scenario, |_, nodes| when(nodes[0].state.is_none(), "it goes on"));
     assert_verdict(&explored(&scenario, &Limits::default()), "violated", "can loop for ever");
 }
@@ -228,7 +228,7 @@ fn false_claims_about_obsolete_messages_decide_no_verdict() {
 
 /// Two nodes that pass a message back and forth for ever. Faults stop before any timer is due.
 fn chatter(trap: Trap) -> Scenario<Trap> {
-    let storm = Storm::default().lasts(1.ms(), 5.ms()).kinds(FaultKinds::NONE);
+    let storm = Storm::default().lasts(1.ms(), 5.ms()).fault_kinds(FaultKinds::NONE).repeats(false);
     Scenario::new("chatter", trap, 2).links(Links::Fifo).storm(storm)
 }
 
@@ -240,7 +240,8 @@ fn a_simulation_with_a_starved_timer_is_inconclusive() {
 
 #[test]
 fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
-    let unchecked = Invariant::quiet("unchecked", "Nothing.", |_, _| when(false, "it is checked"));
+    let unchecked =
+        Invariant::quiescent("unchecked", "Nothing.", |_, _| when(false, "it is checked"));
     let verdict = simulated(&chatter(Trap::OnlyChatters).invariant(unchecked), 1);
     assert_verdict(&verdict, "vacuous", "`unchecked`");
 }
@@ -249,7 +250,8 @@ fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
 fn a_simulation_leaves_no_more_nodes_down_than_may_crash() {
     let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
     let scenario = Scenario::new("joins", Trap::Joins, 2).may_crash([FIRST]);
-    let scenario = scenario.storm(Storm::default().lasts(200.ms(), 1.s()).kinds(crashes));
+    let scenario =
+        scenario.storm(Storm::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false));
     let scenario = recovers(scenario, |_, nodes| when(nodes[0].up, "n0 is down"));
     assert_verdict(&simulated(&scenario.clone().faults(Faults::NONE), 50), "holds", "");
     assert_verdict(&simulated(&scenario.faults(CRASH), 50), "violated", "n0 is down");
@@ -330,7 +332,7 @@ fn a_simulation_delivers_messages_that_wait_at_a_deferring_or_paused_node() {
         let scenario = Scenario::new("handover", Handover { defers }, 3)
             .faults(CRASH)
             .may_crash([NodeId(2)])
-            .storm(Storm::default().lasts(400.ms(), 2.s()).kinds(kinds));
+            .storm(Storm::default().lasts(400.ms(), 2.s()).fault_kinds(kinds).repeats(false));
         let scenario = recovers(scenario, has_received);
         assert_verdict(&simulated(&scenario, 300), "holds", "");
     }

@@ -235,12 +235,13 @@ impl Protocol for Rally {
 
 fn rally(declared: bool) -> Scenario<Rally> {
     let scenario = Scenario::new("rally", Rally { declared }, 2);
-    scenario.node_boundary("terms up to 3", |_, _, node| node.state <= 3)
+    scenario.node_constraint("terms up to 3", |_, _, node| node.state <= 3)
 }
 
 #[test]
 fn a_simulation_loses_no_messages_on_set_links_that_may_not() {
-    let storm = Storm::default().kinds(FaultKinds::NONE).lasts(Span::micros(1), 1.s());
+    let storm =
+        Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(Span::micros(1), 1.s());
     let scenario = rally(false).links(Links::Set).lost_only_when_down().storm(storm);
     let scenario = recovers(scenario, |_, nodes| when(nodes[1].state > 1, "it waits"));
     scenario.explore().assert_holds();

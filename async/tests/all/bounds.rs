@@ -84,7 +84,7 @@ fn scenario(worker: Worker) -> Scenario<Async<Worker>> {
 
 /// Adds the invariant that the worker has finished when the system is quiescent.
 fn finishes(worker: Worker) -> Scenario<Async<Worker>> {
-    scenario(worker).invariant(Invariant::quiet("finishes", "It has finished.", |_, nodes| {
+    scenario(worker).invariant(Invariant::quiescent("finishes", "It has finished.", |_, nodes| {
         if *nodes[0].state.disk() == 2 { Ok(()) } else { broken("it has not") }
     }))
 }
@@ -99,7 +99,7 @@ fn a_paused_node_is_not_quiescent() {
 
 #[test]
 fn a_simulation_that_never_checks_a_quiet_invariant_is_vacuous() {
-    let storm = Storm::default().kinds(FaultKinds::NONE);
+    let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
     let verdict = finishes(Worker::AlwaysWorks).storm(storm).simulate(1, 1).verdict.clone();
     assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
 }

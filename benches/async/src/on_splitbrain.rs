@@ -72,7 +72,7 @@ fn once(sold: &mut BTreeSet<u16>, seen: &Observed<'_, Async<Tickets>>) -> splitb
 fn scenario(Work { orders, careful }: Work) -> Scenario<Async<Tickets>> {
     let loses = FaultKinds { loss: true, ..FaultKinds::NONE };
     Async::scenario("tickets", Tickets { orders, careful }, 3)
-        .storm(Storm::default().kinds(loses))
+        .storm(Storm::default().fault_kinds(loses).repeats(false))
         .invariant(Invariant::history(
             "sold-once",
             "No ticket is sold twice.",

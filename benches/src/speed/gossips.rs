@@ -22,7 +22,7 @@ pub fn counters(replicas: usize, keys: usize) -> Scenario<Replica> {
     let scenario = Scenario::new("counters", protocol, replicas);
     crdt_store::invariants_of(true).into_iter().fold(scenario, Scenario::invariant).storm(
         Storm::default()
-            .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+            .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
             .clients(replicas as u8, count),
     )
 }
@@ -40,5 +40,9 @@ pub fn members(nodes: usize) -> Scenario<Swim> {
     let protocol = Swim { tells: 4, suspicion: 3, outside: 0, cut: false, bug: None };
     let scenario = Scenario::new("members", protocol, nodes);
     let scenario = swim::invariants_of(false).into_iter().fold(scenario, Scenario::invariant);
-    scenario.storm(Storm::default().kinds(FaultKinds { clocks: false, ..FaultKinds::ALL }))
+    scenario.storm(
+        Storm::default()
+            .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+            .repeats(false),
+    )
 }

@@ -11,7 +11,7 @@ pub fn cluster(name: &str, nodes: usize, timing: Timing) -> Scenario<Raft<Total>
     let scenario = Scenario::new(name, Raft { options, ..Raft::new(Total(0)) }, nodes);
     invariants().into_iter().fold(scenario, Scenario::invariant).storm(
         Storm::default()
-            .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+            .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
             .clients(16, |_, client, asked| Some((To::Any, add(client, asked))))
             .answered(Event::answers),
     )

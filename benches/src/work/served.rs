@@ -265,7 +265,7 @@ pub fn scenario<S: Server>(
     Scenario::new(S::NAME, Served { server, servers }, nodes)
         .invariant(linearizable(history))
         .goal(Goal::seen("value-read", "A client reads a value that was put.", value_is_read))
-        .node_boundary(
+        .node_constraint(
             "messages that their receiver would ignore are not delivered",
             |_, _, node| !matches!(node.state, State::Unheeded),
         )

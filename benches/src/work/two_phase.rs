@@ -202,7 +202,7 @@ impl Manager {
 pub fn scenario(resources: u8) -> Scenario<TwoPhase> {
     let mut scenario = Scenario::new("two-phase", TwoPhase, usize::from(resources) + 1)
         .links(Links::Set)
-        .inputs_about_if(|Prepared(by)| *by, has_said)
+        .input_guard_about(|Prepared(by)| *by, has_said)
         .invariant(Invariant::history(
             "consistent",
             "No resource manager aborts while another commits.",

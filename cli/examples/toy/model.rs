@@ -305,7 +305,7 @@ impl Model for LockModel {
             ))
             .goal(entered("entered"))
             .goal(Goal::event("left", "A client leaves.", |event| matches!(event, Event::Left)))
-            .storm(Storm::default().lasts(10.s(), 1.s()).kinds(kinds).clients(3, request));
+            .storm(Storm::default().lasts(10.s(), 1.s()).fault_kinds(kinds).clients(3, request));
         if ask.get("progress") == 1 {
             scenario.storm = scenario.storm.progress(entered("enters-again"));
         }

@@ -187,6 +187,7 @@ impl Protocol for Raft {
 
 /// Three servers and three clients in storms.
 pub fn simulated() -> Scenario<Raft> {
-    let storm = Storm::<Raft>::default().lasts(10.s(), 1.s()).kinds(FaultKinds::ALL);
+    let storm =
+        Storm::<Raft>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);
     replicated_log("raft", Raft, SERVERS).storm(storm.clients(3, |_, _, _| Some((To::Any, ()))))
 }

@@ -150,7 +150,8 @@ impl Protocol for RaftIo {
 
 /// Four servers, and operators who remove and add them.
 pub fn simulated() -> Scenario<RaftIo> {
-    let storm = Storm::<RaftIo>::default().lasts(10.s(), 1.s()).kinds(FaultKinds::ALL);
+    let storm =
+        Storm::<RaftIo>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);
     let storm = storm.clients(3, |protocol, client, k| {
         let node = ((u32::from(client.0) * 5 + k * 3) % u32::from(protocol.members)) as u8;
         let input = match k % 3 {

@@ -25,7 +25,10 @@ fn every_snippet_of_the_page_is_in_a_test() {
 #[test]
 fn the_picture_is_of_the_twelve_steps() {
     let picture = scenario().explore().story().unwrap().to_svg();
-    assert!(include_str!("../../../docs/noraft.svg") == picture, "take the one that `it_holds` draws");
+    assert!(
+        include_str!("../../../docs/noraft.svg") == picture,
+        "take the one that `it_holds` draws"
+    );
 }
 
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogPosition, NodeGeneration, Term};

@@ -112,7 +112,7 @@ fn scenario<P: Plan>(_: Option<&str>) -> Scenario<Generals<P>> {
         .links(Links::Fifo)
         .client([(To::Node(ALICE), Decide)])
         .faults(Faults { drops: 1, ..Faults::NONE })
-        .invariant(Invariant::quiet(
+        .invariant(Invariant::quiescent(
             "together",
             "When no messenger is on the way, both attack or neither does.",
             |_, generals| match (generals[0].state.attacks, generals[1].state.attacks) {

@@ -113,7 +113,7 @@ fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {
                 }
             },
         ))
-        .invariant(Invariant::quiet(
+        .invariant(Invariant::quiescent(
             "none-lost",
             "When all copies have arrived, every replica has the right total.",
             |_, replicas| {

@@ -151,7 +151,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
                 }
             },
         ))
-        .invariant(Invariant::quiet(
+        .invariant(Invariant::quiescent(
             "at-rest",
             "When no message is on its way, `at_rest` says that all is well.",
             |_, accounts| {

@@ -162,7 +162,7 @@ impl Transitions for Mongo {
 /// steps.
 pub fn space(mongo: Mongo) -> Scenario<Mongo> {
     Scenario::of("mongo", mongo)
-        .node_boundary("terms and logs do not pass the last", |Mongo { last, .. }, _, node| {
+        .node_constraint("terms and logs do not pass the last", |Mongo { last, .. }, _, node| {
             let State { term, servers } = &node.state;
             term <= last && servers.iter().all(|it| it.log.len() <= usize::from(*last))
         })

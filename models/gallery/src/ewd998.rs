@@ -125,7 +125,7 @@ impl State {
 
 pub fn scenario(machines: usize) -> Scenario<Ring> {
     Scenario::of("ewd998", Ring(machines))
-        .node_boundary("counters and messages ≤ 3, token ≤ 9", |_, _, node| {
+        .node_constraint("counters and messages ≤ 3, token ≤ 9", |_, _, node| {
             node.state.is_small()
         })
         .always("no-false-alarm", "Termination is detected only if it has happened.", |_, state| {

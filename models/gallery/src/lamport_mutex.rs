@@ -129,7 +129,7 @@ impl Process {
 
 pub fn scenario(mutex: Mutex) -> Scenario<Mutex> {
     Scenario::of("lamport-mutex", mutex)
-        .node_boundary("clocks do not pass the highest", |mutex, _, node| {
+        .node_constraint("clocks do not pass the highest", |mutex, _, node| {
             node.state.iter().all(|process| process.clock <= mutex.max_clock)
         })
         .always("mutex", "At most one is in the critical section.", |_, all| {

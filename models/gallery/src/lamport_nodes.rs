@@ -105,7 +105,7 @@ impl Protocol for Lamport {
 pub fn scenario(max_clock: u8) -> Scenario<Lamport> {
     Scenario::new("lamport", Lamport { max_clock }, 3)
         .links(Links::Fifo)
-        .node_boundary("clocks do not pass the highest", |it, _, node| {
+        .node_constraint("clocks do not pass the highest", |it, _, node| {
             node.state.clock <= it.max_clock
         })
         .invariant(Invariant::nodes(

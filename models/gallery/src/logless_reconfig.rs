@@ -219,7 +219,7 @@ impl Hash for History {
 
 pub fn scenario(logless: Logless) -> Scenario<Logless> {
     Scenario::of("logless-reconfig", logless)
-        .node_boundary("terms and versions do not pass the highest", |most, _, node| {
+        .node_constraint("terms and versions do not pass the highest", |most, _, node| {
             let is_small =
                 |it: &Server| it.term <= most.max_term && it.config.version <= most.max_version;
             node.state.servers.iter().all(is_small)

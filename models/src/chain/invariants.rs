@@ -114,7 +114,7 @@ fn all_run(nodes: &Nodes<Chain>) -> bool {
 
 /// Every update is forwarded.
 pub(super) fn all_pass_on() -> Invariant<Chain> {
-    Invariant::quiet(
+    Invariant::quiescent(
         "all-pass-on",
         "When no messages are in flight and every failure is known, all members have the same \
          updates.",
@@ -139,7 +139,7 @@ fn have_the_same(nodes: &Nodes<Chain>) -> Held {
 
 /// Nothing stays dirty.
 pub(super) fn all_clean() -> Invariant<Chain> {
-    Invariant::quiet(
+    Invariant::quiescent(
         "all-clean",
         "When no messages are in flight and every failure is known, all updates are clean and no \
          server is still joining.",
@@ -163,7 +163,7 @@ fn are_clean(nodes: &Nodes<Chain>) -> Held {
 
 /// Without further faults, the chain recovers.
 pub(super) fn recovers() -> Invariant<Chain> {
-    Invariant::settles(
+    Invariant::converges(
         "recovers",
         "Without further faults, within ten seconds every server is in the chain with the same \
          updates, all clean.",

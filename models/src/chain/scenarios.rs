@@ -28,12 +28,12 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Chain>, String> {
         .faults(faults(ask))
         .may_crash((1..=servers).map(NodeId))
         .timer("repeats", |timer| *timer == Timer::Repeat, Firing::Times(ask.count("repeats")))
-        .inputs_about_if(about, |input, node| match input {
+        .input_guard_about(about, |input, node| match input {
             Input::Report(_) => !node.up,
             Input::Update(_) | Input::Query(_) => true,
         })
         .storm(storm(ask));
-    let scenario = lanes(ask, servers).into_iter().fold(scenario, Scenario::lane);
+    let scenario = lanes(ask, servers).into_iter().fold(scenario, Scenario::client);
     let scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
@@ -138,7 +138,7 @@ fn storm(ask: &Ask<'_>) -> Storm<Chain> {
     let lossy = !is_reliable(ask);
     Storm::default()
         .lasts(60.s(), 60.s())
-        .kinds(FaultKinds { loss: lossy, partitions: lossy, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { loss: lossy, partitions: lossy, ..FaultKinds::ALL })
         .clients(CLIENTS + 4, |_, client, k| {
             let request = Request { client, serial: Serial(k) };
             Some(match client.0.checked_sub(CLIENTS) {

@@ -56,7 +56,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
     if kind == Kind::Broadcast {
         scenario = scenario.may_crash([]).lost_only_when_down().shrinks_to(2);
     }
-    let scenario = lanes(ask, kind).into_iter().fold(scenario, Scenario::lane);
+    let scenario = lanes(ask, kind).into_iter().fold(scenario, Scenario::client);
     let scenario = invariants::of(kind, nodes).into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(ask, kind).into_iter().fold(scenario, Scenario::goal))
 }
@@ -136,7 +136,7 @@ fn storm(kind: Kind, nodes: usize) -> Storm<Clocks> {
         Kind::Broadcast => FaultKinds { duplication: true, pauses: true, ..FaultKinds::NONE },
         Kind::Lamport | Kind::Vector | Kind::Hybrid | Kind::Guarded => FaultKinds::ALL,
     };
-    Storm::default().lasts(20.s(), 20.s()).kinds(kinds).clients(nodes as u8, request)
+    Storm::default().lasts(20.s(), 20.s()).fault_kinds(kinds).clients(nodes as u8, request)
 }
 
 /// Returns a simulated client's next request. Their number is bounded, because the monitors keep

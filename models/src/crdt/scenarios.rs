@@ -108,7 +108,7 @@ fn typed_backwards(client: u8, k: u32) -> Change {
 fn storm(replicas: u8) -> Storm<Replication> {
     Storm::default()
         .lasts(6.s(), 20.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(replicas, request)
         .progress(invariants::equal())
 }

@@ -163,7 +163,7 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
         2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
             are_in_step(nodes)
         }),
-        _ => Invariant::settles(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
+        _ => Invariant::converges(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
     }
 }
 

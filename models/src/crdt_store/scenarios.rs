@@ -103,7 +103,7 @@ fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) ->
 fn storm(replicas: u8) -> Storm<Replica> {
     Storm::default()
         .lasts(6.s(), 20.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(replicas, request)
         .progress(invariants::equal())
 }

@@ -27,7 +27,7 @@ pub(super) fn one_leader() -> Invariant<Election> {
 
 /// At quiescence, all nodes that know a leader agree.
 pub(super) fn leaders_agree() -> Invariant<Election> {
-    Invariant::quiet(
+    Invariant::quiescent(
         "leaders-agree",
         "When no messages are in flight, live nodes that know a live leader know the same one.",
         |_, nodes| {
@@ -94,7 +94,7 @@ impl std::fmt::Display for Belief {
 
 /// At quiescence, every live node knows a leader.
 pub(super) fn leader_known() -> Invariant<Election> {
-    Invariant::quiet(
+    Invariant::quiescent(
         "leader-known",
         "When no messages are in flight, no timer is set and no crash report is pending, every \
          live node knows a live leader, if an election was ever called.",

@@ -23,7 +23,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     let protocol = Election { algorithm, bug: ask.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new(ask.scenario, protocol, nodes as usize)
         .faults(faults(ask, algorithm))
-        .inputs_about_if(about, |input, node| match input {
+        .input_guard_about(about, |input, node| match input {
             Input::Elect => true,
             Input::Report(_) => !node.up,
         })
@@ -136,9 +136,9 @@ fn randomized(scenario: Scenario<Election>, ask: &Ask<'_>) -> Result<Scenario<El
     let scenario = scenario.links(Links::Fifo).may_crash([]);
     Ok(match ask.get("rounds") {
         _ if ask.scenario.starts_with("storm-") => scenario,
-        1 => scenario.node_boundary("rounds ≤ 1", |_, _, node| round(&node.state) <= 1),
-        2 => scenario.node_boundary("rounds ≤ 2", |_, _, node| round(&node.state) <= 2),
-        3 => scenario.node_boundary("rounds ≤ 3", |_, _, node| round(&node.state) <= 3),
+        1 => scenario.node_constraint("rounds ≤ 1", |_, _, node| round(&node.state) <= 1),
+        2 => scenario.node_constraint("rounds ≤ 2", |_, _, node| round(&node.state) <= 2),
+        3 => scenario.node_constraint("rounds ≤ 3", |_, _, node| round(&node.state) <= 3),
         more => {
             return Err(format!("{more} rounds make too many states: set `rounds` to 3 at most"));
         }
@@ -194,7 +194,8 @@ fn storm(algorithm: Algorithm) -> Storm<Election> {
     };
     Storm::default()
         .lasts(60.s(), 60.s())
-        .kinds(FaultKinds { pauses: true, crashes, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { pauses: true, crashes, ..FaultKinds::NONE })
+        .repeats(false)
         .counts("elections", |event| matches!(event, Event::Leads(_)))
         .progress(invariants::elected())
 }

@@ -60,7 +60,7 @@ pub(super) fn mutual_exclusion() -> Invariant<Lock> {
 
 /// Nobody waits forever.
 pub(super) fn served_in_the_end() -> Invariant<Lock> {
-    Invariant::settles(
+    Invariant::converges(
         "served-in-the-end",
         "Without further faults no client waits for the lock forever.",
         60.s(),

@@ -276,7 +276,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Lock>> {
 fn storm(clients: u8) -> Storm<Lock> {
     Storm::default()
         .lasts(60.s(), 60.s())
-        .kinds(FaultKinds::ALL)
+        .fault_kinds(FaultKinds::ALL)
         .clients(clients, request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))
         .counts("leases run out", |event| matches!(event, Event::Expired(_)))

@@ -38,7 +38,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
             .storm(
                 Storm::default()
                     .lasts(20.s(), 20.s())
-                    .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+                    .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
                     .clients(SIMULATED_NODES as u8, request),
             );
     for lane in lanes(ask) {

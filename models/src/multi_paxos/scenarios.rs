@@ -205,7 +205,7 @@ fn only_forwarded(ask: &Ask<'_>) -> bool {
 /// clock faults (no replica reads a clock) and disk loss (which Paxos does not tolerate).
 fn storm() -> Storm<Counter> {
     Storm::default()
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, client, asked| Some((To::Any, request(client, asked))))
         .answered(|event| match event {
             Event::Replied { client, serial, .. } => Some((*client, serial.0)),

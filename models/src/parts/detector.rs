@@ -25,7 +25,7 @@
 //! #     }
 //! # }
 //! let scenario = Scenario::new("watched", Watcher, 3)
-//!     .inputs_about_if(|report: &Suspect| report.0, |_, node| !node.up);
+//!     .input_guard_about(|report: &Suspect| report.0, |_, node| !node.up);
 //! ```
 //!
 //! The scenario provides completeness by offering enough inputs to report every crash to every

@@ -298,7 +298,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Paxos>> {
 /// short and many.
 fn storm(proposers: u8) -> Storm<Paxos> {
     Storm::default()
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(proposers, request)
         .lasts(3.s(), 20.s())
         .progress(Goal::event("learned-again", "A proposer learns what was chosen.", |event| {

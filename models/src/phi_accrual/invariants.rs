@@ -126,7 +126,7 @@ fn set_back(observed: &Observed<'_, Detection>) -> u64 {
 
 /// Strong completeness and accuracy, after faults stop.
 pub(super) fn view_comes_true() -> Invariant<Detection> {
-    Invariant::settles(
+    Invariant::converges(
         "view-comes-true",
         "After faults stop, exactly the nodes that are down are eventually suspected.",
         30.s(),

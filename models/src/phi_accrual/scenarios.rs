@@ -211,7 +211,7 @@ fn goals(ask: &Ask<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
 fn storm() -> Storm<Detection> {
     Storm::default()
         .lasts(60.s(), 60.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(1, |_, _: ClientId, k| (k < 3).then_some((To::Node(WATCHER), Input::SetBack(10))))
         .progress(invariants::all_trusted())
 }

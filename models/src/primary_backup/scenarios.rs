@@ -32,7 +32,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<PrimaryBackup>, String> {
         )
         .timer("repeats", |timer| *timer == Timer::Repeat, Firing::Times(ask.count("repeats")))
         .storm(if ask.scenario == "storm-mixed" { mixed() } else { storm() });
-    let scenario = lanes(ask).into_iter().fold(scenario, Scenario::lane);
+    let scenario = lanes(ask).into_iter().fold(scenario, Scenario::client);
     let scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
@@ -115,7 +115,7 @@ fn mixed() -> Storm<PrimaryBackup> {
 fn storm() -> Storm<PrimaryBackup> {
     Storm::default()
         .lasts(30.s(), 60.s())
-        .kinds(FaultKinds::ALL)
+        .fault_kinds(FaultKinds::ALL)
         .clients(3, |_, client, k| {
             let request = Request { client, serial: Serial(k) };
             Some((To::Any, if k % 2 == 0 { Input::Update(request) } else { Input::Query(request) }))

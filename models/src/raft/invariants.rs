@@ -47,9 +47,9 @@ pub fn leader_append_only<S: StateMachine>() -> Invariant<Raft<S>> {
 }
 
 /// Without further faults, the servers elect a leader that can commit, whichever messages were lost
-/// and whichever servers are down (a partial liveness check: see [`Invariant::settles`]).
+/// and whichever servers are down (a partial liveness check: see [`Invariant::converges`]).
 pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::settles(
+    Invariant::converges(
         "leader-in-the-end",
         "Without further faults, the running servers eventually have a leader that can commit.",
         Span::seconds(20),

@@ -176,7 +176,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
 /// 2).
 fn storm() -> Storm<Counter> {
     Storm::default()
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, client, asked| Some((To::Any, request(client, asked))))
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))

@@ -153,7 +153,7 @@ fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
 fn storm() -> Storm<RaftTextbook> {
     Storm::default()
         .lasts(20.s(), 2.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, client, asked| {
             let input = match (client, asked % 4) {
                 (ClientId(0), 0) => Input::Command(format!("x{}", asked / 4)),

@@ -80,7 +80,7 @@ pub(super) fn mutual_exclusion() -> Held {
 
 /// Nobody waits forever.
 pub(super) fn answered_in_the_end() -> Held {
-    Invariant::settles(
+    Invariant::converges(
         "answered-in-the-end",
         "Without further faults no client waits for an answer of the service forever.",
         60.s(),

@@ -389,7 +389,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
 fn storm(clients: u8) -> Storm<ReplicatedLock> {
     Storm::default()
         .lasts(60.s(), 60.s())
-        .kinds(FaultKinds::ALL)
+        .fault_kinds(FaultKinds::ALL)
         .clients(clients, request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
         .progress(invariants::acquired())

@@ -143,7 +143,7 @@ pub(super) fn no_false_death() -> Invariant<Swim> {
 
 /// Completeness and accuracy, after faults stop.
 pub(super) fn views_converge() -> Invariant<Swim> {
-    Invariant::settles(
+    Invariant::converges(
         "views-converge",
         "After faults stop, each member eventually considers exactly the live members alive.",
         60.s(),

@@ -96,8 +96,11 @@ fn storm(ask: &Ask<'_>) -> Storm<Swim> {
         "storm-cut" => none,
         _ => FaultKinds::ALL,
     };
-    let storm =
-        Storm::default().lasts(120.s(), 60.s()).kinds(kinds).progress(invariants::views_true());
+    let storm = Storm::default()
+        .lasts(120.s(), 60.s())
+        .fault_kinds(kinds)
+        .repeats(false)
+        .progress(invariants::views_true());
     match ask.scenario {
         "storm" => storm.clients(1, |_, _, k| {
             let input = if k % 2 == 0 { Input::Leave } else { Input::Join };

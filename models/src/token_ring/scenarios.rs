@@ -152,6 +152,6 @@ const SCENARIOS: &[ScenarioInfo] = &[
 fn storm() -> Storm<TokenRing> {
     Storm::default()
         .lasts(10.s(), 10.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, _, _| Some((To::Any, Enter)))
 }

@@ -120,5 +120,8 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<TwoPhaseCommit>> {
 /// The simulation settings. There is one transaction, so simulations are short, and there can be
 /// many.
 fn storm() -> Storm<TwoPhaseCommit> {
-    Storm::default().lasts(300.ms(), 1.s()).kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+    Storm::default()
+        .lasts(300.ms(), 1.s())
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .repeats(false)
 }

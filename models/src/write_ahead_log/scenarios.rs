@@ -159,7 +159,7 @@ fn storm() -> Storm<WriteAheadLog> {
     let kinds = FaultKinds { power: true, crashes: true, pauses: true, ..FaultKinds::NONE };
     Storm::default()
         .lasts(20.s(), 20.s())
-        .kinds(kinds)
+        .fault_kinds(kinds)
         .clients(3, request)
         .progress(invariants::answered())
 }

@@ -256,7 +256,7 @@ impl Coverage {
                     false => format!("is the field `{name}` of the nodes"),
                 };
                 format!(
-                    "what varies most {what}{says}: bound it (Scenario::node_boundary), \
+                    "what varies most {what}{says}: bound it (Scenario::node_constraint), \
                      or limit the timers that change it (Scenario::timer)"
                 )
             }

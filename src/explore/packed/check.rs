@@ -10,7 +10,7 @@
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::visited::Visited;
-use crate::scenario::invariant::Sign;
+use crate::scenario::invariant::{InvariantKind, Sign};
 use crate::system::untyped::AnyScenario;
 
 /// The parts of states that were already checked.
@@ -93,7 +93,7 @@ pub(super) fn is_quiet<W: Word>(tables: &Tables, layout: &Layout, key: W) -> boo
 
 impl CheckedParts {
     pub(super) fn new(scenario: &AnyScenario) -> CheckedParts {
-        let settles = scenario.has_invariant_on("settles");
+        let settles = scenario.has_invariant(InvariantKind::Converges);
         CheckedParts {
             locals: vec![Vec::new(); scenario.nodes],
             watches: Vec::new(),
@@ -102,10 +102,12 @@ impl CheckedParts {
             past_boundary: Tuples::new(scenario.nodes),
             quiet: Tuples::new(scenario.nodes + 1),
             came_to_rest: false,
-            by_node: scenario.has_invariant_on("node"),
-            by_nodes: scenario.has_invariant_on("nodes") || settles && scenario.loses_freely(),
-            by_quiet: scenario.has_invariant_on("quiet") || settles && !scenario.loses_freely(),
-            by_world: scenario.has_invariant_on("world"),
+            by_node: scenario.has_invariant(InvariantKind::Node),
+            by_nodes: scenario.has_invariant(InvariantKind::Nodes)
+                || settles && scenario.loses_freely(),
+            by_quiet: scenario.has_invariant(InvariantKind::Quiescent)
+                || settles && !scenario.loses_freely(),
+            by_world: scenario.has_invariant(InvariantKind::World),
         }
     }
 

@@ -14,6 +14,7 @@ use crate::protocol::choices::Chooser;
 use crate::protocol::mail::Links;
 use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
+use crate::scenario::invariant::InvariantKind;
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
 
 /// Returns why obsolete messages must be kept in this scenario, if something other than their
@@ -24,7 +25,7 @@ pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
         (!scenario.patience.is_empty(), "timers wait for messages in flight"),
         (scenario.has_world_boundary(), "the state constraint reads messages in flight"),
         (scenario.offers_by_mail(), "clients depend on messages in flight"),
-        (scenario.has_invariant_on("world"), "an invariant reads messages in flight"),
+        (scenario.has_invariant(InvariantKind::World), "an invariant reads messages in flight"),
         (scenario.waits_for_quiet().is_some(), "an invariant applies to quiescent states"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];

@@ -27,7 +27,7 @@ use crate::protocol::step::Step;
 use crate::protocol::time::Span;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
 use crate::simulate::campaign::books::{Books, CampaignTotals, chained};
 use crate::simulate::campaign::choosing::{Choosing, Unguided};
 use crate::simulate::campaign::guide::{Guidance, Guided};
@@ -541,9 +541,9 @@ impl CampaignTotals {
         let missing = books.goals.iter().filter(|(_, runs)| *runs == 0);
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
         for held in &scenario.invariants {
-            let seen = match held.looks_at() {
-                "quiet" => books.quiet,
-                "settles" | "recovers" => books.asked_to_settle,
+            let seen = match held.kind() {
+                InvariantKind::Quiescent => books.quiet,
+                InvariantKind::Converges | InvariantKind::Recovers => books.asked_to_settle,
                 _ => continue,
             };
             if seen == 0 {
@@ -559,7 +559,8 @@ impl CampaignTotals {
             omitted.push(Omission::TruncatedRuns { runs, steps });
         }
         if books.recovery_undecided > 0 {
-            let recovers = scenario.invariants.iter().filter(|it| it.looks_at() == "recovers");
+            let recovers =
+                scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::Recovers);
             let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
             let why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \

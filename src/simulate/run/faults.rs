@@ -4,7 +4,7 @@ use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
-use crate::scenario::invariant::{Scope, Violation};
+use crate::scenario::invariant::{InvariantKind, Scope, Violation};
 use crate::simulate::plan::{Fault, TimedFault};
 use crate::simulate::run::Run;
 use crate::simulate::run::agenda::Due;
@@ -213,11 +213,14 @@ impl Run<'_> {
         }
         self.stormy = false;
         self.gauge.heals(self.now);
-        if self.outcome.violation.is_none() && self.scenario.has_invariant_on("settles") {
+        if self.outcome.violation.is_none() && self.scenario.has_invariant(InvariantKind::Converges)
+        {
             // From here on there are no faults.
             self.settling = true;
             self.check_invariants(Since::Anything);
-        } else if self.outcome.violation.is_none() && self.scenario.has_invariant_on("recovers") {
+        } else if self.outcome.violation.is_none()
+            && self.scenario.has_invariant(InvariantKind::Recovers)
+        {
             self.outcome.asked_to_settle += 1;
             self.check_invariants(Since::Anything);
         }

@@ -35,7 +35,7 @@ use crate::protocol::node::{Panicked, caught};
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId};
 use crate::random::{Draws, Purpose, stream};
-use crate::scenario::invariant::Violation;
+use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::simulate::plan::Plan;
 use crate::simulate::run::agenda::{Agenda, Delivery, Due};
 use crate::simulate::run::alarms::{Alarms, Ring};
@@ -92,7 +92,7 @@ pub(in crate::simulate) struct Run<'a> {
     only: Option<&'a str>,
     /// Whether anything in the scenario reads the messages in flight.
     pub(in crate::simulate) tracks_in_flight: bool,
-    /// Whether the scenario has an [`Invariant::quiet`](crate::Invariant::quiet).
+    /// Whether the scenario has an [`Invariant::quiescent`](crate::Invariant::quiescent).
     checks_quiet: bool,
     /// The output of the last step.
     pub(in crate::simulate) output: StepOutput,
@@ -175,7 +175,7 @@ impl<'a> Run<'a> {
             plan,
             only,
             tracks_in_flight: scenario.looks_at_mail(),
-            checks_quiet: scenario.has_invariant_on("quiet"),
+            checks_quiet: scenario.has_invariant(InvariantKind::Quiescent),
             output: StepOutput {
                 reached: vec![false; scenario.goals.len() + usize::from(storm.progress.is_some())],
                 counts: vec![0; storm.counts.len()],

@@ -62,7 +62,7 @@ fn first_failure<P: Protocol>(
             }
             Campaign::Drawn(kinds) => {
                 let mut only = scenario.clone();
-                only.storm = only.storm.kinds(*kinds);
+                only.storm = only.storm.fault_kinds(*kinds).repeats(false);
                 Plan { latency: Latency::Constant(1.ms()), ..plan_of(&only, 1, number) }
             }
         };

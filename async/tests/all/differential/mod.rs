@@ -112,7 +112,7 @@ fn scenario(name: &str, messages: usize) -> Scenario<Async<Program>> {
     };
     Async::scenario(name, Program::Named(name.to_string(), messages), 1 + messages.min(1))
         .invariant(Invariant::history("note", "Notes each outcome.", (), note))
-        .storm(Storm::default().kinds(FaultKinds::NONE))
+        .storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false))
 }
 
 #[derive(Clone, Copy, PartialEq)]

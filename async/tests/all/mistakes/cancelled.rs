@@ -81,7 +81,7 @@ fn scenario(mended: bool) -> Scenario<Async<Messenger>> {
     Async::scenario("messenger", Messenger { mended }, 2)
         .names(&["server", "reader"])
         .timer("timeouts", |_| true, Firing::Times(2))
-        .invariant(Invariant::quiet(
+        .invariant(Invariant::quiescent(
             "letters-are-read",
             "When nothing is on its way any more, the letter was read.",
             |_, nodes| match nodes[1].state.disk() {

@@ -86,7 +86,7 @@ async fn compact(
 
 fn scenario(mended: bool) -> Scenario<Async<Storage>> {
     Async::scenario("storage", Storage { mended }, 2).names(&["controller", "keeper"]).invariant(
-        Invariant::quiet(
+        Invariant::quiescent(
             "an-active-keeper-compacts",
             "When nothing is on its way any more, the keeper compacts.",
             |_, nodes| match nodes[1].state.disk() {

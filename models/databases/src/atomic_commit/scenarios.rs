@@ -39,7 +39,7 @@ pub(crate) fn scenario<P: AtomicCommit>(ask: &Ask<'_>, protocol: P) -> Scenario<
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..sites])
         .faults(Faults { crashes, restarts, ..Faults::NONE })
         .timer("takeovers", |timer| *timer == Timer::TakeOver, Firing::Times(takeovers))
-        .storm(Storm::default().lasts(600.ms(), 1.s()).kinds(kinds))
+        .storm(Storm::default().lasts(600.ms(), 1.s()).fault_kinds(kinds).repeats(false))
         .invariant(invariants::agreement())
         .invariant(invariants::all_said_yes(participants))
         .invariant(invariants::outcome_known())

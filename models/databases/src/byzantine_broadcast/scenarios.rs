@@ -97,7 +97,7 @@ fn split(scenario: Scenario<System>) -> Scenario<System> {
     let halves = [(1, Value::A), (2, Value::A), (3, Value::B), (4, Value::B)];
     scenario
         .after("the sender has told two nodes A, and two B", halves.map(sends).to_vec())
-        .node_boundary("a node hears only of the value that it has echoed", |_, _, node| {
+        .node_constraint("a node hears only of the value that it has echoed", |_, _, node| {
             node.state.honest().is_none_or(|process| {
                 let mut votes = process.echoes.iter().chain(&process.readies);
                 votes.all(|(_, value)| Some(*value) == process.echoed)
@@ -209,5 +209,8 @@ fn goals(sender_lies: bool, values: &[Value]) -> Vec<Goal<System>> {
 
 /// The simulation settings. There is only one broadcast, so short runs work best.
 fn storm() -> Storm<ByzantineBroadcast> {
-    Storm::default().lasts(500.ms(), 1.s()).kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+    Storm::default()
+        .lasts(500.ms(), 1.s())
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .repeats(false)
 }

@@ -113,7 +113,7 @@ pub(super) fn all_executed() -> Invariant<EPaxos> {
 /// many schedules to enumerate.
 pub(super) fn all_executed_in_time() -> Invariant<EPaxos> {
     let Invariant { name, sentence, .. } = all_executed();
-    Invariant::settles(name, sentence, 20.s(), nothing_is_pending)
+    Invariant::converges(name, sentence, 20.s(), nothing_is_pending)
 }
 
 fn nothing_is_pending(_: &EPaxos, nodes: &Nodes<EPaxos>) -> Held {

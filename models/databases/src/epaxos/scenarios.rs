@@ -233,7 +233,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<EPaxos>> {
 /// Three clients send eight commands each, and retry until they get a reply.
 fn storm() -> Storm<EPaxos> {
     Storm::default()
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, client, asked| (asked < 8).then(|| (To::Any, command(client, asked))))
         .answered(|event| match event {
             Event::Replied(command, _) => {
@@ -249,7 +249,7 @@ fn storm() -> Storm<EPaxos> {
 /// replicas keep taking instances from each other.
 fn busy() -> Storm<EPaxos> {
     Storm { answered: None, ..storm() }
-        .kinds(FaultKinds { loss: true, patterns: true, ..FaultKinds::NONE })
+        .fault_kinds(FaultKinds { loss: true, patterns: true, ..FaultKinds::NONE })
         .clients(8, |_, client, asked| (asked < 12).then(|| (To::Any, command(client, asked))))
         .lasts(20.s(), 2.s())
 }

@@ -22,7 +22,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Kafka>, String> {
         .timer("lags", |timer| *timer == Timer::Lag, Firing::Times(ask.count("lags")))
         .client(vec![(To::Any, Input::Produce); usize::from(ask.count("records"))])
         .client(leaders.iter().map(|leader| (To::Node(CONTROLLER), Input::Elect(*leader))))
-        .inputs_about_if(about, |input, node| !matches!(input, Input::Report(_)) || !node.up)
+        .input_guard_about(about, |input, node| !matches!(input, Input::Report(_)) || !node.up)
         .storm(storm(brokers))
         .invariant(invariants::strong_isr())
         .invariant(invariants::leader_completeness())
@@ -66,7 +66,7 @@ fn goals(ask: &Ask<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
 fn storm(brokers: u8) -> Storm<Kafka> {
     Storm::default()
         .lasts(3.s(), 1.s())
-        .kinds(FaultKinds { clocks: false, slow: true, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, slow: true, ..FaultKinds::ALL })
         .clients(3 * brokers, request)
         .counts("elections", |event| *event == Event::Leads)
         .counts("truncations", |event| *event == Event::Truncated)

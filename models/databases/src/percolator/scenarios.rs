@@ -202,7 +202,7 @@ const TRANSACTIONS: u32 = 10;
 fn storm() -> Storm<Percolator> {
     Storm::default()
         .lasts(10.s(), 10.s())
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .operations(3, &["deposit", "withdraw", "transfer", "report"], 2, |_, asked| {
             let key = if asked.key == 0 { X } else { Y };
             let program = match asked.operation {

@@ -197,7 +197,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Viewstamped>> {
 /// does nothing for the rest of the run.
 fn storm() -> Storm<Viewstamped> {
     Storm::default()
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .keeps(Keeps::Majority)
         .clients(3, |_, client, asked| Some((To::Any, Request { client, serial: Serial(asked) })))
         .answered(|event| match event {

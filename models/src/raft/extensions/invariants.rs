@@ -89,7 +89,7 @@ impl<S: StateMachine> Past<S> {
 /// latest term of any running server. Two servers that reject each other forever violate this
 /// (etcd#8243).
 pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::quiet(
+    Invariant::quiescent(
         "no-mutual-block",
         "A server that requests pre-votes learns the latest term.",
         |_, nodes| {

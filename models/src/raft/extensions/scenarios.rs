@@ -247,7 +247,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
 fn storm(ask: &Ask<'_>) -> Storm<Counter> {
     let operated = ask.get("transfer") > 0;
     Storm::default()
-        .kinds(FaultKinds { clocks: ask.get("by") == 2, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: ask.get("by") == 2, ..FaultKinds::ALL })
         .clients(if operated { 4 } else { 3 }, request)
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))

@@ -154,7 +154,7 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
         (_, _) => storm.clients(3, |_, client, asked| wish(client, asked, of_five)),
     };
     storm
-        .kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
+        .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL }).repeats(false)
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(60.s(), 20.s())

@@ -12,7 +12,7 @@ use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::scenario::budget::{Faults, Ledger};
-use crate::scenario::invariant::Sign;
+use crate::scenario::invariant::{InvariantKind, Sign};
 use crate::shape::clear;
 use crate::system::situation::MailFate;
 use crate::system::untyped::{AnyAct, Value};
@@ -233,7 +233,7 @@ fn timers_set<'m>(values: &'m Values<'_>) -> Vec<&'m Value> {
 fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
     let invariants = values.scenario.invariants.iter();
     let names: Vec<&str> = invariants
-        .filter(|invariant| invariant.looks_at() == "history")
+        .filter(|invariant| invariant.kind() == InvariantKind::History)
         .map(|invariant| invariant.name)
         .collect();
     let watches = values.watches.iter().take(MOST);

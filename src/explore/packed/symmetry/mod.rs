@@ -30,7 +30,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
 use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::Violation;
+use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::system::untyped::AnyScenario;
 
 /// The largest cluster for which symmetry reduction is used.
@@ -189,7 +189,7 @@ fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static
         (scenario.nodes > MOST_NODES, "there are more than 8 nodes"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
         (
-            looks && scenario.has_invariant_on("recovers"),
+            looks && scenario.has_invariant(InvariantKind::Recovers),
             "a recovery invariant is combined with conditional inputs or timing assumptions",
         ),
         (scenario.protocol.learns().is_some(), "the protocol merges states"),

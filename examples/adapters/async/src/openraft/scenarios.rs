@@ -67,7 +67,7 @@ fn leader_completeness(
 pub fn stormy(cluster: Cluster) -> Scenario<Async<Cluster>> {
     let storm = Storm::<Async<Cluster>>::default()
         .lasts(20.s(), 30.s())
-        .kinds(FaultKinds::ALL)
+        .fault_kinds(FaultKinds::ALL)
         .clients(2, |_, client, k| Some((To::Any, u32::from(client.0) * 1_000 + k)))
         .progress(Goal::event("confirmed", "A client's value is committed.", |event| {
             matches!(event, Event::Confirms(_))
