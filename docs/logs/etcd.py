@@ -1,7 +1,7 @@
-"""Translates a trace of etcd's Raft into lines for `splitbrain follow`: etcd.py TRACE > LOG.
+"""Translates a trace of etcd's Raft into a log for `splitbrain check-log`: etcd.py TRACE > LOG.
 
-etcd begins in term 1 with five entries that name the members, the model with none, so terms and
-indexes are shifted. The trace does not say what a command is: each stands as `add 1`.
+etcd starts in term 1 with five entries that name the members, the model with none, so terms and
+indexes are shifted. The trace omits the commands, so each becomes `add 1`.
 """
 
 import json
@@ -19,7 +19,7 @@ def shifted(**numbers: int) -> Json:
 
 
 def begins_step(event: Json) -> bool:
-    """Whether it shows the state between steps. The leader's first entry is part of a step."""
+    """Whether the event shows the state between steps. A leader's first entry does not."""
     is_command = event["name"] == "Replicate" and event["log"] > 5
     return bool(is_command or event["name"].startswith(("Receive", "Ready", "ChangeConf")))
 
@@ -36,9 +36,9 @@ def by_old_members(events: list[Json]) -> Iterator[int]:
 
 def translate(events: list[Json]) -> Iterator[Json]:
     untold = set(by_old_members(events))  # The model's leader changes members as it commits.
-    cause: dict[str, str] = {}  # by node, what began its step
+    cause: dict[str, str] = {}  # the event that started each node's current step
     fresh: list[Json] = []  # appends that were sent because their entry was new
-    unread: list[Json] = []  # answers to appends that were not taken
+    unread: list[Json] = []  # responses to appends that were not accepted
 
     def commit(index: int) -> Json:
         return {} if index in untold else shifted(commit=index)
@@ -47,7 +47,7 @@ def translate(events: list[Json]) -> Iterator[Json]:
         own, role = event["state"], event["role"].removeprefix("State").lower()
         told = {"role": role, "voted_for": int(own["vote"]) or None}
         told |= shifted(term=own["term"], last_index=event["log"])
-        # etcd tells followers at once what is committed, the model with its next message.
+        # etcd sends a new commit index at once; the model sends it with its next message.
         return {"state": told if role == "follower" else told | commit(own["commit"])}
 
     for at, event in enumerate(events):
@@ -74,10 +74,10 @@ def translate(events: list[Json]) -> Iterator[Json]:
             wish = {verb: f"n{int(change['nid']) - 1}"}
             request = {"client": "c0", "serial": at + 1, "command": wish}
             yield node | {"input": {"change": request}} | after
-        elif sends and kind == "MsgApp":  # etcd sends more of them, and begins them elsewhere.
+        elif sends and kind == "MsgApp":  # etcd sends more appends, from other indexes.
             fresh += [msg] if cause[me] in ("Replicate", "ChangeConf", "BecomeLeader") else []
         elif sends and kind == "MsgHeartbeat":
-            if msg["to"] == next(it for it in event["conf"][0] if it != me):  # once for all of them
+            if msg["to"] == next(it for it in event["conf"][0] if it != me):  # one timeout per round
                 yield node | {"timeout": "heartbeat"} | state(event)
         elif sends and cause.get(me) == "unread":
             unread.append(msg)
@@ -90,14 +90,14 @@ def translate(events: list[Json]) -> Iterator[Json]:
             elif kind == "MsgApp":
                 is_early = msg["index"] > event["log"]
                 if is_early or msg["index"] < event["state"]["commit"]:
-                    cause[me] = "unread"  # The model sends none too early, and takes late ones.
+                    cause[me] = "unread"  # The model sends no early appends, and accepts late ones.
                     continue
                 said |= commit(msg["commit"]) if msg in fresh else {}
             elif kind == "MsgAppResp":
                 said |= shifted(matched=msg["index"])
             elif kind == "MsgHeartbeat":
                 said["entries"] = 0
-            elif not sends:  # A heartbeat's answer moves `matched` in the model, but not in etcd.
+            elif not sends:  # A heartbeat response advances `matched` only in the model.
                 continue
             verb, peer = ("send", "to") if sends else ("receive", "from")
             what = "rejected" if kind == "MsgAppResp" and msg["reject"] else KINDS[msg["type"]]

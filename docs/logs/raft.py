@@ -1,9 +1,9 @@
 """A Raft in Python that is checked against the model `raft_textbook`, in both directions.
 
     python3 docs/logs/raft.py run > raft.jsonl
-    splitbrain follow raft_textbook raft.jsonl --always receive,timeout,input,send
+    splitbrain check-log raft_textbook raft.jsonl --always receive,timeout,input,send
 
-    splitbrain cover raft_textbook --out conformance
+    splitbrain gen-tests raft_textbook --out conformance
     python3 docs/logs/raft.py test conformance
 
 `Server` stands for your code. `step` and `test` are what you add to it.
@@ -23,7 +23,7 @@ Sends = list[tuple[str, Json]]
 
 
 class Server:
-    """Figure 2. Each handler changes the server, and returns what to send to whom."""
+    """Figure 2 of the paper. Each handler updates the server and returns the messages to send."""
 
     def __init__(self, me: str) -> None:
         self.me = me
@@ -131,7 +131,7 @@ def log(node: Server, **fields: object) -> None:
 
 
 def step(node: Server, cause: Json, sends: Sends, transmit: Callable[[str, Json], None]) -> None:
-    """Call this after each handler. A heartbeat has no cause: the model has no such timer."""
+    """Call after each handler. Pass no cause for a heartbeat: the model has no such timer."""
     if cause:
         log(node, **cause, state=node.summary())
     # A real server writes term, vote and entries to its disk here.
@@ -144,7 +144,7 @@ def step(node: Server, cause: Json, sends: Sends, transmit: Callable[[str, Json]
 
 
 def run(seed: int) -> None:
-    """Lets the servers crash, on a network that loses, duplicates and reorders."""
+    """Runs three servers with crashes and with lost, duplicated and reordered messages."""
     dice, nodes = random.Random(seed), {name: Server(name) for name in NODES}
     flights: list[tuple[str, str, Json]] = []
 
@@ -188,7 +188,7 @@ def feed(node: Server, fed: Any) -> Sends:
 
 
 def compared(sends: Sends) -> Sends:
-    """Which appends a leader sends is its own affair."""
+    """Drops appends, because the model lets a leader choose which ones to send."""
     return sorted((send for send in sends if "append" not in send[1]), key=lambda send: send[0])
 
 
