@@ -90,7 +90,7 @@ def translate(events: list[Json]) -> Iterator[Json]:
             elif kind == "MsgApp":
                 is_early = msg["index"] > event["log"]
                 if is_early or msg["index"] < event["state"]["commit"]:
-                    cause[me] = "unread"  # The model sends no early appends, and accepts late ones.
+                    cause[me] = "unread"  # The model sends none early, and accepts late ones.
                     continue
                 said |= commit(msg["commit"]) if msg in fresh else {}
             elif kind == "MsgAppResp":

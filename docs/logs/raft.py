@@ -1,7 +1,7 @@
 """A Raft in Python that is checked against the model `raft_textbook`, in both directions.
 
     python3 docs/logs/raft.py run > raft.jsonl
-    splitbrain check-log raft_textbook raft.jsonl --always receive,timeout,input,send
+    splitbrain check-log raft_textbook raft.jsonl --always-logged receive,timeout,input,send
 
     splitbrain gen-tests raft_textbook --out conformance
     python3 docs/logs/raft.py test conformance
