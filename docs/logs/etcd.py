@@ -77,7 +77,7 @@ def translate(events: list[Json]) -> Iterator[Json]:
         elif sends and kind == "MsgApp":  # etcd sends more appends, from other indexes.
             fresh += [msg] if cause[me] in ("Replicate", "ChangeConf", "BecomeLeader") else []
         elif sends and kind == "MsgHeartbeat":
-            if msg["to"] == next(it for it in event["conf"][0] if it != me):  # one timeout per round
+            if msg["to"] == next(it for it in event["conf"][0] if it != me):  # once per round
                 yield node | {"timeout": "heartbeat"} | state(event)
         elif sends and cause.get(me) == "unread":
             unread.append(msg)

@@ -22,7 +22,7 @@ const KEY: u8 = 0;
 
 impl Document for Replica {
     type Edit = Edit;
-    type Change = Registers; // what the others are told: here everything
+    type Change = Registers; // sent to the other replicas: here the whole state
     type View = Option<BTreeSet<u8>>; // what a reader sees
 
     fn open(me: NodeId) -> Replica {

@@ -42,10 +42,10 @@ enum Happens {
 struct Member(Foca<Name, PostcardCodec, SmallRng, NoCustomBroadcast>);
 
 impl Machine for Member {
-    type Start = (Name, u32); // what a new node is made from: here its name and a seed
-    type Event = Happens; // a `#[data]` enum of your own: `Join(Name)`, `Packet(Vec<u8>)`, `Timer(String)`
-    type Answer = AccumulatingRuntime<Name>; // what the crate wants done
-    type View = (Name, Vec<Name>); // what invariants and traces see: its name, and whom it knows
+    type Start = (Name, u32); // the node's name and a seed
+    type Event = Happens; // your own `#[data]` enum of inputs to the node
+    type Answer = AccumulatingRuntime<Name>; // the actions that the crate requests
+    type View = (Name, Vec<Name>); // for invariants and traces: its name and its peers
 
     fn start(&(name, seed): &(Name, u32)) -> Member {
         let random = SmallRng::seed_from_u64(seed.into());
@@ -61,7 +61,7 @@ impl Machine for Member {
                 node.handle_timer(serde_json::from_str(text).unwrap(), &mut wanted)
             }
         };
-        done.unwrap(); // an error is found as `no-panic`
+        done.unwrap(); // an error is reported as a violation of `no-panic`
         wanted
     }
     fn view(&self) -> (Name, Vec<Name>) {
@@ -81,7 +81,7 @@ enum Told {
     Down(Name),
 }
 
-/// Timers that the crate asked for in one call, each with its time in microseconds.
+/// The timers that one call of the crate requested, each with its delay in microseconds.
 #[data(Saved)]
 struct Wake(Vec<(u64, String)>);
 
@@ -92,7 +92,7 @@ fn set(mut timers: Vec<(u64, String)>, out: &mut Outbox<Swim>) {
     }
 }
 
-/// Calls the crate, and does what it wants done.
+/// Calls the crate and performs the actions that it requests.
 fn call(member: &mut Replayed<Member>, what: Happens, out: &mut Outbox<Swim>) {
     let mut wanted = member.step(what);
     while let Some((to, bytes)) = wanted.to_send() {

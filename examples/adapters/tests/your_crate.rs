@@ -74,7 +74,7 @@ impl Protocol for Noraft {
     }
 }
 
-/// Calls the crate, and does what it wants done.
+/// Calls the crate and performs the actions that it requests.
 fn call(server: &mut Server, out: &mut Outbox<Noraft>, what: impl FnOnce(&mut noraft::Node)) {
     let before = server.replica();
     what(&mut server.0);
@@ -85,7 +85,7 @@ fn call(server: &mut Server, out: &mut Outbox<Noraft>, what: impl FnOnce(&mut no
             Action::SendMessage(to, message) => {
                 out.send(NodeId(to.get() as u8), Keyed::new(message));
             }
-            _ => {} // what it writes: nobody crashes yet
+            _ => {} // writes are ignored: this scenario has no crashes
         }
     }
     server.replica().tell(&before, out);
