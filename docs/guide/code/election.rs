@@ -1,0 +1,280 @@
+use std::collections::BTreeSet;
+
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
+
+/// The configuration, which all nodes share.
+#[data(Saved)]
+struct Election {
+    bug: Option<Bug>,
+}
+
+/// The bugs that later chapters turn on.
+#[data(Saved)]
+enum Bug {
+    HalfIsEnough,
+    ForgetsVote,
+    NeverRetries,
+}
+
+#[data(Default)]
+struct State {
+    term: u64,
+    voted_for: Option<NodeId>,
+    votes: BTreeSet<NodeId>,
+    leader: bool,
+}
+
+#[data(Saved)]
+enum Message {
+    RequestVote { term: u64 },
+    Vote { term: u64 },
+}
+
+#[data(Saved)]
+enum Timer {
+    Election,
+}
+
+#[data]
+enum Event {
+    Elected { term: u64 },
+}
+
+impl Protocol for Election {
+    type State = State;
+    type Message = Message;
+    type Timer = Timer;
+    type Input = Nothing; // This protocol has no clients.
+    type Event = Event;
+
+    fn start(&self, out: &mut Outbox<Self>) -> State {
+        out.set_timer(Timer::Election, 1.s()..3.s());
+        State::default()
+    }
+
+    fn on_timeout(&self, state: &mut State, _: Timer, out: &mut Outbox<Self>) {
+        let (me, term) = (out.me(), state.term + 1);
+        *state = State { term, voted_for: Some(me), votes: BTreeSet::from([me]), leader: false };
+        out.broadcast(Message::RequestVote { term });
+        if self.bug != Some(Bug::NeverRetries) {
+            out.set_timer(Timer::Election, 1.s()..3.s());
+        }
+    }
+
+    fn on_message(&self, state: &mut State, from: NodeId, msg: Message, out: &mut Outbox<Self>) {
+        match msg {
+            Message::RequestVote { term } => {
+                if term > state.term {
+                    *state = State { term, ..State::default() };
+                }
+                if term == state.term && state.voted_for.is_none() {
+                    state.voted_for = Some(from);
+                    out.send(from, Message::Vote { term });
+                }
+            }
+            Message::Vote { term } if term == state.term && !state.leader => {
+                state.votes.insert(from);
+                state.leader = match self.bug {
+                    Some(Bug::HalfIsEnough) => 2 * state.votes.len() >= out.cluster(),
+                    _ => 2 * state.votes.len() > out.cluster(),
+                };
+                if state.leader {
+                    out.emit(Event::Elected { term });
+                }
+            }
+            Message::Vote { .. } => {} // The election is over.
+        }
+    }
+
+    /// Returns what survives a crash: the term and the vote.
+    fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
+        let voted_for = if self.bug == Some(Bug::ForgetsVote) { None } else { crashed.voted_for };
+        State { term: crashed.term, voted_for, ..self.start(out) }
+    }
+}
+
+use splitbrain::settings::Firing;
+use splitbrain::{Goal, Scenario};
+
+fn cluster(nodes: usize, timeouts: u16, bug: Option<Bug>) -> Scenario<Election> {
+    Scenario::new("election", Election { bug }, nodes)
+        .timer("elections", |timer| *timer == Timer::Election, Firing::Times(timeouts))
+        .goal(Goal::node("elected", "Some node becomes leader.", |node| node.state.leader))
+}
+
+#[test]
+fn a_leader_can_be_elected() {
+    cluster(3, 2, None).explore().assert_holds();
+}
+
+use splitbrain::{Invariant, broken};
+
+fn one_leader() -> Invariant<Election> {
+    Invariant::<Election>::nodes("one-leader", "No two leaders share a term.", |_, nodes| {
+        let mut terms = BTreeSet::new();
+        for node in nodes.iter().filter(|node| node.state.leader) {
+            if !terms.insert(node.state.term) {
+                return broken(format!("term {} has two leaders", node.state.term));
+            }
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn half_of_the_votes_are_not_enough() {
+    let explore = |nodes, bug| cluster(nodes, 2, bug).invariant(one_leader()).explore();
+    explore(3, None).assert_holds();
+    explore(3, Some(Bug::HalfIsEnough)).assert_holds();
+    explore(4, Some(Bug::HalfIsEnough)).assert_violates("one-leader");
+}
+
+use splitbrain::invariants::Agreement;
+use splitbrain::{Held, Observed};
+
+fn observe(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Election>) -> Held {
+    match observed {
+        Observed::Event { node, event: Event::Elected { term }, .. } => {
+            leaders.agree_named("term", "leader", *term, *node)
+        }
+        _ => Ok(()),
+    }
+}
+
+fn election_safety() -> Invariant<Election> {
+    let description = "At most one leader is ever elected in a term.";
+    Invariant::history("election-safety", description, Agreement::new(), observe)
+}
+
+#[test]
+fn each_term_elects_at_most_one_leader() {
+    cluster(3, 2, None).invariant(election_safety()).explore().assert_holds();
+}
+
+use splitbrain::Verdict;
+
+#[test]
+fn a_check_without_elections_is_vacuous() {
+    let checked = cluster(3, 0, None).invariant(election_safety()).explore();
+    assert!(matches!(checked.verdict, Verdict::Vacuous { .. }));
+}
+
+use splitbrain::Faults;
+
+fn with_crash(bug: Option<Bug>) -> Scenario<Election> {
+    cluster(3, 2, bug)
+        .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+        .invariant(election_safety())
+}
+
+#[test]
+fn a_vote_must_survive_a_crash() {
+    with_crash(None).explore().assert_holds();
+    with_crash(Some(Bug::ForgetsVote)).explore().assert_violates("election-safety");
+}
+
+use splitbrain::Links;
+
+#[test]
+fn duplicated_messages_are_harmless() {
+    with_crash(None).links(Links::Set).explore().assert_holds();
+}
+
+use std::path::Path;
+
+#[test]
+#[ignore = "run once, then commit the file"]
+fn save_the_counterexample() {
+    let checked = with_crash(Some(Bug::ForgetsVote)).explore();
+    let path = Path::new("counterexamples/election/forgets-vote.json");
+    checked.assert_violates("election-safety").save(path).unwrap();
+}
+
+use splitbrain::testing::{assert_fixed, assert_reproduces};
+
+#[test]
+fn the_forgotten_vote_stays_fixed() {
+    assert_reproduces("counterexamples/election", &[with_crash(Some(Bug::ForgetsVote))]);
+    assert_fixed("counterexamples/election", &[with_crash(None)]);
+}
+
+fn large(nodes: usize, bug: Option<Bug>) -> Scenario<Election> {
+    cluster(nodes, 2, bug)
+        .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
+        .invariant(election_safety())
+}
+
+#[test]
+fn six_nodes_under_random_faults() {
+    large(6, None).simulate(100, 1).assert_holds();
+    large(6, Some(Bug::HalfIsEnough)).simulate(100, 1).assert_violates("election-safety");
+}
+
+use splitbrain::simulate::{FaultKinds, Keeps, Storm};
+
+#[test]
+fn five_nodes_under_partitions() {
+    let settings = Storm::default()
+        .lasts(30.s(), 5.s()) // The fault phase, and the recovery phase.
+        .fault_kinds(FaultKinds { partitions: true, duplication: true, ..FaultKinds::NONE })
+        .keeps(Keeps::Majority); // A majority stays up and connected.
+    large(5, None).storm(settings).simulate(100, 1).assert_holds();
+}
+
+use splitbrain::Calm;
+
+fn elects_a_leader() -> Invariant<Election> {
+    let description = "After faults stop, some node becomes leader.";
+    Invariant::<Election>::recovers("elects-a-leader", description, Calm::default(), |_, nodes| {
+        let has_leader = nodes.iter().any(|node| node.up && node.state.leader);
+        if has_leader { Ok(()) } else { broken("there is no leader") }
+    })
+}
+
+#[test]
+fn a_split_vote_needs_a_retry() {
+    let explore = |bug| cluster(3, 3, bug).invariant(elects_a_leader()).explore();
+    explore(None).assert_holds();
+    explore(Some(Bug::NeverRetries)).assert_violates("elects-a-leader");
+}
+
+#[test]
+fn every_run_elects_a_leader_after_its_faults() {
+    let progress = Goal::event("progress", "A leader is elected.", |event| {
+        matches!(event, Event::Elected { .. })
+    });
+    large(5, None).storm(Storm::default().progress(progress)).simulate(100, 1).assert_holds();
+}
+
+use splitbrain::RawNode;
+
+#[test]
+fn a_node_votes_once_per_term() {
+    let mut node = RawNode::new(Election { bug: None }, NodeId(0), 3);
+    let first = node.on_message(NodeId(1), Message::RequestVote { term: 1 });
+    assert_eq!(first.sent, [(NodeId(1), Message::Vote { term: 1 })]);
+    let second = node.on_message(NodeId(2), Message::RequestVote { term: 1 });
+    assert!(second.sent.is_empty());
+}
+
+use splitbrain::conformance::Log;
+
+const LOG: &str = r#"
+{"node":"n0","timeout":"election"}
+{"node":"n0","send":"request_vote","to":"n1","term":1}
+{"node":"n0","send":"request_vote","to":"n2","term":1}
+{"node":"n1","receive":"request_vote","from":"n0","term":1}
+{"node":"n1","send":"vote","to":"n0","term":1}
+{"node":"n0","receive":"vote","from":"n1","term":1}
+{"node":"n0","event":"elected","term":1}
+"#;
+
+#[test]
+fn the_log_conforms_to_the_model() {
+    let check = |text: &str| with_crash(None).follow(&Log::new("log", text).always("all"));
+    check(LOG).assert_fits();
+
+    // n2 cannot win an election that it never started.
+    let wrong = format!(r#"{LOG}{{"node":"n2","event":"elected","term":1}}"#);
+    assert!(matches!(check(&wrong).verdict, Verdict::Violated { .. }));
+}
