@@ -3,6 +3,9 @@
 //! Write a protocol once, as a deterministic state machine, and state what must hold. splitbrain
 //! either finds a short counterexample that you can replay, or reports exactly what it covered.
 //!
+//! New to splitbrain? Read the [guide], or copy the example in the
+//! [cheat sheet](guide::cheat_sheet). The [glossary](guide::glossary) defines the terms.
+//!
 //! # Concepts
 //!
 //! - A [`Protocol`] is the code of one node: handlers for messages, timers and client inputs. They
@@ -146,6 +149,11 @@ pub mod report;
 
 pub mod catalog;
 pub mod testing;
+
+// Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
+// on each other, so they are not doctests.
+#[cfg(all(doc, not(doctest)))]
+pub mod guide;
 
 mod changes;
 #[doc(hidden)]

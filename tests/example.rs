@@ -1,7 +1,7 @@
-//! The example protocol as its user would test it, and what a failing test prints and leaves.
+//! Tests the example protocol as a user would, and checks the output and files of a failing test.
 
 #[path = "../examples/primary_backup.rs"]
-pub(super) mod primary_backup;
+mod primary_backup;
 
 use std::path::Path;
 use std::process::Command;
@@ -14,9 +14,9 @@ use splitbrain::{NodeId, RawNode, Scenario, testing};
 
 use super::REPOSITORY;
 
-const KEPT: &str = "examples/counterexamples";
+const SAVED: &str = "examples/counterexamples";
 
-/// As for a crate whose folder is the repository.
+/// Resolves `folder` against the repository root.
 fn assert_reproduces(folder: &str, scenarios: &[Scenario<PrimaryBackup>]) {
     testing::assert_reproduces(Path::new(REPOSITORY).join(folder), scenarios);
 }
@@ -46,14 +46,14 @@ fn an_eager_primary_loses_orders() {
 }
 
 #[test]
-fn what_once_went_wrong_stays_mended() {
+fn the_saved_counterexample_reproduces_and_is_fixed() {
     assert_reproduces("examples/counterexamples", &[scenario(true)]);
     assert_fixed("examples/counterexamples", &[scenario(false)]);
 }
 
 proptest! {
     #[test]
-    fn no_storm_breaks_it(plan in Storms::of(&scenario(false)), seed: u64) {
+    fn no_fault_plan_violates_it(plan in Storms::of(&scenario(false)), seed: u64) {
         prop_assert_eq!(simulate::run(&scenario(false), &plan, seed).violation, None);
     }
 }
@@ -66,7 +66,7 @@ fn the_example_stays_short_and_does_what_it_says() {
 }
 
 #[test]
-fn both_engines_come_down_to_two_steps() {
+fn both_engines_find_a_counterexample_of_two_steps() {
     for checked in [scenario(true).explore(), scenario(true).simulate(1_000, 1)] {
         let found = checked.assert_violates("confirmed-orders-survive");
         assert_eq!(found.steps.len(), 2, "{:?}", found.steps);
@@ -74,7 +74,7 @@ fn both_engines_come_down_to_two_steps() {
     }
 }
 
-/// Fails, for the test below to look at: a test of an eager primary that expects it to hold.
+/// Fails on purpose. The next test runs it and inspects its output.
 #[test]
 #[ignore = "it fails on purpose"]
 fn an_eager_primary_is_asserted_to_hold() {
@@ -82,7 +82,7 @@ fn an_eager_primary_is_asserted_to_hold() {
 }
 
 #[test]
-fn a_failing_test_says_all_and_leaves_the_file() {
+fn a_failing_test_explains_the_violation_and_saves_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let output = Command::new(std::env::current_exe().expect("this test"))
         .args(["--ignored", "--exact", "example::an_eager_primary_is_asserted_to_hold"])
@@ -98,11 +98,11 @@ fn a_failing_test_says_all_and_leaves_the_file() {
         ("the place of the assertion", "tests/example.rs:"),
         ("the bounds", "primary-backup: 2 nodes; "),
         ("the invariant and the reason", "`confirmed-orders-survive` is violated: 1 was"),
-        ("the sentence", "A backup that takes over has every order that was confirmed."),
+        ("the description", "A backup that takes over has every order that was confirmed."),
         ("how it was found", "2 steps (shortest"),
         ("the first step in words", "primary: input 1 of c0"),
         ("the second step in words", "backup: timeout ()"),
-        ("where the picture is", "drawn as "),
+        ("the diagram", "primary-backup-confirmed-orders-survive.svg"),
         ("where the file is", &left_at),
         ("how to replay it", "splitbrain::testing::assert_reproduces("),
     ];
@@ -112,7 +112,7 @@ fn a_failing_test_says_all_and_leaves_the_file() {
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);
     let kept =
-        Path::new(REPOSITORY).join(KEPT).join("primary-backup-confirmed-orders-survive.json");
+        Path::new(REPOSITORY).join(SAVED).join("primary-backup-confirmed-orders-survive.json");
     let [left, kept] = [&left, &kept].map(|path| std::fs::read_to_string(path).expect("a file"));
     assert_eq!(left, kept, "the file that is kept with the example");
 }

@@ -1,87 +1,194 @@
-//! The README keeps its word: its code is the example's, its files are there, and what a failing
-//! test prints is what it shows.
+//! Tests the README, the guide and the cheat sheet: their code, their output and their links.
+//!
+//! The Rust blocks of each, joined in order, are a file in `docs/guide/code`. Those files are
+//! compiled here, so their tests run with the others. After editing a page, make the same edit in
+//! its file.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::REPOSITORY;
-use super::example::primary_backup;
 
-const README: &str = include_str!("../README.md");
-const EXAMPLE: &str = include_str!("../examples/primary_backup.rs");
-const TESTS: &str = include_str!("example.rs");
+const CHAPTERS: [&str; 7] = [
+    "docs/guide/1-first-model.md",
+    "docs/guide/2-invariants.md",
+    "docs/guide/3-faults.md",
+    "docs/guide/4-counterexamples.md",
+    "docs/guide/5-simulation.md",
+    "docs/guide/6-liveness.md",
+    "docs/guide/7-real-code.md",
+];
+const CHEAT_SHEET: &str = "docs/cheat-sheet.md";
+const CODE: &str = "docs/guide/code";
 
-/// The blocks of a language, as they stand.
-fn blocks(language: &str) -> Vec<&'static str> {
-    let fence = format!("```{language}\n");
-    let after = |at: usize| &README[at + fence.len()..];
-    let starts = README.match_indices(&fence).map(|(at, _)| after(at));
-    starts.map(|block| block.split("```").next().expect("the block's end")).collect()
-}
+/// `splitbrain`, except that folders of counterexamples are relative to the pages' code, as they
+/// would be in a reader's crate.
+mod relocated {
+    pub use splitbrain::*;
 
-/// Whether a block is one of the texts, but for what it leaves out as `// …`.
-fn is_of(block: &str, text: &str) -> bool {
-    let mut rest = text;
-    block.split_inclusive('\n').collect::<Vec<_>>().split(|line| line.trim() == "// …").all(
-        |part| {
-            let part = part.concat();
-            match rest.find(&part) {
-                Some(at) => {
-                    rest = &rest[at + part.len()..];
-                    true
-                }
-                None => false,
-            }
-        },
-    )
-}
+    pub mod testing {
+        use splitbrain::engine::Saved;
+        use splitbrain::{Scenario, testing};
 
-#[test]
-fn its_code_is_the_examples() {
-    let blocks = blocks("rust");
-    assert_eq!(blocks.len(), 3, "the protocol, its scenario and its tests");
-    for block in blocks {
-        assert!(is_of(block, EXAMPLE) || is_of(block, TESTS), "it is nowhere compiled:\n{block}");
-    }
-    primary_backup::main();
-}
+        use super::super::{CODE, path};
 
-#[test]
-fn a_block_that_was_edited_is_noticed() {
-    assert!(is_of("one\n// …\nthree\n", "one\ntwo\nthree\n"));
-    assert!(!is_of("one\nthree\n", "one\ntwo\nthree\n"));
-    assert!(!is_of("three\n// …\none\n", "one\ntwo\nthree\n"));
-}
-
-#[test]
-fn what_a_failing_test_prints_is_what_it_shows() {
-    let fails = || primary_backup::scenario(true).explore().assert_holds();
-    let panic = catch_unwind(AssertUnwindSafe(fails)).expect_err("an eager primary does not hold");
-    let told = *panic.downcast::<String>().expect("a panic with a sentence");
-    let shown = blocks("text");
-    assert_eq!(shown.len(), 2, "its story, and that of an async service");
-    assert!(told.contains(shown[0]), "{told}");
-}
-
-#[test]
-fn the_files_it_links_are_there() {
-    let folder = |folder: &str| {
-        let entries = std::fs::read_dir(Path::new(REPOSITORY).join(folder)).expect("a folder");
-        entries.map(|entry| entry.expect("a file").path()).collect::<Vec<_>>()
-    };
-    let pages = [".", "docs", "docs/databases", "docs/databases/models"].map(folder).concat();
-    for page in pages.iter().filter(|page| page.extension().is_some_and(|end| end == "md")) {
-        // What lies in a package has no other file beside it.
-        if page.ends_with("package.md") {
-            continue;
+        pub fn assert_reproduces<P: Saved>(folder: &str, scenarios: &[Scenario<P>]) {
+            testing::assert_reproduces(path(CODE).join(folder), scenarios);
         }
-        let text = std::fs::read_to_string(page).expect("a page");
-        let folder = page.parent().expect("a folder");
-        let page = page.display();
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            let file = link.split('#').next().expect("a file");
-            let there = link.starts_with("https://") || folder.join(file).exists();
-            assert!(there, "{page} links `{link}`, which is not there");
+
+        pub fn assert_fixed<P: Saved>(folder: &str, scenarios: &[Scenario<P>]) {
+            testing::assert_fixed(path(CODE).join(folder), scenarios);
+        }
+    }
+}
+
+mod lock {
+    include!("../docs/guide/code/lock.rs");
+}
+
+mod jobs {
+    use super::relocated as splitbrain;
+
+    include!("../docs/guide/code/jobs.rs");
+}
+
+mod election {
+    use super::relocated as splitbrain;
+
+    include!("../docs/guide/code/election.rs");
+
+    #[test]
+    fn chapter_4_shows_the_trace_that_a_failing_test_prints() {
+        let fails = || with_crash(Some(Bug::ForgetsVote)).explore().assert_holds();
+        let panic = std::panic::catch_unwind(fails).expect_err("the bug is found");
+        let message = panic.downcast::<String>().expect("a message");
+        let shown = super::blocks(super::CHAPTERS[3], "text");
+        assert_eq!(shown.len(), 1);
+        assert!(message.contains(&shown[0]), "chapter 4 should quote from:\n{message}");
+    }
+
+    #[test]
+    fn the_forgotten_vote_is_not_found_without_a_restart() {
+        let faults = Faults { crashes: 1, ..Faults::NONE };
+        with_crash(Some(Bug::ForgetsVote)).faults(faults).explore().assert_holds();
+    }
+}
+
+fn path(file: &str) -> PathBuf {
+    Path::new(REPOSITORY).join(file)
+}
+
+fn read(file: &str) -> String {
+    std::fs::read_to_string(path(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
+}
+
+/// Returns the contents of a page's fenced blocks in `language`.
+fn blocks(page: &str, language: &str) -> Vec<String> {
+    let text = read(page);
+    let fenced = text.split("```").skip(1).step_by(2);
+    fenced.filter_map(|it| it.strip_prefix(language)?.strip_prefix('\n')).map(Into::into).collect()
+}
+
+/// Returns the Markdown files of a folder, without those in subfolders.
+fn pages_in(folder: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(path(folder)).expect("a folder");
+    let names = entries.map(|entry| entry.expect("a file").file_name().display().to_string());
+    names.filter(|name| name.ends_with(".md")).map(|name| format!("{folder}/{name}")).collect()
+}
+
+/// Returns the targets of links of the form `[text](target)`.
+fn inline_links(text: &str) -> impl Iterator<Item = &str> {
+    text.split("](").skip(1).filter_map(|rest| rest.split(')').next())
+}
+
+/// Returns the labels and targets of lines of the form `[label]: target`.
+fn link_definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter_map(|line| line.strip_prefix('[')?.split_once("]: "))
+}
+
+#[test]
+fn the_code_of_the_pages_is_the_code_that_is_tested() {
+    let files: [(&[&str], &str); 3] =
+        [(&["README.md"], "lock.rs"), (&CHAPTERS, "election.rs"), (&[CHEAT_SHEET], "jobs.rs")];
+    for (pages, file) in files {
+        let shown: Vec<String> = pages.iter().flat_map(|page| blocks(page, "rust")).collect();
+        let (shown, tested) = (shown.join("\n"), read(&format!("{CODE}/{file}")));
+        let difference = shown.lines().zip(tested.lines()).find(|(a, b)| a != b);
+        assert!(shown == tested, "{pages:?} and {CODE}/{file} differ: {difference:?}");
+    }
+}
+
+#[test]
+fn the_tests_that_save_a_counterexample_write_the_committed_files() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let output = std::process::Command::new(std::env::current_exe().expect("this program"))
+        .args(["--ignored", "election::save_the_counterexample", "jobs::find_and_save_the_bug"])
+        .current_dir(folder.path())
+        .output()
+        .expect("this program runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    for file in ["counterexamples/election/forgets-vote.json", "counterexamples/jobs/forgets.json"]
+    {
+        let saved = std::fs::read_to_string(folder.path().join(file)).expect("a saved file");
+        assert_eq!(saved, read(&format!("{CODE}/{file}")), "{file}");
+    }
+}
+
+#[test]
+fn all_pages_recommend_the_same_dependency_and_profile() {
+    let recommended = &blocks("README.md", "toml")[0];
+    for page in [CHAPTERS[0], CHEAT_SHEET, "docs/package.md"] {
+        assert!(blocks(page, "toml")[0].ends_with(recommended), "{page}");
+    }
+}
+
+#[test]
+fn the_readme_stays_short() {
+    let words = read("README.md").split_whitespace().count();
+    assert!(words <= 900, "{words} words");
+}
+
+#[test]
+fn linked_files_exist() {
+    let folders = [".", "docs", "docs/guide", "docs/databases", "docs/databases/models"];
+    let mut missing = Vec::new();
+    for folder in folders {
+        for page in pages_in(folder) {
+            let text = read(&page);
+            for link in inline_links(&text).chain(link_definitions(&text).map(|(_, to)| to)) {
+                let file = link.split('#').next().expect("a file");
+                if !link.starts_with("https://") && !path(folder).join(file).exists() {
+                    missing.push(format!("{link} in {page}"));
+                }
+            }
+        }
+    }
+    assert_eq!(missing, [""; 0]);
+}
+
+#[test]
+fn the_index_lists_every_page() {
+    let index = read("docs/README.md");
+    let listed: Vec<String> = inline_links(&index).map(|link| format!("docs/{link}")).collect();
+    let mut unlisted = [pages_in("docs"), pages_in("docs/guide")].concat();
+    unlisted.retain(|page| !listed.contains(page));
+    assert_eq!(unlisted, ["docs/README.md"]);
+}
+
+#[test]
+fn every_link_of_the_guide_has_a_target_in_rustdoc() {
+    let module = read("src/guide.rs");
+    for page in CHAPTERS.into_iter().chain([CHEAT_SHEET, "docs/glossary.md"]) {
+        assert!(module.contains(&format!("\"../{page}\"")), "src/guide.rs lacks {page}");
+        let text = read(page);
+        assert_eq!(inline_links(&text).next(), None, "{page}: define the link at the end instead");
+        for (label, target) in link_definitions(&text) {
+            let target = match page.starts_with("docs/guide/") {
+                true => target.strip_prefix("../").map_or(format!("guide/{target}"), Into::into),
+                false => target.to_string(),
+            };
+            let is_defined = module.contains(&format!("\"[{label}]: crate::guide::"))
+                || module.contains(&format!("\"{label}\" => \"{target}\""));
+            assert!(is_defined, "src/guide.rs does not link [{label}] to {target}");
         }
     }
 }

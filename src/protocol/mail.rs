@@ -14,6 +14,7 @@ use crate::protocol::{Data, NodeId};
 pub enum Links {
     /// Messages arrive in any order, each at most once. A message may be delayed forever, so safety
     /// checks cover message loss without a budget of drops.
+    #[doc(alias = "unordered_nonduplicating")]
     #[default]
     Unordered,
     /// Messages from one node to another arrive in the order sent. Losing one requires a budget of

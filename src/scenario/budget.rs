@@ -21,6 +21,7 @@ use crate::scenario::Scenario;
 #[serde(default, deny_unknown_fields)]
 pub struct Faults {
     /// The number of crashes.
+    #[doc(alias = "max_crashes")]
     pub crashes: u16,
     /// The number of restarts with the node's durable state.
     pub restarts: u16,

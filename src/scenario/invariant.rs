@@ -290,6 +290,7 @@ impl<P: Protocol> Invariant<P> {
     /// The monitor can be one from [`invariants`](crate::invariants), or any value of your own. It
     /// is part of the explored state, so keep it small and discard what no longer matters.
     #[doc(alias("monitor", "history variable", "linearizability"))]
+    #[doc(alias("record_msg_in", "record_msg_out"))]
     pub fn history<M: Data>(
         name: &'static str,
         sentence: &'static str,

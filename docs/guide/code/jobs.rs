@@ -103,7 +103,7 @@ fn scenario(forgets: bool) -> Scenario<Jobs> {
         .timer("retries", |timer| matches!(timer, Timer::Retry(_)), Firing::Times(1))
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
         .invariant(Invariant::history("once", "No job runs twice.", BTreeSet::new(), at_most_once))
-        .invariant(Invariant::recovers("acked", "No job stays pending.", Calm::default(), all_acked))
+        .invariant(Invariant::recovers("acked", "All jobs are acked.", Calm::default(), all_acked))
         .goal(Goal::event("ran", "Job 2 runs.", |event| *event == Event::Ran(2)))
 }
 

@@ -23,12 +23,14 @@ use crate::shape::unquoted;
 /// ```
 #[doc = include_str!("../../../examples/die_hard.rs")]
 /// ```
+#[doc(alias("Model", "Spec", "TLA+"))]
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is neither a protocol nor a transition system",
     label = "write `impl Protocol for {Self}` or `impl Transitions for {Self}`"
 )]
 pub trait Transitions: Data {
     /// The state of the whole system: the `VARIABLES` of a TLA+ specification.
+    #[doc(alias = "VARIABLES")]
     type State: Data;
     /// An action, with its arguments if it has any.
     type Action: Data;

@@ -1,0 +1,102 @@
+//! A tutorial in seven chapters, a cheat sheet and a glossary. This module contains no code.
+//!
+//! Start with [chapter 1](chapter_1). The chapters model Raft's leader election and find three
+//! planted bugs.
+
+// The pages are Markdown files in `docs`, and define their links at the end, relative to the
+// repository. The first definition of a link wins, so `links!` comes before each page and replaces
+// them. `tests/readme.rs` checks that it is complete, and runs the pages' code.
+
+/// The folder `docs`, as docs.rs serves it from the package.
+#[cfg(docsrs)]
+macro_rules! docs {
+    () => {
+        concat!("https://docs.rs/crate/splitbrain/", env!("CARGO_PKG_VERSION"), "/source/docs/")
+    };
+}
+
+/// The folder `docs` on this machine.
+#[cfg(not(docsrs))]
+macro_rules! docs {
+    () => {
+        concat!("file://", env!("CARGO_MANIFEST_DIR"), "/docs/")
+    };
+}
+
+macro_rules! links_to_files {
+    ($($label:literal => $file:literal,)*) => {
+        concat!($("[", $label, "]: <", docs!(), $file, ">\n",)*)
+    };
+}
+
+macro_rules! links {
+    () => {
+        concat!(
+            "[chapter 1]: crate::guide::chapter_1\n",
+            "[chapter 2]: crate::guide::chapter_2\n",
+            "[chapter 3]: crate::guide::chapter_3\n",
+            "[chapter 4]: crate::guide::chapter_4\n",
+            "[chapter 5]: crate::guide::chapter_5\n",
+            "[chapter 6]: crate::guide::chapter_6\n",
+            "[chapter 7]: crate::guide::chapter_7\n",
+            "[cheat sheet]: crate::guide::cheat_sheet\n",
+            "[glossary]: crate::guide::glossary\n",
+            links_to_files! {
+                "async" => "async.md",
+                "byzantine" => "liars.md",
+                "coverage" => "coverage.md",
+                "election.rs" => "guide/code/election.rs",
+                "generated tests" => "cover.md",
+                "histories" => "linearize.md",
+                "index" => "README.md",
+                "linearizable protocols" => "linearizable-protocols.md",
+                "liveness" => "liveness.md",
+                "logs" => "logs.md",
+                "plans" => "plans.md",
+                "play" => "play.md",
+                "regression tests" => "regression-tests.md",
+                "simulation" => "simulation.md",
+                "transactions" => "serialize.md",
+                "verdicts" => "verdicts.md",
+                "write-ahead log" => "models/write_ahead_log.md",
+                "your crate" => "your-crate.md",
+            },
+        )
+    };
+}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/1-first-model.md")]
+pub mod chapter_1 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/2-invariants.md")]
+pub mod chapter_2 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/3-faults.md")]
+pub mod chapter_3 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/4-counterexamples.md")]
+pub mod chapter_4 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/5-simulation.md")]
+pub mod chapter_5 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/6-liveness.md")]
+pub mod chapter_6 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/7-real-code.md")]
+pub mod chapter_7 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/cheat-sheet.md")]
+pub mod cheat_sheet {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/glossary.md")]
+pub mod glossary {}
