@@ -163,7 +163,7 @@ impl<P: Protocol> Storm<P> {
     }
 }
 
-/// A randomly generated operation, which an [`OperationRequest`] turns into an input.
+/// A randomly generated operation, which [`Operations::request`] turns into an input.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Asked {
     /// The client. Each outstanding request has a client of its own.
