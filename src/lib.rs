@@ -187,6 +187,7 @@ pub use protocol::raw::{Effects, RawNode};
 pub use protocol::step::{Act, Step};
 pub use protocol::time::{Span, Units};
 pub use protocol::transitions::compact::Compact;
+pub use protocol::transitions::fairness::Fairness;
 pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};

@@ -4,14 +4,16 @@
 //! and firing the timer takes the action. A specialised search bypasses the timers ([`Steps`]).
 
 pub(crate) mod compact;
+pub(crate) mod fairness;
 pub(crate) mod small_set;
 pub(crate) mod space;
 pub(crate) mod storage;
 
 use crate::protocol::node::Node;
 use crate::protocol::time::Span;
+use crate::protocol::transitions::fairness::Fairness;
 use crate::protocol::transitions::space::{StateSpace, TypedSpace};
-use crate::protocol::transitions::storage::{StateDraft, StateStorage, StateStore};
+use crate::protocol::transitions::storage::{StateDraft, StateStorage, StateStore, WholeStates};
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
 use crate::shape::unquoted;
 
@@ -51,6 +53,16 @@ pub trait Transitions: Data {
     #[doc(alias("next_state", "actions"))]
     fn next(&self, state: &Self::State, enabled: &mut Enabled<'_, Self>);
 
+    /// Returns the fairness conditions, which rule out behaviours that neglect an action forever.
+    /// Only temporal properties, such as [`leads_to`](crate::Scenario::leads_to), depend on them.
+    ///
+    /// The default has none, so a behaviour may stop in any state. For a condition with parameters
+    /// ("for each client"), return one for each value.
+    #[doc(alias("WF", "SF", "liveness"))]
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        Vec::new()
+    }
+
     /// Returns the name of `action` in traces. The default is its `Debug` output without quotes.
     #[doc(alias = "format_action")]
     fn in_words(&self, action: &Self::Action) -> String {
@@ -65,6 +77,23 @@ pub trait Transitions: Data {
             enabled.into_iter().map(|(action, _)| action).collect();
         actions.dedup();
         actions
+    }
+
+    /// Returns the distinct steps from `state`, each as its action and the next state, sorted by
+    /// action. Steps that leave the state unchanged are included.
+    #[doc(alias("next_states", "next_steps"))]
+    fn successors(&self, state: &Self::State) -> Vec<(Self::Action, Self::State)> {
+        let mut states = WholeStates::new();
+        let mut steps: Vec<(Self::Action, Self::State)> = Vec::new();
+        let taken = ActionsTaken::Each(&mut states);
+        for (action, draft) in Enabled::collect(self, state, taken, Vec::new()) {
+            let next = states.take_draft(draft);
+            let mut same_action = steps.iter().rev().take_while(|(other, _)| *other == action);
+            if same_action.all(|(_, other)| *other != next) {
+                steps.push((action, next));
+            }
+        }
+        steps
     }
 }
 

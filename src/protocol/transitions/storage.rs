@@ -22,10 +22,8 @@ pub struct StateStorage<S> {
 
 impl<S: Data> StateStorage<S> {
     /// Stores each state as it is, and clones it for each action. This works for any state.
-    pub const WHOLE: StateStorage<S> = StateStorage {
-        open: |_| Box::new(WholeStates { stored: Vec::new(), drafts: Vec::new() }),
-        repeats_every: 1,
-    };
+    pub const WHOLE: StateStorage<S> =
+        StateStorage { open: |_| Box::new(WholeStates::new()), repeats_every: 1 };
 }
 
 impl<S: Compact> StateStorage<S> {
@@ -81,12 +79,20 @@ impl StateDraft {
 }
 
 #[derive(Debug)]
-struct WholeStates<S> {
+pub(super) struct WholeStates<S> {
     stored: Vec<S>,
     drafts: Vec<Option<S>>,
 }
 
 impl<S> WholeStates<S> {
+    pub(super) fn new() -> Self {
+        WholeStates { stored: Vec::new(), drafts: Vec::new() }
+    }
+
+    pub(super) fn take_draft(&mut self, draft: StateDraft) -> S {
+        self.drafts[draft.number as usize].take().expect("a draft is taken once")
+    }
+
     fn draft(&self, draft: StateDraft) -> &S {
         self.drafts[draft.number as usize].as_ref().expect("it is not stored yet")
     }
