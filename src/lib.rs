@@ -187,7 +187,7 @@ pub use protocol::raw::{Effects, RawNode};
 pub use protocol::step::{Act, Step};
 pub use protocol::time::{Span, Units};
 pub use protocol::transitions::compact::Compact;
-pub use protocol::transitions::fairness::Fairness;
+pub use protocol::transitions::fair_actions::Fairness;
 pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
@@ -195,6 +195,7 @@ pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
+pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};
 

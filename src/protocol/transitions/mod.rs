@@ -4,14 +4,14 @@
 //! and firing the timer takes the action. A specialised search bypasses the timers ([`Steps`]).
 
 pub(crate) mod compact;
-pub(crate) mod fairness;
+pub(crate) mod fair_actions;
 pub(crate) mod small_set;
 pub(crate) mod space;
 pub(crate) mod storage;
 
 use crate::protocol::node::Node;
 use crate::protocol::time::Span;
-use crate::protocol::transitions::fairness::Fairness;
+use crate::protocol::transitions::fair_actions::Fairness;
 use crate::protocol::transitions::space::{StateSpace, TypedSpace};
 use crate::protocol::transitions::storage::{StateDraft, StateStorage, StateStore, WholeStates};
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};

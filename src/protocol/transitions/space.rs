@@ -5,7 +5,9 @@ use std::any::Any;
 use std::hint::black_box;
 use std::mem::{replace, take};
 
+use crate::lists::each;
 use crate::protocol::node::Node;
+use crate::protocol::transitions::fair_actions::{FairAction, Fairness};
 use crate::protocol::transitions::storage::{StateDraft, StateStore};
 use crate::protocol::transitions::{ActionsTaken, Enabled, SOON, Transitions};
 
@@ -22,6 +24,18 @@ pub trait StateSpace {
     fn expand(&mut self, state: usize) -> Option<usize>;
     /// Whether a successor is already stored, at index `from` or later.
     fn is_stored(&self, successor: usize, from: usize) -> bool;
+    /// Returns the index of a successor, if it is stored.
+    fn number_of(&mut self, successor: usize) -> Option<usize>;
+    /// Returns the [`Transitions::State`] that was expanded last.
+    fn expanded(&self) -> &dyn Any;
+    /// Whether a successor differs from that state.
+    fn changes_state(&self, successor: usize) -> bool;
+    /// Returns that state, the action that leads to a successor, and the successor.
+    fn step(&mut self, successor: usize) -> (&dyn Any, &dyn Any, &dyn Any);
+    /// Asks the system for its fairness conditions.
+    fn load_fairness(&mut self) -> Vec<FairAction>;
+    /// Calls `includes` with the index of each loaded condition that accepts the step to a successor.
+    fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize));
     /// Puts a successor into a node, with the actions that are enabled there as its timers.
     fn read_successor(&mut self, successor: usize, node: &mut dyn Any);
     /// Stores a successor that is new.
@@ -42,10 +56,14 @@ pub(super) struct TypedSpace<'a, T: Transitions> {
     index: PlaceIndex,
     /// The place of each state.
     places: Vec<u32>,
-    /// The state that was expanded last, and its successors.
+    numbers: PlaceNumbers,
+    fairness: Vec<Fairness<'a, T>>,
+    /// The state that was expanded last, its place, and its successors.
     expanded: T::State,
+    expanded_at: u32,
     successors: Vec<(T::Action, StateDraft)>,
-    /// A list whose memory is reused.
+    /// A state and a list whose memory is reused.
+    next: T::State,
     spare: Vec<(T::Action, StateDraft)>,
 }
 
@@ -56,7 +74,11 @@ impl<'a, T: Transitions> TypedSpace<'a, T> {
             store: (T::STORAGE.open)(state),
             index: PlaceIndex { cells: vec![(0, FREE); 16], len: 0 },
             places: Vec::new(),
+            numbers: PlaceNumbers::default(),
+            fairness: Vec::new(),
             expanded: state.clone(),
+            expanded_at: 0,
+            next: state.clone(),
             successors: Vec::new(),
             spare: Vec::new(),
         }
@@ -98,6 +120,12 @@ impl<'a, T: Transitions> TypedSpace<'a, T> {
         }
     }
 
+    #[inline]
+    fn place_of(&self, successor: usize) -> Option<u32> {
+        let (_, draft) = self.successors[successor];
+        self.index.find(draft.hash, |place| self.store.is_at(draft, place)).ok()
+    }
+
     fn store_draft(&mut self, draft: StateDraft) {
         let place = u32::try_from(self.store.next_place()).expect("a full space ends the search");
         self.store.store(draft);
@@ -117,7 +145,8 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
 
     fn expand(&mut self, state: usize) -> Option<usize> {
         self.store.clear_drafts();
-        self.store.read(self.places[state], &mut self.expanded);
+        self.expanded_at = self.places[state];
+        self.store.read(self.expanded_at, &mut self.expanded);
         let successors = self.take_actions();
         self.spare = replace(&mut self.successors, successors);
         self.prefetch();
@@ -126,9 +155,40 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
     }
 
     fn is_stored(&self, successor: usize, from: usize) -> bool {
-        let (_, draft) = self.successors[successor];
-        let found = self.index.find(draft.hash, |place| self.store.is_at(draft, place));
-        found.is_ok_and(|place| self.places.get(from).is_some_and(|least| place >= *least))
+        let found = self.place_of(successor);
+        found.is_some_and(|place| self.places.get(from).is_some_and(|least| place >= *least))
+    }
+
+    fn number_of(&mut self, successor: usize) -> Option<usize> {
+        let place = self.place_of(successor)?;
+        Some(self.numbers.of(place, &self.places))
+    }
+
+    fn expanded(&self) -> &dyn Any {
+        &self.expanded
+    }
+
+    fn changes_state(&self, successor: usize) -> bool {
+        !self.store.is_at(self.successors[successor].1, self.expanded_at)
+    }
+
+    fn step(&mut self, successor: usize) -> (&dyn Any, &dyn Any, &dyn Any) {
+        let (action, draft) = &self.successors[successor];
+        self.store.read_draft(*draft, &mut self.next);
+        (&self.expanded, action, &self.next)
+    }
+
+    fn load_fairness(&mut self) -> Vec<FairAction> {
+        self.fairness = self.system.fairness();
+        each(&self.fairness, |fair| fair.action.clone())
+    }
+
+    fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize)) {
+        for (at, fair) in self.fairness.iter().enumerate() {
+            if (fair.includes)(&self.expanded, &self.successors[successor].0) {
+                includes(at);
+            }
+        }
     }
 
     fn read_successor(&mut self, successor: usize, node: &mut dyn Any) {
@@ -170,6 +230,28 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
 
     fn is_full(&self) -> bool {
         self.store.next_place() > 3_000_000_000
+    }
+}
+
+/// Finds the index of a state by its place. It is small enough to stay in the processor's cache, and
+/// is filled only on demand.
+#[derive(Default)]
+struct PlaceNumbers {
+    /// For each block of 32 places: the number of states before it, and a bit for each state in it.
+    blocks: Vec<(u32, u32)>,
+    states: usize,
+}
+
+impl PlaceNumbers {
+    /// Returns the index of `place` in `places`, which only grows.
+    fn of(&mut self, place: u32, places: &[u32]) -> usize {
+        for &new in &places[self.states..] {
+            self.blocks.resize(new as usize / 32 + 1, (self.states as u32, 0));
+            self.blocks[new as usize / 32].1 |= 1 << (new % 32);
+            self.states += 1;
+        }
+        let (before, bits) = self.blocks[place as usize / 32];
+        (before + (bits & ((1 << (place % 32)) - 1)).count_ones()) as usize
     }
 }
 

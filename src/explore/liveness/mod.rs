@@ -1,0 +1,223 @@
+//! Checks the liveness properties of a transition system under its fairness conditions.
+//!
+//! The search records a labelled graph as it goes. Afterwards each claim is checked on its own: it
+//! is violated if a request reaches a fair component without a response.
+//!
+//! - `state_graph` stores the graph.
+//! - `components` finds the fair components.
+//! - `shortest_lasso` builds the counterexample.
+
+mod components;
+mod shortest_lasso;
+mod state_graph;
+
+use crate::explore::liveness::components::FairComponents;
+use crate::explore::liveness::shortest_lasso::{GraphLasso, LassoSearch};
+use crate::explore::liveness::state_graph::StateGraph;
+use crate::protocol::node::{Panicked, asked};
+use crate::protocol::transitions::space::StateSpace;
+use crate::scenario::temporal::ClaimForm;
+use crate::system::behaviour::LabelledTrace;
+use crate::system::labels::{ClaimLabels, Labeller};
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::verdict::{Evidence, Omission};
+
+/// Asks whether the check may go on. The error is the reason to stop.
+pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;
+
+/// The most memory that checking a claim adds, in bytes per state.
+const CHECK_BYTES: usize = 40;
+
+/// The most fairness conditions that a verdict names.
+const NAMED: usize = 6;
+
+/// The graph of a search, and the properties to check on it.
+pub(super) struct LivenessCheck<'a> {
+    labeller: Labeller<'a>,
+    graph: StateGraph,
+    /// The steps before the search, if there are any.
+    prefix: Option<LabelledTrace<'a>>,
+}
+
+/// How much of the state space a graph covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum GraphExtent {
+    Whole,
+    /// A state constraint or a depth limit excluded a step or an initial state.
+    Bounded,
+    /// The search stopped early.
+    Partial,
+}
+
+/// The result for one property.
+pub(super) enum LivenessAnswer {
+    Holds,
+    /// The first state of a lasso, and each step as its index among the steps of its state.
+    Violated(usize, Vec<usize>),
+    /// What was never reached.
+    Vacuous(String),
+    /// Why there is no answer.
+    Unknown(String),
+}
+
+impl<'a> LivenessCheck<'a> {
+    /// Prepares to check the named properties in a search that begins after `way`.
+    pub(super) fn new(
+        scenario: &'a AnyScenario,
+        names: &[&str],
+        way: &[AnyStep],
+        space: &mut dyn StateSpace,
+    ) -> Result<LivenessCheck<'a>, Panicked> {
+        let labeller = asked(|| Labeller::new(scenario, names, space))?;
+        let prefix = match way {
+            [] => None,
+            _ => Some(
+                LabelledTrace::of(scenario, way, names)?
+                    .ok_or_else(|| Panicked("the prefix is not a path of the system".to_string()))?,
+            ),
+        };
+        Ok(LivenessCheck { graph: StateGraph::new(&labeller), labeller, prefix })
+    }
+
+    /// Labels the state that `space` has just expanded, before any successor is stored.
+    pub(super) fn begin_state(
+        &mut self,
+        space: &mut dyn StateSpace,
+        successors: usize,
+    ) -> Result<(), Panicked> {
+        asked(|| self.labeller.label(space, successors))
+    }
+
+    /// Records that a successor of that state is another state, with the number `target`.
+    #[inline]
+    pub(super) fn add_step(&mut self, successor: usize, target: usize) {
+        self.graph.add_step(target, self.labeller.steps.row(successor));
+    }
+
+    pub(super) fn end_state(&mut self) {
+        self.graph.add_state(self.labeller.state.row(0));
+    }
+
+    /// Returns the peak memory of the graph and its check.
+    pub(super) fn bytes(&self) -> usize {
+        self.graph.bytes() + CHECK_BYTES * self.graph.states()
+    }
+
+    /// Checks a property. The first `starts` states are those in which the search began.
+    ///
+    /// # Errors
+    /// Returns the reason that `poll` gives to stop.
+    pub(super) fn check(
+        &self,
+        name: &str,
+        (starts, extent): (usize, GraphExtent),
+        poll: &mut Poll<'_>,
+    ) -> Result<LivenessAnswer, String> {
+        let (graph, labeller) = (&self.graph, &self.labeller);
+        let claims = || labeller.claims.iter().filter(|claim| claim.property == name);
+        let (mut best, mut cut_off) = (None::<GraphLasso>, None);
+        for claim in claims() {
+            poll()?;
+            let was_pending = match &self.prefix {
+                Some(prefix) => prefix.pending_since(claim).is_some(),
+                None => claim.starts_pending(),
+            };
+            let pending = if was_pending { starts } else { 0 };
+            let components = &FairComponents::find((graph, labeller), Some(claim), pending, poll)?;
+            if components.has_fair {
+                let search = LassoSearch { graph, labeller, claim, components };
+                let lasso = search.shortest(starts, was_pending);
+                let size = |lasso: &GraphLasso| (lasso.prefix, lasso.steps.len());
+                best = best.filter(|best| size(best) <= size(&lasso)).or(Some(lasso));
+            } else if components.has_dead_end {
+                // Without bounds, a component that no step leaves is fair.
+                cut_off = cut_off.or(Some(claim));
+            }
+        }
+        if let Some(GraphLasso { start, mut steps, .. }) = best {
+            let mut state = start;
+            for step in &mut steps {
+                (*step, state) = (*step - graph.steps(state).start, graph.target(*step));
+            }
+            return Ok(LivenessAnswer::Violated(start, steps));
+        }
+        Ok(if extent == GraphExtent::Partial {
+            LivenessAnswer::Unknown("the search stopped early".to_string())
+        } else if extent == GraphExtent::Bounded
+            && !FairComponents::find((graph, labeller), None, 0, poll)?.has_fair
+        {
+            LivenessAnswer::Vacuous(format!("a fair behaviour within the bounds, for `{name}`"))
+        } else if let Some(claim) = cut_off {
+            LivenessAnswer::Unknown(format!(
+                "the state constraint or the depth limit cuts off a behaviour that has not yet \
+                 satisfied it{}, and cannot within these bounds",
+                parameters(claim)
+            ))
+        } else if claims().next().is_none() {
+            LivenessAnswer::Vacuous(format!("any formula of `{name}`, because it has none"))
+        } else if let Some(claim) = claims().find(|claim| self.is_never_requested(claim)) {
+            LivenessAnswer::Vacuous(format!("the left side of `{name}`{}", parameters(claim)))
+        } else {
+            LivenessAnswer::Holds
+        })
+    }
+
+    fn is_never_requested(&self, claim: &ClaimLabels) -> bool {
+        claim.claim.form == ClaimForm::LeadsTo
+            && !self.prefix.as_ref().is_some_and(|prefix| prefix.has_request(claim))
+            && !(0..self.graph.states()).any(|state| claim.requests(self.graph.state(state)))
+    }
+
+    /// Describes the assumptions under which the named properties hold.
+    pub(super) fn covered(&self, names: &[&str], extent: GraphExtent) -> String {
+        let fair = &self.labeller.fair;
+        let mut named: Vec<String> = fair.iter().take(NAMED).map(ToString::to_string).collect();
+        named.extend((fair.len() > NAMED).then(|| format!("and {} more", fair.len() - NAMED)));
+        let fairness = match fair.len() {
+            0 => "without fairness".to_string(),
+            _ => format!("under {}", named.join(", ")),
+        };
+        let bounds = match extent {
+            GraphExtent::Whole => "",
+            _ => ", only for the behaviours that never leave the bounds (some do)",
+        };
+        format!("; `{}` {fairness}{bounds}", names.join("`, `"))
+    }
+}
+
+fn parameters(claim: &ClaimLabels) -> String {
+    match claim.claim.label.as_str() {
+        "" => String::new(),
+        label => format!(" for {label}"),
+    }
+}
+
+/// What a search has to say about its liveness properties, apart from violations.
+#[derive(Default)]
+pub(super) struct LivenessFindings {
+    /// The properties that hold, are violated, or are listed below.
+    pub(super) answered: Vec<&'static str>,
+    /// The properties without an answer, each with the reason.
+    pub(super) unknown: Vec<(&'static str, String)>,
+    pub(super) unreached: Vec<String>,
+    /// The end of the verdict's description of what was covered.
+    pub(super) covered: String,
+}
+
+impl LivenessFindings {
+    /// Completes the evidence of an exhaustive search. Each property in `asked` that it has not
+    /// answered is an omission.
+    pub(super) fn add_to(&self, evidence: &mut Evidence, asked: &[&'static str]) {
+        const OTHER_SEARCH: &str = "only the search for transition systems checks it, and that \
+            does not run with the reference search, coverage, checkpoints, workers, declared \
+            symmetry, waypoints, faults, clocks, timer bounds, or invariants on histories or \
+            convergence";
+        let skipped = asked.iter().filter(|name| !self.answered.contains(name));
+        let unknown = self.unknown.iter().map(|(name, why)| (name, why.as_str()));
+        for (name, why) in unknown.chain(skipped.map(|name| (name, OTHER_SEARCH))) {
+            evidence.omitted.push(Omission::liveness(name, why));
+        }
+        evidence.unreached.extend_from_slice(&self.unreached);
+        evidence.covered.push_str(&self.covered);
+    }
+}

@@ -1,0 +1,334 @@
+//! Liveness properties of transition systems.
+//!
+//! A property is a conjunction of [`Claim`]s, one for each value of its parameters. Each claim
+//! labels states and steps, and the engines look only at those labels.
+
+use std::any::Any;
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use crate::protocol::transitions::Transitions;
+use crate::protocol::{Embeds, Protocol};
+use crate::scenario::Scenario;
+use crate::scenario::invariant::{Invariant, InvariantKind, Scope};
+
+/// A temporal formula over the states of a transition system; see [`Scenario::temporal`].
+#[doc(alias("LTL", "formula"))]
+pub struct Temporal<'a, T: Transitions> {
+    claim: Claim,
+    /// The left side of "leads to".
+    left: Option<Box<StatePredicate<'a, T>>>,
+    condition: Box<StatePredicate<'a, T>>,
+}
+
+type StatePredicate<'a, T> = dyn Fn(&<T as Transitions>::State) -> bool + 'a;
+
+impl<'a, T: Transitions> Temporal<'a, T> {
+    fn new(form: ClaimForm, condition: Box<StatePredicate<'a, T>>) -> Self {
+        Temporal { claim: Claim { form, label: String::new() }, left: None, condition }
+    }
+
+    /// Creates `<>holds`: the condition holds in some state.
+    pub fn eventually(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
+        Temporal::new(ClaimForm::Eventually, Box::new(holds))
+    }
+
+    /// Creates `[]<>holds`: the condition holds infinitely often.
+    pub fn always_eventually(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
+        Temporal::new(ClaimForm::AlwaysEventually, Box::new(holds))
+    }
+
+    /// Creates `<>[]holds`: from some state on, the condition holds forever.
+    pub fn eventually_always(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
+        Temporal::new(ClaimForm::EventuallyAlways, Box::new(holds))
+    }
+
+    /// Creates `left ~> right`: whenever `left` holds, `right` holds then or later. If `left` never
+    /// holds, the verdict is vacuous.
+    pub fn leads_to(
+        left: impl Fn(&T::State) -> bool + 'a,
+        right: impl Fn(&T::State) -> bool + 'a,
+    ) -> Self {
+        Temporal { left: Some(Box::new(left)), ..Temporal::new(ClaimForm::LeadsTo, Box::new(right)) }
+    }
+
+    /// Names the values of the formula's parameters in reports, such as `client 2`.
+    #[must_use]
+    pub fn labelled(mut self, label: impl Into<String>) -> Self {
+        self.claim.label = label.into();
+        self
+    }
+}
+
+impl<T: Transitions> fmt::Debug for Temporal<'_, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.claim.fmt(f)
+    }
+}
+
+impl<T: Transitions> Scenario<T> {
+    /// Adds the liveness property `<>holds`: every fair behaviour reaches a state in which `holds`
+    /// returns `true`. See [`temporal`](Scenario::temporal) for how it is checked.
+    pub fn eventually(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        holds: fn(&T, &T::State) -> bool,
+    ) -> Scenario<T> {
+        self.formulas(name, sentence, move |system| {
+            vec![Temporal::eventually(move |state| holds(system, state))]
+        })
+    }
+
+    /// Adds the liveness property `[]<>holds`: in every fair behaviour, `holds` returns `true`
+    /// infinitely often. See [`temporal`](Scenario::temporal) for how it is checked.
+    pub fn always_eventually(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        holds: fn(&T, &T::State) -> bool,
+    ) -> Scenario<T> {
+        self.formulas(name, sentence, move |system| {
+            vec![Temporal::always_eventually(move |state| holds(system, state))]
+        })
+    }
+
+    /// Adds the liveness property `<>[]holds`: in every fair behaviour, `holds` returns `true` from
+    /// some state on. See [`temporal`](Scenario::temporal) for how it is checked.
+    #[doc(alias = "stabilizes")]
+    pub fn eventually_always(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        holds: fn(&T, &T::State) -> bool,
+    ) -> Scenario<T> {
+        self.formulas(name, sentence, move |system| {
+            vec![Temporal::eventually_always(move |state| holds(system, state))]
+        })
+    }
+
+    /// Adds the liveness property `left ~> right`: in every fair behaviour, whenever `left` holds,
+    /// `right` holds then or later. If `left` never holds, the verdict is vacuous. See
+    /// [`temporal`](Scenario::temporal) for how it is checked.
+    pub fn leads_to(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        left: fn(&T, &T::State) -> bool,
+        right: fn(&T, &T::State) -> bool,
+    ) -> Scenario<T> {
+        self.formulas(name, sentence, move |system| {
+            let (left, right) = (move |it: &_| left(system, it), move |it: &_| right(system, it));
+            vec![Temporal::leads_to(left, right)]
+        })
+    }
+
+    /// Adds a liveness property with parameters: every fair behaviour must satisfy all the formulas
+    /// that `formulas` returns.
+    ///
+    /// A behaviour is an infinite sequence of states. As in TLA+, it may stutter, even forever,
+    /// unless [`Transitions::fairness`] forbids that. A counterexample is a lasso: a shortest prefix,
+    /// followed by a fair loop or by stuttering.
+    ///
+    /// Only [exploration](Scenario::explore) checks liveness, so a simulation of the scenario is
+    /// inconclusive. With a state constraint or a depth limit, a pass covers the behaviours that stay
+    /// within those bounds, and says so.
+    ///
+    /// ```
+    /// use splitbrain::{Enabled, Fairness, Scenario, Temporal, Transitions, data};
+    ///
+    /// #[data(Saved)]
+    /// struct Lock { clients: u8, strong: bool }
+    ///
+    /// #[data(Saved)]
+    /// enum Action { Acquire(u8), Release }
+    ///
+    /// impl Transitions for Lock {
+    ///     type State = Option<u8>; // The holder.
+    ///     type Action = Action;
+    ///
+    ///     fn first(&self) -> Vec<Option<u8>> {
+    ///         vec![None]
+    ///     }
+    ///
+    ///     fn next(&self, holder: &Option<u8>, enabled: &mut Enabled<'_, Self>) {
+    ///         if holder.is_some() {
+    ///             return enabled.add(Action::Release, |holder| *holder = None);
+    ///         }
+    ///         for client in 0..self.clients {
+    ///             enabled.add(Action::Acquire(client), |holder| *holder = Some(client));
+    ///         }
+    ///     }
+    ///
+    ///     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+    ///         let mut all = vec![Fairness::weak("Release", |_, it| *it == Action::Release)];
+    ///         for client in 0..self.clients {
+    ///             let fair = if self.strong { Fairness::strong } else { Fairness::weak };
+    ///             let acquires = move |_: &_, it: &Action| *it == Action::Acquire(client);
+    ///             all.push(fair(format!("Acquire({client})"), acquires));
+    ///         }
+    ///         all
+    ///     }
+    /// }
+    ///
+    /// let scenario = |strong| {
+    ///     let lock = Scenario::of("lock", Lock { clients: 2, strong });
+    ///     lock.temporal("no-starvation", "Each client gets the lock again and again.", |lock| {
+    ///         let served = |client| {
+    ///             Temporal::always_eventually(move |holder| *holder == Some(client))
+    ///                 .labelled(format!("client {client}"))
+    ///         };
+    ///         (0..lock.clients).map(served).collect()
+    ///     })
+    /// };
+    /// scenario(true).explore().assert_holds();
+    /// scenario(false).explore().assert_violates("no-starvation");
+    /// ```
+    #[doc(alias("PROPERTY", "liveness"))]
+    pub fn temporal(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        formulas: fn(&T) -> Vec<Temporal<'_, T>>,
+    ) -> Scenario<T> {
+        self.formulas(name, sentence, formulas)
+    }
+
+    fn formulas(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        formulas: impl Fn(&T) -> Vec<Temporal<'_, T>> + Send + Sync + 'static,
+    ) -> Scenario<T> {
+        self.invariant(Invariant::of(name, sentence, Scope::Temporal(Arc::new(Formulas(formulas)))))
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the names of the liveness properties, or only of the one called `only`.
+    pub(crate) fn temporal_names(&self, only: Option<&str>) -> Vec<&'static str> {
+        let mut names = Vec::new();
+        for invariant in &self.invariants {
+            let is_asked = only.is_none_or(|only| only == invariant.name);
+            if is_asked && invariant.kind() == InvariantKind::Temporal {
+                names.push(invariant.name);
+            }
+        }
+        names
+    }
+}
+
+/// One conjunct of a liveness property.
+///
+/// It labels some states as *requests*, and some states and steps as *responses*. A behaviour that
+/// ends in a loop violates it if the loop has no response, and either has a request or is entered
+/// with one [pending](ClaimForm::is_pending).
+#[derive(Clone, Debug)]
+pub(crate) struct Claim {
+    pub(crate) form: ClaimForm,
+    /// The values of its parameters, or the name of a specification's fair action. May be empty.
+    pub(crate) label: String,
+}
+
+/// The temporal operator of a [`Claim`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ClaimForm {
+    /// One request is pending at the start. The condition responds.
+    Eventually,
+    /// The left side requests, and the right side responds.
+    LeadsTo,
+    /// Every state requests. The condition responds.
+    AlwaysEventually,
+    /// A state without the condition requests. Nothing responds.
+    EventuallyAlways,
+    /// Weak fairness of a specification. Every state requests. The fair action responds, and so does
+    /// a state in which it is disabled.
+    WeaklyFair,
+    /// Strong fairness of a specification. A state in which the fair action is enabled requests. The
+    /// action responds.
+    StronglyFair,
+}
+
+impl ClaimForm {
+    /// Whether even a single request needs a response, and not only infinitely many.
+    pub(crate) fn remembers(self) -> bool {
+        matches!(self, ClaimForm::Eventually | ClaimForm::LeadsTo)
+    }
+
+    /// Whether steps can be responses.
+    pub(crate) fn reads_steps(self) -> bool {
+        matches!(self, ClaimForm::WeaklyFair | ClaimForm::StronglyFair)
+    }
+
+    /// Returns whether a request is pending in a state, given whether one was before.
+    #[inline]
+    pub(crate) fn is_pending(self, was_pending: bool, requests: bool, responds: bool) -> bool {
+        self.remembers() && (was_pending || requests) && !responds
+    }
+}
+
+/// A liveness property of the transition system `P`.
+pub(crate) trait LivenessProperty<P>: Send + Sync {
+    fn claims<'a>(&'a self, system: &'a P) -> Box<dyn Claims + 'a>;
+}
+
+/// The claims of one property. Each state is a [`Transitions::State`] of its system.
+pub(crate) trait Claims {
+    fn list(&self) -> Vec<Claim>;
+    /// Calls `label` for each claim in order, with whether the state is a request and whether it is
+    /// a response.
+    fn label_state(&mut self, state: &dyn Any, label: &mut dyn FnMut(bool, bool));
+    /// Calls `responds` with the index of each claim for which the step from the last labelled state
+    /// to `next` is a response.
+    fn label_step(&mut self, _next: &dyn Any, _responds: &mut dyn FnMut(usize)) {}
+}
+
+/// Downcasts a state that an engine passes to [`Claims`].
+pub(crate) fn state_of<T: Transitions>(state: &dyn Any) -> &T::State {
+    state.downcast_ref().expect("a state of this system")
+}
+
+struct Formulas<F>(F);
+
+impl<T: Transitions, F> LivenessProperty<T> for Formulas<F>
+where
+    F: Fn(&T) -> Vec<Temporal<'_, T>> + Send + Sync,
+{
+    fn claims<'a>(&'a self, system: &'a T) -> Box<dyn Claims + 'a> {
+        Box::new(self.0(system))
+    }
+}
+
+impl<T: Transitions> Claims for Vec<Temporal<'_, T>> {
+    fn list(&self) -> Vec<Claim> {
+        self.iter().map(|formula| formula.claim.clone()).collect()
+    }
+
+    fn label_state(&mut self, state: &dyn Any, label: &mut dyn FnMut(bool, bool)) {
+        let state = state_of::<T>(state);
+        for Temporal { claim, left, condition } in &*self {
+            let holds = condition(state);
+            match claim.form {
+                ClaimForm::AlwaysEventually => label(true, holds),
+                ClaimForm::EventuallyAlways => label(!holds, false),
+                _ => label(left.as_ref().is_some_and(|left| left(state)), holds),
+            }
+        }
+    }
+}
+
+/// A property of an inner protocol, lifted to the outer one.
+pub(super) struct InnerLiveness<O, P>(Arc<dyn LivenessProperty<P>>, PhantomData<fn(&O)>);
+
+impl<O, P> InnerLiveness<O, P> {
+    pub(super) fn new(property: Arc<dyn LivenessProperty<P>>) -> Self {
+        InnerLiveness(property, PhantomData)
+    }
+}
+
+impl<O: Embeds<P>, P: Protocol> LivenessProperty<O> for InnerLiveness<O, P> {
+    fn claims<'a>(&'a self, outer: &'a O) -> Box<dyn Claims + 'a> {
+        self.0.claims(outer.inner())
+    }
+}

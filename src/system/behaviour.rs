@@ -1,0 +1,196 @@
+//! Decides whether a trace of a transition system is a counterexample to a liveness property.
+//!
+//! Such a trace is a lasso: a prefix and one round of a loop. It does not mark where the loop
+//! starts. Any earlier occurrence of its last state can be the start, and so can the last state
+//! itself, in which the behaviour then stutters. The trace is a counterexample if one of these loops
+//! is fair and violates the property.
+
+use crate::protocol::Protocol;
+use crate::protocol::node::{Panicked, asked};
+use crate::protocol::transitions::fair_actions::FairAction;
+use crate::scenario::invariant::{InvariantKind, Violation, held};
+use crate::scenario::temporal::ClaimForm;
+use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
+use crate::system::starts::{Start, starts_in};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+
+/// The violation of a liveness property by a trace.
+pub(crate) struct LivenessViolation {
+    pub(crate) violation: Violation,
+    /// The number of steps before the loop, including those that record initial choices. The loop
+    /// is empty if the behaviour stutters. `None` if the check of the property panicked.
+    pub(crate) prefix: Option<usize>,
+}
+
+impl LivenessViolation {
+    /// Returns how the trace violates the named invariant, if that is a liveness property.
+    pub(crate) fn of(
+        scenario: &AnyScenario,
+        trace: &[AnyStep],
+        name: Option<&str>,
+    ) -> Option<LivenessViolation> {
+        let name = name?;
+        scenario.find_invariant(name).filter(|it| it.kind() == InvariantKind::Temporal)?;
+        let (prefix, reason) = match LabelledTrace::of(scenario, trace, &[name]) {
+            Ok(labelled) => {
+                let (prefix, reason) = labelled?.first_violation()?;
+                (Some(starts_in(trace) + prefix), reason)
+            }
+            Err(panicked) => (None, held(Err(panicked)).err()?.to_string()),
+        };
+        let violation = Violation { invariant: name.to_string(), reason };
+        Some(LivenessViolation { violation, prefix })
+    }
+}
+
+/// The labels along a trace. Step `n` leads from state `n` to state `n + 1`.
+pub(crate) struct LabelledTrace<'a> {
+    labeller: Labeller<'a>,
+    /// A number for each state. Equal states have the same.
+    numbers: Vec<usize>,
+    states: LabelRows,
+    steps: LabelRows,
+}
+
+impl<'a> LabelledTrace<'a> {
+    /// Labels a trace for the named properties. Returns `None` unless it is a path of a transition
+    /// system.
+    ///
+    /// # Errors
+    /// A predicate of a property or of a fairness condition panicked.
+    pub(crate) fn of(
+        scenario: &'a AnyScenario,
+        trace: &[AnyStep],
+        names: &[&str],
+    ) -> Result<Option<Self>, Panicked> {
+        let start = Start::of_trace(scenario, trace).here;
+        let (Some(system), [node]) = (scenario.protocol.as_transitions(), &start.world.nodes[..])
+        else {
+            return Ok(None);
+        };
+        let mut state = node.state.clone();
+        let mut space = system.space(&state);
+        space.begin_with(state.as_any());
+        let labeller = asked(|| Labeller::new(scenario, names, &mut *space))?;
+        let (states, steps) = (labeller.state.empty(), labeller.steps.empty());
+        let mut labelled = LabelledTrace { labeller, numbers: Vec::new(), states, steps };
+        let (mut rest, mut at, mut stored) = (trace[starts_in(trace)..].iter(), 0, 1);
+        loop {
+            let Ok(Some(successors)) = asked(|| space.expand(at)) else { return Ok(None) };
+            asked(|| labelled.labeller.label(&mut *space, successors))?;
+            labelled.numbers.push(at);
+            labelled.states.push(labelled.labeller.state.row(0));
+            let Some(step) = rest.next() else { return Ok(Some(labelled)) };
+            space.read(at, state.as_any_mut());
+            let actions = system.node(&state).timers;
+            let is_step = |successor: &usize| {
+                let (action, choices) = space.step_to(*successor);
+                matches!(&step.act, AnyAct::Timeout(own) if *own == actions[action].0)
+                    && choices == step.choices
+            };
+            let Some(successor) = (0..successors).find(is_step) else { return Ok(None) };
+            labelled.steps.push(labelled.labeller.steps.row(successor));
+            at = space.number_of(successor).unwrap_or_else(|| {
+                space.store(successor);
+                stored += 1;
+                stored - 1
+            });
+        }
+    }
+
+    /// Whether some state is a request of the claim.
+    pub(crate) fn has_request(&self, claim: &ClaimLabels) -> bool {
+        (0..self.numbers.len()).any(|state| claim.requests(self.states.row(state)))
+    }
+
+    /// Returns the first state from which on a request of the claim stays pending to the end.
+    pub(crate) fn pending_since(&self, claim: &ClaimLabels) -> Option<usize> {
+        let mut since = claim.starts_pending().then_some(0);
+        for state in 0..self.numbers.len() {
+            let is_pending = claim.is_pending(since.is_some(), self.states.row(state));
+            since = is_pending.then(|| since.unwrap_or(state));
+        }
+        since
+    }
+
+    /// Returns the first state that starts a fair loop which violates a claim, and the reason.
+    fn first_violation(&self) -> Option<(usize, String)> {
+        let Labeller { fair, claims, .. } = &self.labeller;
+        let pending: Vec<Option<usize>> = claims.iter().map(|it| self.pending_since(it)).collect();
+        let last = self.numbers.len() - 1;
+        let (mut round, mut neglected, mut first) = (self.labeller.empty_loop(), Vec::new(), None);
+        for start in (0..=last).rev() {
+            round.add_state(self.states.row(start));
+            if start < last {
+                round.add_step(self.steps.row(start));
+            }
+            round.list_neglected(fair, &mut neglected);
+            if self.numbers[start] != self.numbers[last] || !neglected.is_empty() {
+                continue;
+            }
+            let violated = claims.iter().zip(&pending).find(|(claim, pending)| {
+                (pending.is_some() || claim.requests(&round.somewhere))
+                    && !claim.responds(&round.somewhere)
+                    && !claim.step_responds(&round.taken)
+            });
+            if let Some((claim, since)) = violated {
+                let ending = match last - start {
+                    0 => format!("the behaviour stutters forever {}", after(last)),
+                    _ => format!("steps {} to {last} repeat forever", start + 1),
+                };
+                let (what, fairness) = (unmet(claim, *since), fairness_in_words(fair, &round));
+                first = Some((start, format!("{what}: {ending}; {fairness}")));
+            }
+        }
+        first
+    }
+}
+
+fn after(steps: usize) -> String {
+    match steps {
+        0 => "in the initial state".to_string(),
+        _ => format!("after step {steps}"),
+    }
+}
+
+/// Describes how a claim fails. `since` is the state of its pending request.
+fn unmet(claim: &ClaimLabels, since: Option<usize>) -> String {
+    let label = &claim.claim.label;
+    let what = match claim.claim.form {
+        ClaimForm::Eventually => "the condition never holds".to_string(),
+        ClaimForm::LeadsTo => format!(
+            "the left side holds {}, and the right side never follows",
+            after(since.unwrap_or(0))
+        ),
+        ClaimForm::AlwaysEventually => "the condition eventually stays false".to_string(),
+        ClaimForm::EventuallyAlways => "the condition is false infinitely often".to_string(),
+        ClaimForm::WeaklyFair => {
+            return format!("the specification's {label} stays enabled, but is not taken");
+        }
+        ClaimForm::StronglyFair => {
+            return format!(
+                "the specification's {label} is enabled infinitely often, but is not taken"
+            );
+        }
+    };
+    if label.is_empty() { what } else { format!("for {label}, {what}") }
+}
+
+/// Says why a fair loop is fair: it takes each fair action, or disables it.
+fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
+    if fair.is_empty() {
+        return "the system declares no fairness".to_string();
+    }
+    let mut groups = [("taken", Vec::new()), ("disabled", Vec::new()), ("disabled at times", vec![])];
+    for (at, action) in fair.iter().enumerate() {
+        let group = match (has_bit(&round.taken, at), has_bit(&round.somewhere, at)) {
+            (true, _) => 0,
+            (false, false) => 1,
+            (false, true) => 2,
+        };
+        groups[group].1.push(action.to_string());
+    }
+    let groups = groups.iter().filter(|(_, actions)| !actions.is_empty());
+    let groups: Vec<String> = groups.map(|(how, all)| format!("{how}: {}", all.join(", "))).collect();
+    format!("fair actions {}", groups.join("; "))
+}
