@@ -1,4 +1,16 @@
-//! A helper for mapping slices.
+//! Mapping, sorting and collecting with less generated code than the standard library's versions.
+//!
+//! This crate is optimised even in a user's `dev` profile, so its size decides how long their first
+//! test takes. Two conventions keep it small:
+//!
+//! - `slice::sort` is compiled again for every element type and closure, and so is `collect` into a
+//!   `BTreeMap` or `BTreeSet`, which sorts. Outside hot loops, use [`SharedSort`], [`distinct`] and
+//!   [`inserted`].
+//! - An `#[inline]` function is compiled only in the crates that call it, which are usually not
+//!   optimised. So large **cold** functions, such as those that parse files, are marked `#[inline]`
+//!   too. That works only if all their callers in this crate are generic or `#[inline]`.
+
+use std::cmp::Ordering;
 
 /// Maps a slice to a vector. `map` and `collect` generate several times as much code, which matters
 /// in functions that are compiled for each protocol.
@@ -8,4 +20,98 @@ pub(crate) fn each<T, U>(list: &[T], mut make: impl FnMut(&T) -> U) -> Vec<U> {
         made.push(make(one));
     }
     made
+}
+
+/// Collects a map or a set by inserting the items one by one.
+pub(crate) fn inserted<C: Default + Extend<T>, T>(items: impl IntoIterator<Item = T>) -> C {
+    let mut collection = C::default();
+    collection.extend(items);
+    collection
+}
+
+/// Returns the items in order, without duplicates.
+pub(crate) fn distinct<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut list = Vec::new();
+    for item in items {
+        list.push(item);
+    }
+    list.shared_sort();
+    list.dedup();
+    list
+}
+
+/// The longest slice that is sorted by insertion, without allocating.
+const SHORT: usize = 20;
+
+/// Stable sorts that share one instantiation of the standard sort.
+pub(crate) trait SharedSort<T> {
+    /// Like [`slice::sort_by`].
+    fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering);
+
+    /// Like [`slice::sort_by_key`].
+    fn shared_sort_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
+        self.shared_sort_by(|one, other| key(one).cmp(&key(other)));
+    }
+
+    /// Like [`slice::sort`].
+    fn shared_sort(&mut self)
+    where
+        T: Ord,
+    {
+        self.shared_sort_by(T::cmp);
+    }
+}
+
+impl<T> SharedSort<T> for [T] {
+    fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering) {
+        if self.len() > SHORT {
+            let swaps = sorting_swaps(self.len(), &|one, other| compare(&self[one], &self[other]));
+            for (at, other) in swaps.into_iter().enumerate() {
+                self.swap(at, other);
+            }
+            return;
+        }
+        for mut at in 1..self.len() {
+            while at > 0 && compare(&self[at], &self[at - 1]).is_lt() {
+                self.swap(at, at - 1);
+                at -= 1;
+            }
+        }
+    }
+}
+
+/// Returns, for each position in turn, the position to swap it with in order to sort a list.
+fn sorting_swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..len).collect();
+    let (mut item_at, mut position_of) = (order.clone(), order.clone());
+    order.sort_by(|&one, &other| compare(one, other));
+    for (at, entry) in order.iter_mut().enumerate() {
+        let (other, displaced) = (position_of[*entry], item_at[at]);
+        (item_at[other], position_of[displaced]) = (displaced, other);
+        *entry = other;
+    }
+    order
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shared_sort_is_stable_and_agrees_with_the_standard_sort() {
+        for len in (0..=2 * SHORT).chain([1_000]) {
+            for keys in [1, 3, 17, 1_009] {
+                let mut list: Vec<_> = (0..len).map(|at| ((at * at + 7) * 31 % keys, at)).collect();
+                let mut expected = list.clone();
+                expected.sort_by_key(|(key, _)| *key);
+                list.shared_sort_by_key(|(key, _)| *key);
+                assert_eq!(list, expected, "{len} items with {keys} keys");
+            }
+        }
+    }
+
+    #[test]
+    fn distinct_items_are_sorted() {
+        assert_eq!(distinct([3, 1, 3, 2, 1]), [1, 2, 3]);
+    }
 }

@@ -1,4 +1,7 @@
 //! The operations on a model, compiled once for all protocols.
+//!
+//! Those that read or write files, and the Explorer, are `#[inline]` because they are cold: see
+//! `lists.rs`.
 
 use std::collections::BTreeMap;
 
@@ -79,6 +82,7 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// The file is not a valid counterexample of this model.
+    #[inline]
     pub fn recheck(
         &self,
         text: &str,
@@ -108,6 +112,7 @@ impl dyn AnyModel + '_ {
     /// # Errors
     /// The text is not a valid counterexample of this model, or it holds a stalled run rather than
     /// steps.
+    #[inline]
     pub fn play_file(&self, text: &str, place: &str) -> Result<Play, Error> {
         let (file, scenario) = restored(self, text, place)?;
         if file.run.is_some() {
@@ -129,6 +134,7 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
+    #[inline]
     pub fn to_itf(&self, text: &str, place: &str) -> Result<String, Error> {
         let (file, scenario) = restored(self, text, place)?;
         Ok(file.to_itf(&scenario))
@@ -139,6 +145,7 @@ impl dyn AnyModel + '_ {
     /// # Errors
     /// The text is not a valid counterexample of this model, or it has no steps that can be
     /// replayed.
+    #[inline]
     pub fn to_log(&self, text: &str, place: &str) -> Result<String, Error> {
         let (file, scenario) = restored(self, text, place)?;
         let log = match file.run {
@@ -221,6 +228,7 @@ pub(super) fn explore(
     Ok(ExploreReport { system, ..report })
 }
 
+#[inline]
 pub(super) fn simulate(
     model: &dyn AnyModel,
     request: &Request,
@@ -233,6 +241,7 @@ pub(super) fn simulate(
     Ok(SimulateReport::new(&scenario, campaign, &simulated, effort, observer))
 }
 
+#[inline]
 pub(super) fn as_it_stood(
     model: &dyn AnyModel,
     request: &Request,
@@ -261,6 +270,7 @@ pub(super) fn plan(
     plan_under(&requested(model, request)?, plans, seed, run).map_err(Error::Scenario)
 }
 
+#[inline]
 pub(super) fn read_plan(
     model: &dyn AnyModel,
     request: &Request,
@@ -269,6 +279,7 @@ pub(super) fn read_plan(
     Ok(Plan::from_toml_for(text, &requested(model, request)?)?)
 }
 
+#[inline]
 pub(super) fn read_entry(
     model: &dyn AnyModel,
     request: &Request,
@@ -277,6 +288,7 @@ pub(super) fn read_entry(
     Ok(Entry::from_toml_for(text, &requested(model, request)?)?)
 }
 
+#[inline]
 pub(super) fn replay(
     model: &dyn AnyModel,
     text: &str,
@@ -286,6 +298,7 @@ pub(super) fn replay(
     recheck(model, (text, place), without_bug, &Recheck::QUICK, &mut Undisturbed)
 }
 
+#[inline]
 fn recheck(
     model: &dyn AnyModel,
     (text, place): (&str, &str),
@@ -305,6 +318,7 @@ fn recheck(
     Ok(ReplayReport::new(&file, &scenario, &declared, effort, observer))
 }
 
+#[inline]
 pub(super) fn shrink(
     model: &dyn AnyModel,
     text: &str,
@@ -332,10 +346,12 @@ pub(super) fn shrink(
     Ok(ShrinkReport { before, tries, stages, counterexample })
 }
 
+#[inline]
 pub(super) fn saved_again(model: &dyn AnyModel, text: &str, place: &str) -> Result<String, Error> {
     Ok(parse(text, place, &*model.files())?.text())
 }
 
+#[inline]
 pub(super) fn story(model: &dyn AnyModel, text: &str, place: &str) -> Result<Story, Error> {
     let (file, scenario) = restored(model, text, place)?;
     Ok(file.story(&scenario))
@@ -377,6 +393,7 @@ pub(super) fn oracle(
 }
 
 #[cfg(feature = "stateright")]
+#[inline]
 pub(super) fn serve(
     model: &dyn AnyModel,
     request: &Request,
@@ -408,6 +425,7 @@ fn without_bug(
 }
 
 /// Parses a file and builds the scenario that it replays in.
+#[inline]
 fn restored(
     model: &dyn AnyModel,
     text: &str,

@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
 use super::mistyped::Mistyped;
+use crate::lists::inserted;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, Value, ValueRole};
@@ -58,7 +59,7 @@ fn of_shape(shape: Shape, field: &str) -> Json {
     // Drop a type name that only repeats the field's name.
     let named = |name: &str, inner: Json| match plain(field).contains(&plain(name)) {
         true => inner,
-        false => Json::Object(Map::from_iter([(snake_case(name), inner)])),
+        false => Json::Object(inserted([(snake_case(name), inner)])),
     };
     match shape {
         Shape::Atom(text) => of_atom(&text),
@@ -68,7 +69,7 @@ fn of_shape(shape: Shape, field: &str) -> Json {
                 let value = of_shape(value, &field);
                 (field, value)
             });
-            named(&name, Json::Object(fields.collect()))
+            named(&name, Json::Object(inserted(fields)))
         }
         Shape::Tuple { name, mut items } => match (name.as_str(), items.len()) {
             ("", 0) => Json::Null,
@@ -83,7 +84,7 @@ fn of_shape(shape: Shape, field: &str) -> Json {
                 let key = key.to_string();
                 (unquoted(&key).unwrap_or(key), of_shape(value, ""))
             };
-            Json::Object(entries.into_iter().map(entry).collect())
+            Json::Object(inserted(entries.into_iter().map(entry)))
         }
     }
 }

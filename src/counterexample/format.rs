@@ -43,6 +43,7 @@ struct Fields {
 /// # Errors
 ///
 /// The text is not a valid counterexample of that protocol.
+#[inline]
 pub(crate) fn parse(
     text: &str,
     place: &str,
@@ -106,6 +107,7 @@ fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut
 }
 
 /// Converts an error in the JSON fragment at `path` to one with a position in the whole text.
+#[inline]
 fn malformed(text: &str, place: &str, path: &[&str], error: &serde_json::Error) -> FileError {
     let begins = place_of(text, path).unwrap_or(0);
     let line_begins = text[..begins].rfind('\n').map_or(0, |end| end + 1);
@@ -122,6 +124,7 @@ fn malformed(text: &str, place: &str, path: &[&str], error: &serde_json::Error) 
 }
 
 /// Returns the byte offset of the JSON fragment at `path`.
+#[inline]
 fn place_of(text: &str, path: &[&str]) -> Option<usize> {
     let mut piece: &str = text;
     for step in path {

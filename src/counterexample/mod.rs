@@ -208,6 +208,7 @@ impl Header {
     /// # Errors
     ///
     /// The text is not a counterexample, or has another version.
+    #[inline]
     pub fn parse(text: &str, place: &str) -> Result<Header, FileError> {
         #[derive(Deserialize)]
         struct Kind {

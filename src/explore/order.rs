@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::lists::{SharedSort, inserted};
 use crate::protocol::{NodeId, Protocol, step};
 use crate::scenario::invariant::{NO_PANIC, Violation, Watch};
 use crate::system::replay::{Replay, go_on, replay};
@@ -86,17 +87,18 @@ fn steadiest_path(
 ) -> Option<Vec<NodeId>> {
     let mut out = scenario.outbox();
     let start = (vec![0; own.len()], Arc::clone(&first.watches));
-    let mut layer = BTreeMap::from([(start, (first, vec![(0, Vec::new())]))]);
+    let mut layer = BTreeMap::new();
+    layer.insert(start, (first, vec![(0, Vec::new())]));
     let (mut seen, mut best) = (0, None::<(usize, bool, Vec<NodeId>)>);
     while best.is_none() && !layer.is_empty() {
         seen += layer.len();
         if seen > MOST {
             let mut kept: Vec<_> = layer.into_iter().collect();
-            kept.sort_by(|(_, (_, one)), (_, (_, other))| {
+            kept.shared_sort_by(|(_, (_, one)), (_, (_, other))| {
                 one.iter().min().cmp(&other.iter().min())
             });
             kept.truncate(FEW);
-            layer = kept.into_iter().collect();
+            layer = inserted(kept);
         }
         let mut next: BTreeMap<StepsOfNodes, (Situation, Vec<Steadiness>)> = BTreeMap::new();
         for ((taken, _), (here, ways)) in layer {

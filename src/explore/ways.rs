@@ -8,6 +8,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::findings::Findings;
 use crate::explore::{Exploration, Found, Limits};
+use crate::lists::inserted;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
@@ -162,7 +163,7 @@ impl DistinctCounterexamples<'_> {
     /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
     /// kinds of step.
     fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
-        let steps: BTreeSet<String> = trace.iter().map(|step| self.kind_of(step)).collect();
+        let steps: BTreeSet<String> = inserted(trace.iter().map(|step| self.kind_of(step)));
         let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };
         let is_known = |known: &CounterexampleKind| {
             known.reason == kind.reason && known.steps.is_subset(&kind.steps)

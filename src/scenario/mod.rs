@@ -23,6 +23,7 @@ pub(crate) mod storm;
 
 use std::collections::BTreeMap;
 
+use crate::lists::SharedSort;
 use crate::names::choose_among;
 use crate::protocol::cluster::{Flight, Nodes, World};
 use crate::protocol::mail::Links;
@@ -733,7 +734,7 @@ impl<P: Protocol> Scenario<P> {
             ));
         }
         let mut names = self.promises();
-        names.sort_unstable();
+        names.shared_sort();
         match names.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) if self.progress_named(pair[0]).is_some() => Err(format!(
                 "an invariant and the progress goal are both called `{}`: rename one",

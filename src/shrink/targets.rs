@@ -1,8 +1,10 @@
 //! The nodes to which the requests of a trace may be sent. A trace does not record them, and a
 //! smaller trace must not send a request where no client would.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
+use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::To;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
@@ -21,25 +23,29 @@ impl Targets {
                 known.entry((ClientId(client), input.clone())).or_default().push(*to);
             }
         }
-        let mut missing: BTreeMap<ClientId, BTreeSet<&Value>> = BTreeMap::new();
+        let mut missing: Vec<(ClientId, &Value)> = Vec::new();
         for step in trace {
             if let AnyAct::Input { client, input } = &step.act
                 && !known.contains_key(&(*client, input.clone()))
             {
-                missing.entry(*client).or_default().insert(input);
+                missing.push((*client, input));
             }
         }
         if missing.is_empty() || scenario.storm.request.is_none() {
             return Targets(known);
         }
         let clusters = scenario.protocol.clusters(scenario);
-        for (client, mut inputs) in missing {
+        for inputs in distinct(missing).chunk_by(|one, other| one.0 == other.0) {
+            let (client, mut left) = (inputs[0].0, inputs.len());
             let numbers = 0..(trace.len() + MARGIN) as u32;
             for (to, input) in numbers.map_while(|number| clusters.request(client, number)) {
-                if inputs.remove(&input) {
-                    known.insert((client, input), vec![to]);
+                if inputs.binary_search(&(client, &input)).is_ok()
+                    && let Entry::Vacant(entry) = known.entry((client, input))
+                {
+                    entry.insert(vec![to]);
+                    left -= 1;
                 }
-                if inputs.is_empty() {
+                if left == 0 {
                     break;
                 }
             }

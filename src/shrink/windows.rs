@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::lists::inserted;
 use crate::shrink::TraceShrinker;
 use crate::shrink::fit::{Following, Rewriting, Texts, fails_from};
 use crate::shrink::shorter::within_budget_of;
@@ -71,7 +72,7 @@ fn detours(
     most: usize,
 ) -> Vec<(Vec<AnyStep>, Situation)> {
     let mut out = scenario.outbox();
-    let mut known = BTreeSet::from([here.clone()]);
+    let mut known: BTreeSet<Situation> = inserted([here.clone()]);
     let mut found = vec![(Vec::new(), here.clone())];
     let mut next = 0;
     while next < found.len() && found.len() < MOST_SITUATIONS {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 
+use crate::lists::distinct;
 use crate::protocol::step::Step;
 use crate::protocol::{Outbox, Protocol};
 use crate::random::{Purpose, below, stream};
@@ -73,8 +74,7 @@ pub(crate) fn replay_watching(
         Ok(start) => start.here,
         Err((at, why)) => {
             let all = can_try_all(scenario).map_or(Vec::new(), |()| Start::all(scenario));
-            let enabled = all.into_iter().flat_map(|start| start.steps);
-            let enabled = enabled.collect::<BTreeSet<_>>().into_iter().collect();
+            let enabled = distinct(all.into_iter().flat_map(|start| start.steps));
             let step = steps[at].clone();
             return Replay::WentAnotherWay(Box::new(Detour { at, step, why, enabled }));
         }

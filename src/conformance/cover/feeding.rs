@@ -10,6 +10,7 @@ use super::suite::{Suite, Test, TestStep};
 use crate::conformance::exchange::{Response, Stimulus};
 use crate::conformance::fields::{Difference, NodeNames, kind, plain, shown};
 use crate::conformance::pairing::Pairing;
+use crate::lists::SharedSort;
 use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Protocol};
@@ -138,11 +139,13 @@ impl Test {
     ///
     /// Returns the first step at which the system differs from the model, returns an error or
     /// panics.
+    #[inline]
     pub fn replay(&self, system: &mut dyn System) -> Result<usize, Box<Divergence>> {
         self.compare(system).map(|parts| parts.iter().sum())
     }
 
     /// As [`replay`](Test::replay), but returns the number of compared parts for each step.
+    #[inline]
     fn compare(&self, system: &mut dyn System) -> Result<Vec<usize>, Box<Divergence>> {
         let mut compared = Vec::new();
         for (at, step) in self.steps.iter().enumerate() {
@@ -194,7 +197,7 @@ impl Suite {
             compared + found.len() > 0,
             "nothing was compared: every response after startup was empty, or there are no tests"
         );
-        found.sort_by_key(|divergence| divergence.step);
+        found.shared_sort_by_key(|divergence| divergence.step);
         found
     }
 
@@ -222,6 +225,7 @@ impl Suite {
 type ListItem<'a> = (Option<NodeId>, &'a Json);
 
 /// Returns the differences in each part that both responses have.
+#[inline]
 fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
     let lists = ["sends", "events", "sets", "timers"]
         .into_iter()
@@ -245,6 +249,7 @@ fn lists(response: &Response) -> [Option<Vec<ListItem<'_>>>; 4] {
 }
 
 /// Compares two unordered lists. Values with the same kind and receiver are compared by field.
+#[inline]
 fn unpaired(part: &str, said: &[ListItem<'_>], known: &[ListItem<'_>]) -> Vec<Difference> {
     let (names, mut pairing) = (NodeNames::default(), Pairing::of(known.len()));
     let fits = |one: usize, other: usize| {

@@ -20,6 +20,7 @@ use self::redelivery::late_runs;
 use self::suite::{Suite, Test};
 use self::survey::{Survey, cases_in, widened};
 use super::Oversight;
+use crate::lists::{SharedSort, distinct};
 use crate::protocol::Saved;
 use crate::scenario::Scenario;
 use crate::system::replay::prefix;
@@ -208,12 +209,10 @@ pub(crate) fn covering(
     let mut chosen = chosen(&scenarios, &mut cases, (proposals, found), &mut goes_on);
     chosen.extend(late_runs(&given, &chosen, &mut cases, states, &mut goes_on));
     // Short tests come first, because their failures are easier to read.
-    chosen.sort_by_key(|run| run.steps.len());
-    let covered: BTreeSet<usize> =
-        chosen.iter().flat_map(|run| run.cases.iter().copied()).collect();
+    chosen.shared_sort_by_key(|run| run.steps.len());
+    let covered = distinct(chosen.iter().flat_map(|run| run.cases.iter().copied()));
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
-    let goals: BTreeSet<&str> =
-        scenarios.iter().flat_map(|it| &it.goals).map(|goal| goal.name).collect();
+    let goals = distinct(scenarios.iter().flat_map(|it| &it.goals).map(|goal| goal.name));
     let tests = chosen
         .iter()
         .zip(1..)

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use crate::conformance::exchange::{Response, Stimulus, exchanges};
 use crate::conformance::fields::{is_too_deep, too_deep};
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
@@ -100,6 +101,7 @@ impl Test {
     }
 
     /// Returns the JSON text, with one line per step.
+    #[inline]
     pub fn to_json(&self) -> String {
         let text = |value: serde_json::Result<String>| value.expect("JSON can be written as JSON");
         let head = text(serde_json::to_string(&Test { steps: Vec::new(), ..self.clone() }));
@@ -108,6 +110,7 @@ impl Test {
         format!("{}\n  {}\n]}}\n", head.trim_end_matches("]}"), steps.join(",\n  "))
     }
 
+    #[inline]
     fn load(path: &Path) -> Result<Test, FileError> {
         let unfit = |why: String| FileError::Unknown { place: path.display().to_string(), why };
         let again = "generate the tests again (`splitbrain gen-tests`)";
@@ -147,6 +150,7 @@ impl Suite {
     /// # Errors
     ///
     /// The folder has no tests, or a file is not a valid test.
+    #[inline]
     pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
         let folder = folder.as_ref().join(TESTS);
         let files = numbered(&folder)
@@ -207,6 +211,7 @@ impl Suite {
 }
 
 /// Returns the numbered JSON files in a folder, in order.
+#[inline]
 fn numbered(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {
@@ -216,6 +221,6 @@ fn numbered(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
             name.and_then(|name| name.parse::<u64>().ok()).map(|number| (number, path.clone())),
         );
     }
-    files.sort();
+    files.shared_sort();
     Ok(files.into_iter().map(|(_, path)| path).collect())
 }

@@ -13,6 +13,7 @@ use super::line::{LogLine, Verb};
 use super::views::{StateView, Viewed};
 use crate::conformance::fields::NodeNames;
 use crate::conformance::pairing::Pairing;
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::protocol::step::Act;
 use crate::system::untyped::AnyAct;
@@ -39,7 +40,7 @@ impl Detours<'_> {
 
     fn next_ones(&mut self) -> Option<(Vec<Rc<Explanation>>, u32)> {
         let mut runs = std::mem::take(self.by_steps.get_mut(self.steps)?);
-        runs.sort_by_key(|run| run.cost);
+        runs.shared_sort_by_key(|run| run.cost);
         runs.retain(|run| self.seen.insert(run, false).is_some());
         self.steps += 1;
         Some((runs.into_iter().map(Rc::new).collect(), self.steps as u32 - 1))

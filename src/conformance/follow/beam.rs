@@ -8,6 +8,7 @@ use super::cuts::SearchCut;
 use super::explanation::{DistinctRuns, Explanation, NodePhase};
 use super::follower::{Follower, cost};
 use super::line::Verb;
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 
 /// The beam width while the search is still exhaustive.
@@ -215,7 +216,7 @@ impl<'a> Beam<'a> {
         }
         let rank = |me: &NodeId| follower.lines.rank(*me, run.of(*me).at);
         nodes.retain(|me| rank(me).is_some());
-        nodes.sort_by_key(rank);
+        nodes.shared_sort_by_key(rank);
         nodes
     }
 
@@ -267,12 +268,12 @@ impl<'a> Beam<'a> {
         if found.len() < 2 {
             return found;
         }
-        found.sort_by_key(|run| run.cost);
+        found.shared_sort_by_key(|run| run.cost);
         let mut distinct =
             DistinctRuns::new(&self.follower.scenario.protocol, self.follower.faults);
         let ranks: Vec<usize> = found.iter().filter_map(|run| distinct.insert(run, true)).collect();
         let mut runs: Vec<_> = distinct.into_runs().into_iter().zip(ranks).collect();
-        runs.sort_by_key(|(run, rank)| run.cost + cost::UNLOGGED * *rank as u64);
+        runs.shared_sort_by_key(|(run, rank)| run.cost + cost::UNLOGGED * *rank as u64);
         let most = self.breadth.runs().max(if self.is_complete() { ALL } else { 0 });
         self.follower.cuts.keep(runs.into_iter().map(|(run, _)| run), most, SearchCut::Width)
     }

@@ -9,7 +9,7 @@
 //! A logged step counts as having happened, unless the run that was found needs a crash to undo it.
 //! Otherwise a node could retract anything that it logs by crashing.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -20,6 +20,7 @@ use super::follower::{Follower, StepCause};
 use super::line::Verb;
 use super::offers::client_in;
 use super::witness::reads_messages;
+use crate::lists::distinct;
 use crate::protocol::choices::Chooser;
 use crate::protocol::cluster::World;
 use crate::protocol::mail::{Links, Mailbox};
@@ -70,7 +71,7 @@ struct Enumeration<'f, 'a> {
     follower: &'f mut Follower<'a>,
     invariant: &'f Invariant<AnyProtocol>,
     /// The steps that a crash may undo, by node and first line.
-    undone: &'f BTreeSet<(NodeId, u32)>,
+    undone: &'f [(NodeId, u32)],
     /// Whether unobserved steps are tried in one order only.
     reduces: bool,
     layers: BTreeMap<usize, RunLayer<'a>>,
@@ -90,7 +91,7 @@ impl Follower<'_> {
         }
         let work = effort.saturating_add(WORK_PER_LINE * self.lines.total() as u64);
         let undone = found.iter().filter(|it| it.evidence == Basis::Undone);
-        let undone = &undone.map(|it| (it.step.node, it.at)).collect();
+        let undone = &distinct(undone.map(|it| (it.step.node, it.at)));
         loop {
             let reduces = !self.cuts.order_matters();
             self.cuts.start_over();
@@ -187,7 +188,7 @@ impl Enumeration<'_, '_> {
             };
             own.retain(|next| {
                 let undone = last_move(run, next).filter(|it| it.evidence == Basis::Undone);
-                undone.is_none_or(|it| self.undone.contains(&(me, it.at)))
+                undone.is_none_or(|it| self.undone.binary_search(&(me, it.at)).is_ok())
             });
             if self.reduces
                 && !own.is_empty()

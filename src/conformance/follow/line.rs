@@ -7,6 +7,7 @@ use serde_json::{Map, Value as Json};
 use super::log_records::{LogTime, not_json};
 use super::repeated_keys;
 use crate::conformance::fields::{self, NodeNames, plain, scalar, shown, too_deep};
+use crate::lists::inserted;
 use crate::names::choose_among;
 use crate::protocol::NodeId;
 use crate::shape::MAX_DEPTH;
@@ -413,12 +414,12 @@ fn value_of(
         let value = opened(value, &name, printed);
         (name, value)
     });
-    let beside = Json::Object(beside.collect());
+    let beside = Json::Object(inserted(beside));
     match (own, first) {
         (Json::Bool(true), _) => Ok((beside, kind)),
         (own, None) => Ok((own, kind)),
         (Json::String(name), Some(_)) if verb != Some(Verb::Life) => {
-            Ok((Json::Object(Map::from_iter([(name, beside)])), kind))
+            Ok((Json::Object(inserted([(name, beside)])), kind))
         }
         (_, Some(field)) => Err(format!(
             "unexpected field `{field}`; put it into `{}`, or leave it out (--ignore {field})",

@@ -4,6 +4,7 @@
 //! written in order.
 
 use super::log_records::LogTime;
+use crate::lists::SharedSort;
 
 /// Where and when a line was written.
 #[derive(Clone)]
@@ -36,7 +37,7 @@ pub(super) fn order_files(lines: &mut Vec<WrittenAt>) -> Option<(usize, &'static
                    file first, or give each line a `time`";
         return Some((files[start][0].index, why));
     };
-    spans.sort_by_key(|(span, _)| *span);
+    spans.shared_sort_by_key(|(span, _)| *span);
     if let Some(pair) = spans.windows(2).find(|it| it[0].0.1 > it[1].0.0 || it[0].0 == it[1].0) {
         let why = "the times of this file overlap with those of another file of its node; list each \
                    file once, oldest first, and --ignore the time field";
@@ -58,12 +59,12 @@ pub(super) fn ranks(written: &[Vec<WrittenAt>]) -> Vec<Vec<u32>> {
     let of_node = |node: usize| (0..written[node].len()).map(move |at| (node, at));
     let line = |(node, at): &(usize, usize)| &written[*node][*at];
     let mut all: Vec<(usize, usize)> = (0..written.len()).flat_map(of_node).collect();
-    all.sort_by_key(|it| line(it).position);
+    all.shared_sort_by_key(|it| line(it).position);
     let turns = all.windows(2).filter(|pair| pair[0].0 != pair[1].0).count();
     if all.iter().all(|it| line(it).time.is_some()) {
-        all.sort_by_key(|it| &line(it).time);
+        all.shared_sort_by_key(|it| &line(it).time);
     } else if turns < written.iter().filter(|own| !own.is_empty()).count() {
-        all.sort_by_key(|(node, at)| ((*at as u64) << 24) / written[*node].len() as u64);
+        all.shared_sort_by_key(|(node, at)| ((*at as u64) << 24) / written[*node].len() as u64);
     }
     let mut ranks: Vec<Vec<u32>> = written.iter().map(|own| vec![0; own.len()]).collect();
     for ((node, at), rank) in all.into_iter().zip(0..) {

@@ -15,6 +15,7 @@ use super::line::{LogLine, Verb};
 use super::views::{StateView, Viewed};
 use crate::conformance::fields::{self, Difference, plain};
 use crate::conformance::pairing::Pairing;
+use crate::lists::SharedSort;
 use crate::names::choose_among;
 use crate::protocol::NodeId;
 use crate::protocol::step::Act;
@@ -271,8 +272,9 @@ impl Follower<'_> {
             .any(|most| runs.iter().any(|run| !self.advance(run, me, most).is_empty()));
         let mut misses = self.misses.take().filter(|_| !advances)?;
         misses.retain(|miss| miss.node == me);
-        misses
-            .sort_by_key(|it| (Reverse(it.at), it.far, it.alternative.differences.len(), it.cost));
+        misses.shared_sort_by_key(|it| {
+            (Reverse(it.at), it.far, it.alternative.differences.len(), it.cost)
+        });
         Some(misses)
     }
 
@@ -310,7 +312,7 @@ impl Follower<'_> {
     /// distinguishes these runs.
     pub(super) fn advice(&self, runs: &[Explanation]) -> Vec<String> {
         let mut guesses: Vec<_> = self.guesses.iter().collect();
-        guesses.sort_by_key(|(_, times)| Reverse(**times));
+        guesses.shared_sort_by_key(|(_, times)| Reverse(**times));
         let most = |by_itself: bool, many: usize| {
             let own = guesses.iter().filter(move |((it, _), _)| *it == by_itself);
             own.take(many).map(|((_, what), _)| what.clone())

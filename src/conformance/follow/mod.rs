@@ -50,6 +50,7 @@ use self::mismatch::step_in_words;
 use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::Oversight;
 use crate::counterexample::{Counterexample, FoundBy};
+use crate::lists::inserted;
 use crate::protocol::Saved;
 use crate::protocol::step::Act;
 use crate::scenario::Scenario;
@@ -216,7 +217,7 @@ fn search(
         run: file.text(),
     };
     let shadowed =
-        follower.lines.ambiguous.intersection(&follower.views.shadowed).cloned().collect();
+        inserted(follower.lines.ambiguous.intersection(&follower.views.shadowed).cloned());
     Ok(Attempt { report, evidence, is_spent: matches!(end, SearchEnd::Uncertain), shadowed })
 }
 
@@ -361,7 +362,8 @@ impl Follower<'_> {
     fn kinds_in_words(&self) -> (Vec<String>, Vec<String>) {
         let (kinds, mut words) = (&self.lines.kinds, (Vec::new(), Vec::new()));
         for verb in Verb::ALL.into_iter().filter(|verb| *verb != Verb::Life) {
-            let known: BTreeMap<_, _> = kinds.found.iter().chain(&self.views.kinds).collect();
+            let mut known = kinds.found.clone();
+            known.extend(self.views.kinds.clone());
             let own =
                 known.iter().filter(|((of, _), _)| *of == verb).map(|(_, kind)| kind.as_str());
             let (logged, unlogged): (Vec<&str>, Vec<&str>) =

@@ -8,6 +8,7 @@ use super::explanation::Explanation;
 use super::follower::{Follower, StepCause, cost, on_link};
 use super::line::{LogLine, Verb};
 use crate::conformance::fields::{Side, form_of, kind, shown};
+use crate::lists::SharedSort;
 use crate::protocol::step::Act;
 use crate::protocol::{ClientId, NodeId};
 use crate::shape::clear;
@@ -166,7 +167,7 @@ impl Follower<'_> {
                 causes.push(StepCause { posted: (lane, *stamp), cost, ..StepCause::of(act) });
             }
         }
-        causes.sort_by_key(|cause| cause.cost);
+        causes.shared_sort_by_key(|cause| cause.cost);
         causes
     }
 

@@ -15,6 +15,7 @@ use super::follower::{Follower, Reaction};
 use super::line::{LogLine, Verb};
 use super::views::{StateView, Viewed};
 use crate::conformance::fields::{self, NodeNames, bare, plain};
+use crate::lists::inserted;
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::Occurrence;
@@ -51,7 +52,7 @@ impl Follower<'_> {
         let states = [Some(&restart), next.as_ref()].into_iter().flatten();
         let states = states.filter_map(|it| fields::innermost(it.state.as_ref()?).as_object());
         let logged: Map<String, Json> =
-            states.flatten().map(|(k, v)| (k.clone(), v.clone())).collect();
+            inserted(states.flatten().map(|(k, v)| (k.clone(), v.clone())));
         let [Some(old), Some(new)] =
             [&run.of(me).node, &reaction.node].map(|it| self.restarted(me, it))
         else {

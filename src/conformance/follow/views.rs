@@ -248,8 +248,8 @@ impl<'a> StateView<'a> {
         let (Json::Object(said_fields), [Some(whole), Some(summary)]) = (said, parts) else {
             return names.differences(said, self.whole(), "state");
         };
-        let mut known: Map<String, Json> =
-            whole.clone().into_iter().chain(summary.clone()).collect();
+        let mut known: Map<String, Json> = whole.clone();
+        known.extend(summary.clone());
         for (name, said) in said_fields {
             known.extend(self.field(names, name, said).map(|it| (name.clone(), it.clone())));
         }

@@ -15,6 +15,7 @@ pub use self::KindCount as Kind;
 
 use serde::Serialize;
 
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 
 /// The coverage of an exploration, derived from the tables of the packed search.
@@ -217,10 +218,10 @@ impl Coverage {
             }
         }
         for lever in &mut levers {
-            lever.gains.sort_by(|one, other| ratio(other).total_cmp(&ratio(one)));
+            lever.gains.shared_sort_by(|one, other| ratio(other).total_cmp(&ratio(one)));
         }
         let product = |lever: &Lever| lever.gains.iter().map(ratio).product::<f64>();
-        levers.sort_by(|one, other| {
+        levers.shared_sort_by(|one, other| {
             let by_gain = product(other).total_cmp(&product(one));
             by_gain.then_with(|| (one.of, &one.name).cmp(&(other.of, &other.name)))
         });

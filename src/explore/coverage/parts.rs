@@ -5,6 +5,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::coverage::Part;
 use crate::explore::coverage::reading::in_words;
+use crate::lists::SharedSort;
 
 type Set<T> = IndexSet<T, FxBuildHasher>;
 
@@ -57,7 +58,7 @@ impl Table {
                 parts.extend(deeper.map(|&column| self.part(self.name(column), &[column])));
             }
         }
-        parts.sort_by(|one, other| {
+        parts.shared_sort_by(|one, other| {
             (one.without, other.values, &one.name).cmp(&(other.without, one.values, &other.name))
         });
         parts

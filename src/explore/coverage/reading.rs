@@ -1,5 +1,6 @@
 //! Extracts kinds, variants and fields from the `Debug` output of values.
 
+use crate::lists::SharedSort;
 use crate::shape::Shape;
 
 /// A list of values is shown only if it has fewer characters than this.
@@ -123,7 +124,7 @@ pub(super) fn in_words<'a>(
         return Some(format!("up to {longest} long"));
     }
     let mut text: Vec<&str> = values.collect();
-    text.sort_unstable();
+    text.shared_sort();
     let text = text.join(", ");
     (text.chars().count() < LONGEST_LIST).then_some(text)
 }

@@ -1,6 +1,5 @@
 //! Commits a batch: goes through its states in order, and checks and records their new successors.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::explore::packed::candidates::{Candidates, Finder, Outsiders};
@@ -330,8 +329,7 @@ impl Core<'_> {
         let bits = words.flat_map(|(word, bits)| {
             (0..64).filter(move |bit| bits >> bit & 1 == 1).map(move |bit| word * 64 + bit)
         });
-        let cut: BTreeSet<Bound> = bits.map(bound_of).collect();
-        self.findings.cut.extend(cut);
+        self.findings.cut.extend(bits.map(bound_of));
         self.counted.clear();
     }
 }

@@ -8,6 +8,7 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{PlaceTable, SlotHead};
+use crate::lists::SharedSort;
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
 use crate::protocol::shared::Shared;
@@ -110,7 +111,7 @@ impl NodeValues {
     pub(super) fn deliverable(&self, links: Links, mail: u32) -> Vec<u32> {
         let letters = self.mail(mail).deliverable(links);
         let mut letters: Vec<u32> = letters.map(|letter| letter.message).collect();
-        letters.sort_by(|&one, &other| self.letter(one).cmp(self.letter(other)));
+        letters.shared_sort_by(|&one, &other| self.letter(one).cmp(self.letter(other)));
         letters
     }
 

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::lists::SharedSort;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
@@ -372,7 +373,7 @@ pub(in crate::simulate) fn run_batch<C: Choosing>(
             threads.into_iter().flat_map(|thread| thread.join().expect("a run")).collect()
         })
     };
-    outcomes.sort_unstable_by_key(|(run, ..)| *run);
+    outcomes.shared_sort_by_key(|(run, ..)| *run);
     let mut finished = Vec::new();
     for (run, outcome, heard) in outcomes {
         match outcome {

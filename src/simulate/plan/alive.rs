@@ -1,5 +1,6 @@
 //! Limits faults so that enough nodes stay alive: up, not paused, and connected to each other.
 
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::protocol::time::Span;
 use crate::scenario::storm::Keeps;
@@ -124,7 +125,7 @@ impl Plan {
             return None;
         }
         let mut sorted = self.clone();
-        sorted.faults.sort_by_key(|timed| timed.at);
+        sorted.faults.shared_sort_by_key(|timed| timed.at);
         let first = sorted.tolerated(keeps, nodes).into_iter().position(|tolerates| !tolerates)?;
         let timed = &sorted.faults[first];
         let index = self.faults.iter().position(|other| other == timed)?;

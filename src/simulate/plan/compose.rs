@@ -1,5 +1,6 @@
 //! Builders for hand-written plans and compound faults.
 
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::protocol::time::{Span, Units};
 use crate::simulate::plan::latency::Latency;
@@ -43,7 +44,7 @@ impl Plan {
     /// Adds faults, keeping them sorted by start time.
     pub fn with(mut self, faults: impl IntoIterator<Item = TimedFault>) -> Plan {
         self.faults.extend(faults);
-        self.faults.sort_by_key(|timed| timed.at);
+        self.faults.shared_sort_by_key(|timed| timed.at);
         self
     }
 

@@ -23,6 +23,7 @@ pub(super) struct Json {
 
 impl Json {
     /// Converts `toml`, or returns its syntax error with the line.
+    #[inline]
     pub(super) fn of(toml: &str) -> Result<Json, (Option<usize>, Error)> {
         let ends = toml.match_indices('\n').map(|(at, _)| at).collect();
         let mut json =
@@ -43,6 +44,7 @@ impl Json {
     }
 
     /// Removes and returns the lines of a top-level key.
+    #[inline]
     pub(super) fn take_lines_of(&mut self, part: &str) -> Vec<usize> {
         self.parts.remove(part).unwrap_or_default()
     }

@@ -7,6 +7,7 @@ use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use toml::ser::ValueSerializer;
 
+use crate::lists::SharedSort;
 use crate::protocol::Protocol;
 use crate::protocol::time::Span;
 use crate::scenario::Scenario;
@@ -101,6 +102,7 @@ struct Read {
 }
 
 impl Read {
+    #[inline]
     fn of(text: &str) -> Result<Read, PlanError> {
         let invalid = |line: Option<usize>, why: &str| PlanError {
             line,
@@ -153,7 +155,7 @@ impl Read {
             let again = TimedFault { at, lasts, fault }.again(times, every);
             all.extend(again.into_iter().map(|timed| (line, timed)));
         }
-        all.sort_by_key(|(_, timed)| timed.at);
+        all.shared_sort_by_key(|(_, timed)| timed.at);
         (read.faults, read.plan.faults) = all.into_iter().unzip();
         read.checked(read.plan.error())?;
         Ok(read)
@@ -199,6 +201,7 @@ impl Plan {
     ///
     /// Returns an error if the text is not TOML, has an unknown or missing field, or has an invalid
     /// value.
+    #[inline]
     pub fn from_toml(text: &str) -> Result<Plan, PlanError> {
         Read::of(text).map(|read| read.plan)
     }
@@ -222,6 +225,7 @@ impl Plan {
     }
 
     /// Returns the plan in TOML, as [`Plan::from_toml`] reads it.
+    #[inline]
     pub fn to_toml(&self) -> String {
         let Plan { stormy, latency, loss, duplication, network, workload, clocks, faults } = self;
         let mut text = format!("stormy = \"{stormy}\"\nlatency = {}\n", inline(latency));

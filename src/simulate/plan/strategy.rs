@@ -4,6 +4,7 @@ use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use rand::rand_core::Rng;
 
+use crate::lists::SharedSort;
 use crate::protocol::time::{Span, Units};
 use crate::protocol::{NodeId, Protocol};
 use crate::random::{below, between, chance, exponential};
@@ -230,7 +231,7 @@ impl Storms {
         // Drop faults that rounding or repetition moved past the fault phase.
         faults.retain(|timed: &TimedFault| timed.at < stormy);
         // The parts of a compound fault interleave with later faults.
-        faults.sort_by_key(|timed| timed.at);
+        faults.shared_sort_by_key(|timed| timed.at);
         faults
     }
 
@@ -299,7 +300,7 @@ impl Storms {
         let size = between(stream, 1, (u64::from(self.nodes) / 2).max(1)) as u8;
         let mut side: Vec<NodeId> =
             (0..size).map(|next| NodeId((first + next) % self.nodes)).collect();
-        side.sort_unstable();
+        side.shared_sort();
         side
     }
 }

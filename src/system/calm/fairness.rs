@@ -10,6 +10,7 @@ use std::collections::{BTreeSet, VecDeque};
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
+use crate::lists::inserted;
 use crate::system::calm::graph::Graph;
 use crate::system::calm::numbered::{Duty, RecoveryAction};
 use crate::system::calm::terms::NumberedPart;
@@ -56,7 +57,7 @@ impl Cycles {
     /// Collects the steps between `members`, which must be sorted.
     pub(super) fn of(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
         let (mut steps, mut offered) = (IndexMap::default(), BTreeSet::new());
-        let deferred: BTreeSet<u32> = graph.parts.waiting().into_iter().map(|it| it.1).collect();
+        let deferred: BTreeSet<u32> = inserted(graph.parts.waiting().into_iter().map(|it| it.1));
         for &world in members {
             let key = graph.worlds[world as usize].clone();
             let duties = graph.parts.duties(&key);

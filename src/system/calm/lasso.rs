@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::lists::inserted;
 use crate::system::calm::fairness::{Cycles, Fairness};
 use crate::system::calm::graph::Graph;
 use crate::system::calm::loops::{LoopSummary, Prospect, components_within};
@@ -203,9 +204,8 @@ fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]
             best = Some((total, first, round.into_iter().map(|world| (world, None)).collect()));
         }
     }
-    let component: BTreeMap<u32, usize> = (0..livelocks.len())
-        .flat_map(|at| livelocks[at].iter().map(move |world| (*world, at)))
-        .collect();
+    let members = |at: usize| livelocks[at].iter().map(move |world| (*world, at));
+    let component: BTreeMap<u32, usize> = inserted((0..livelocks.len()).flat_map(members));
     let mut seen = BTreeSet::new();
     let nearest = order().filter(|world| component.get(world).is_some_and(|at| seen.insert(*at)));
     for first in nearest.take(TRIED) {

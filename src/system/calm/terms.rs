@@ -7,6 +7,7 @@ use std::sync::Arc;
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
+use crate::lists::SharedSort;
 use crate::protocol::{Protocol, TermCounting, Terms};
 use crate::system::calm::numbered::{
     InFlightPayload, Key, NumberedParts, RecoveryAction, RecoveryOutcome,
@@ -202,7 +203,7 @@ impl NumberedParts<'_> {
             let terms = self.terms_in(part).iter().map(|(_, term)| *term);
             below.extend(terms.filter(|term| *term > 0 && *term < least));
         }
-        below.sort_unstable();
+        below.shared_sort();
         below.dedup();
         if least == below.len() as u64 + 1 {
             return None;
@@ -240,7 +241,7 @@ impl NumberedParts<'_> {
         let least = counted.map(|(_, term)| *term).min();
         let mut from: Vec<u64> = terms.into_iter().map(|(_, term)| term).collect();
         from.retain(|term| least.is_none_or(|least| *term <= least));
-        from.sort_unstable();
+        from.shared_sort();
         from.dedup();
         if self.makes_up_term(outcomes, least, &from)
             || least.is_none()

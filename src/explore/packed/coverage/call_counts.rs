@@ -8,6 +8,7 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::coverage::{Arm, KindCount, Never, Sort, reading};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
+use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
 
@@ -73,19 +74,18 @@ impl Happened {
     ) {
         let number = |kind: &(Sort, String)| known.get_index_of(kind).expect("a kind");
         let kinds: Vec<usize> = place.causes.iter().map(number).collect();
-        let kinds_of = |events: &Vec<String>| -> BTreeSet<usize> {
+        let kinds_of = |events: &Vec<String>| -> Vec<usize> {
             events.iter().map(|event| number(&(Sort::Event, event.clone()))).collect()
         };
-        let snapshot: Vec<BTreeSet<usize>> = snapshot.observations.iter().map(kinds_of).collect();
+        let snapshot: Vec<Vec<usize>> = snapshot.observations.iter().map(kinds_of).collect();
         for call in &place.calls {
             self.count(known, kinds[call.what as usize], me, call.local, call.idle);
             let observations =
                 call.answers.iter().map(|(observed, _)| &snapshot[*observed as usize]);
-            let events: BTreeSet<usize> = observations.flatten().copied().collect();
-            for event in events {
+            for event in distinct(observations.flatten().copied()) {
                 self.count(known, event, me, call.local, false);
             }
-            let notes: BTreeSet<u32> = call.answers.iter().map(|(_, note)| *note).collect();
+            let notes = distinct(call.answers.iter().map(|(_, note)| *note));
             notes.into_iter().for_each(|note| *self.notes.entry(note).or_default() += 1);
             self.asked.extend(call.input.map(|input| input as usize));
         }
@@ -142,9 +142,9 @@ impl Happened {
         snapshot: &TableSnapshot,
         goals: &[(&'static str, Option<u32>)],
     ) -> Vec<Never> {
-        let mut never = BTreeSet::new();
+        let mut never = Vec::new();
         let mut add = |sort: Sort, name: String, why: &str| {
-            never.insert(Never { sort, name, why: why.to_string() });
+            never.push(Never { sort, name, why: why.to_string() });
         };
         let letters = snapshot.places.iter().flat_map(|place| &place.letters);
         for kind in letters.map(|(_, text)| reading::kind(text)) {
@@ -177,7 +177,7 @@ impl Happened {
         for (goal, _) in goals.iter().filter(|(_, depth)| depth.is_none()) {
             add(Sort::Goal, (*goal).to_string(), "never reached");
         }
-        never.into_iter().collect()
+        distinct(never)
     }
 
     /// Reports the inputs that were delivered neither in this search nor before it began.
@@ -214,7 +214,7 @@ fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
         found.map_or_else(String::new, |(_, variant)| variant.clone())
     };
     // The candidates for a role, by variant of the state.
-    let mut roles: BTreeMap<String, Roles<'_>> = BTreeMap::new();
+    let mut roles: IndexMap<String, Roles<'_>, FxBuildHasher> = IndexMap::default();
     for local in parts.iter().flatten() {
         let of_own = roles.entry(own(local)).or_default();
         for (name, text) in local.iter().filter(|(name, _)| name != reading::VARIANT) {
@@ -233,12 +233,12 @@ fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
         let variants = seen.as_ref().map_or(0, BTreeSet::len);
         (2..=ROLES).contains(&variants).then(|| (*name).to_string())
     };
-    let roles: BTreeMap<&str, Option<String>> =
-        roles.iter().map(|(own, seen)| (own.as_str(), seen.iter().find_map(is_role))).collect();
+    let fields: Vec<Option<String>> =
+        roles.values().map(|seen| seen.iter().find_map(is_role)).collect();
     let mut names: IndexSet<String, FxBuildHasher> = IndexSet::default();
     let mut of_local = |local: &Vec<(String, String)>| {
         let own = own(local);
-        let field = roles[own.as_str()].as_ref();
+        let field = fields[roles.get_index_of(&own).expect("every variant was listed")].as_ref();
         let role = field.and_then(|field| local.iter().find(|(name, _)| name == field));
         let role = role.and_then(|(_, text)| reading::variant(text));
         let name = match (many, role) {

@@ -1,12 +1,11 @@
 //! Summarises the distinct local states, mailboxes, budget usage and monitors, and the parts in
 //! which they differ.
 
-use std::collections::BTreeSet;
-
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Forms, MOST, NodeForms, Part, reading};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeSnapshot, TableSnapshot};
+use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
 use crate::shape::Shape;
 
@@ -81,16 +80,16 @@ fn forms(count: usize, table: &Table) -> Forms {
 fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
-    let (count, different) = (place.mail_count, mails.iter().collect::<BTreeSet<_>>().len());
+    let (count, different) = (place.mail_count, distinct(mails).len());
     let most = mails.iter().map(Vec::len).max().unwrap_or(0);
-    let met: BTreeSet<u32> = mails.iter().flatten().copied().collect();
-    let names: BTreeSet<&String> = met.iter().map(|letter| &kinds[*letter as usize]).collect();
+    let met = distinct(mails.iter().flatten().copied());
+    let names = distinct(met.iter().map(|letter| &kinds[*letter as usize]));
     let mut parts: Vec<Part> = names
         .into_iter()
         .map(|name| {
             let is_other = |letter: &&u32| kinds[**letter as usize] != *name;
             let rest = mails.iter().map(|mail| mail.iter().filter(is_other).collect::<Vec<_>>());
-            let without = rest.collect::<BTreeSet<_>>().len();
+            let without = distinct(rest).len();
             let of_kind = |mail: &Vec<u32>| mail.len() - mail.iter().filter(is_other).count();
             let at_once = mails.iter().map(of_kind).max().unwrap_or(0);
             let values = met.iter().filter(|letter| kinds[**letter as usize] == *name).count();
@@ -101,7 +100,7 @@ fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
             Part { name: name.clone(), values, without, says }
         })
         .collect();
-    parts.sort_by(|one, other| (one.without, &one.name).cmp(&(other.without, &other.name)));
+    parts.shared_sort_by(|one, other| (one.without, &one.name).cmp(&(other.without, &other.name)));
     (Forms { count, looked_at: count.min(MOST), different, parts }, most)
 }
 

@@ -18,6 +18,7 @@ use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
 use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
 use crate::folder::sync_folder;
+use crate::lists::SharedSort;
 use crate::shell;
 use crate::words::many;
 
@@ -161,7 +162,7 @@ pub(super) fn archives_in(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|file| file.path());
     let mut paths: Vec<_> =
         paths.filter(|path| path.extension().is_some_and(|it| it == ENDINGS[0])).collect();
-    paths.sort();
+    paths.shared_sort();
     paths
 }
 

@@ -19,6 +19,7 @@ use splitbrain_invariants::interrupt::poll;
 
 use crate::explore::packed::symmetry::group::Renaming;
 use crate::explore::packed::symmetry::matching::renamed_text;
+use crate::lists::{SharedSort, inserted};
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::Node;
 use crate::protocol::{ClientId, NodeId};
@@ -85,7 +86,7 @@ impl VisibleEffect {
             return VisibleEffect::Panics;
         };
         let mut receivers: Vec<_> = receivers.iter().map(|to| NodeId(names[to.index()])).collect();
-        receivers.sort_unstable();
+        receivers.shared_sort();
         VisibleEffect::Returns { receivers, events: *events }
     }
 
@@ -160,7 +161,7 @@ impl MirrorSearch<'_> {
                 Err(_) => VisibleEffect::Panics,
                 Ok(()) => {
                     let mut receivers: Vec<NodeId> = out.sends.iter().map(|(to, _)| *to).collect();
-                    receivers.sort_unstable();
+                    receivers.shared_sort();
                     VisibleEffect::Returns { receivers, events: out.events.len() }
                 }
             };
@@ -178,7 +179,7 @@ impl MirrorSearch<'_> {
     ) -> Option<(usize, String)> {
         let scenario = self.scenario;
         let mut here = self.one_of(starts.iter().collect())?.clone();
-        let mut mirrors: BTreeSet<AnyWorld> = starts.iter().map(|it| it.world.clone()).collect();
+        let mut mirrors: BTreeSet<AnyWorld> = inserted(starts.iter().map(|it| it.world.clone()));
         let mut run = Vec::new();
         while run.len() < most_steps && mirrors.len() <= MIRRORS {
             let mut steps = here.acts(scenario, &mut BTreeSet::new());

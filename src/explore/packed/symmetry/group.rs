@@ -1,9 +1,8 @@
 //! The symmetry group: the permutations of nodes and clients, called **renamings**.
 
-use std::collections::BTreeSet;
-
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::symmetry::MOST_RENAMINGS;
+use crate::lists::distinct;
 use crate::protocol::NodeId;
 use crate::scenario::To;
 use crate::scenario::budget::Firing;
@@ -114,12 +113,10 @@ impl Group {
 /// Returns the orbits with more than one element, each once, ordered by their first elements.
 fn together<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<usize>> {
     let count = renamings.clone().next().map_or(0, <[u8]>::len);
-    let taken = |one: usize| -> BTreeSet<usize> {
-        renamings.clone().map(|renaming| renaming[one].into()).collect()
-    };
+    let taken = |one: usize| distinct(renamings.clone().map(|renaming| usize::from(renaming[one])));
     let all = (0..count).map(taken).enumerate();
     let orbits = all.filter(|(one, taken)| taken.len() > 1 && taken.first() == Some(one));
-    orbits.map(|(_, taken)| taken.into_iter().collect()).collect()
+    orbits.map(|(_, taken)| taken).collect()
 }
 
 /// Returns a renaming for every pair of nodes, and every pair of clients, that the scenario treats

@@ -5,11 +5,11 @@
 //! No verdict depends on them: [`proof`](super::proof) checks each, and a wrong one fails the
 //! proof.
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::values::{HandlerAnswer, Values};
+use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
 
@@ -35,7 +35,7 @@ pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
             (sign @ (")" | "]" | "}"), Some((before, entries))) => {
                 entries.push(text);
                 if sign == "}" {
-                    entries.sort();
+                    entries.shared_sort();
                 }
                 text = format!("{before}{}{sign}", entries.join(","));
                 open.pop();
@@ -91,7 +91,7 @@ pub(super) fn timers_match(
 fn pair_equal<K: Ord>(keys: &[K], others: &[K]) -> Option<Vec<u32>> {
     let order = |keys: &[K]| {
         let mut order: Vec<usize> = (0..keys.len()).collect();
-        order.sort_by_key(|at| &keys[*at]);
+        order.shared_sort_by_key(|at| &keys[*at]);
         order
     };
     let mut positions = vec![0; keys.len()];
@@ -128,8 +128,8 @@ impl Values<'_> {
         };
         let own_receivers = sent_to(0);
         // Formatting is slow, and needless if the receivers alone decide.
-        let distinct = own_receivers.iter().collect::<BTreeSet<_>>().len() == own_receivers.len();
-        let own_texts = (!distinct).then(|| texts(0));
+        let all_differ = distinct(&own_receivers).len() == own_receivers.len();
+        let own_texts = (!all_differ).then(|| texts(0));
         let pair = |by: usize| {
             (own_texts.as_ref().filter(|_| by > 0))
                 .and_then(|own| pair_equal(own, &texts(by)))
@@ -147,7 +147,7 @@ impl Values<'_> {
             let message = &self.places[to as usize].letter(letter).message;
             parts.push(renamed_text(&(NodeId::at(to as usize), message), names));
         }
-        parts.sort();
+        parts.shared_sort();
         let events = &self.observations[answer.observed].events;
         renamed_text(&(&node.state, events), names) + &parts.join(";")
     }
@@ -156,7 +156,7 @@ impl Values<'_> {
 /// Returns the renamed receivers of a result's messages, sorted.
 fn receivers(answer: &HandlerAnswer, names: &[u8]) -> Vec<u8> {
     let mut receivers: Vec<u8> = answer.sent.iter().map(|(to, _)| names[*to as usize]).collect();
-    receivers.sort_unstable();
+    receivers.shared_sort();
     receivers
 }
 

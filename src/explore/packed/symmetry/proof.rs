@@ -21,6 +21,7 @@ use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
+use crate::lists::{SharedSort, inserted};
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
 use crate::protocol::{NodeId, Protocol};
@@ -340,7 +341,9 @@ impl Values<'_> {
             form.extend(mail.map(|letter| letters.image(group, at, letter.message, by)));
             match self.scenario.links {
                 // Keep the order of each sender's messages.
-                Links::Fifo => form[2..].sort_by_key(|letter| self.places[to].letter(*letter).from),
+                Links::Fifo => {
+                    form[2..].shared_sort_by_key(|letter| self.places[to].letter(*letter).from)
+                }
                 Links::Unordered | Links::Set => form[2..].sort_unstable(),
             }
             if least.is_empty() || form < least {
@@ -495,7 +498,7 @@ impl Values<'_> {
         for by in 1..group.len() as u16 {
             let there = self.situation_renamed(ids, by);
             let (others, also) = self.judge(&there, group.node(by, node), goals);
-            let names = |found: &[Violation]| found.iter().map(|it| it.invariant.clone()).collect();
+            let names = |found: &[Violation]| inserted(found.iter().map(|it| it.invariant.clone()));
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(broken), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
@@ -615,7 +618,7 @@ impl Values<'_> {
             (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
         };
         let mut sent: [Vec<_>; 2] = [answer.sent.iter().map(image).collect(), other.sent.to_vec()];
-        sent.iter_mut().for_each(|sent| sent.sort_by_key(|(to, _)| *to));
+        sent.iter_mut().for_each(|sent| sent.shared_sort_by_key(|(to, _)| *to));
         locals.image(group, at, answer.local, by) == other.local
             && observations.image(group, 0, answer.observed, by) == other.observed
             && (answer.note, answer.panicked()) == (other.note, other.panicked())

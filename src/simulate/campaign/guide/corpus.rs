@@ -7,6 +7,7 @@ use std::sync::Arc;
 use rand::rand_core::Rng;
 use thiserror::Error;
 
+use crate::lists::SharedSort;
 use crate::protocol::Protocol;
 use crate::random::below;
 use crate::scenario::Scenario;
@@ -38,6 +39,7 @@ pub enum EntryError {
 impl Entry {
     /// Returns the entry in TOML: a comment that identifies the run, and the plan as
     /// `simulate --plan` reads it.
+    #[inline]
     pub fn to_toml(&self) -> String {
         let Entry { seed, run, plan } = self;
         format!("# run {run} of seed {seed}\n{}", plan.to_toml())
@@ -174,12 +176,12 @@ impl Corpus {
     pub(in crate::simulate) fn entries(&self) -> Vec<Entry> {
         let first = |feature: &Feature| Some((feature.shown, Arc::clone(feature.first.as_ref()?)));
         let mut firsts: Vec<(u64, Arc<Entry>)> = self.features.values().filter_map(first).collect();
-        firsts.sort_by_key(|(shown, entry)| (*shown, Reverse((entry.seed, entry.run))));
+        firsts.shared_sort_by_key(|(shown, entry)| (*shown, Reverse((entry.seed, entry.run))));
         let mut reported = BTreeSet::new();
         firsts.retain(|(_, entry)| {
             reported.len() < REPORTED && reported.insert((entry.seed, entry.run))
         });
-        firsts.sort_by_key(|(_, entry)| (entry.seed, entry.run));
+        firsts.shared_sort_by_key(|(_, entry)| (entry.seed, entry.run));
         firsts.into_iter().map(|(_, entry)| Entry::clone(&entry)).collect()
     }
 }
