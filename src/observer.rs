@@ -105,11 +105,11 @@ pub trait Observer {
         true
     }
 
-    /// Called periodically during a campaign, and with `last` set at its end. `books` returns the
+    /// Called periodically during a campaign, and with `last` set at its end. `results` returns the
     /// contents of the campaign file, for observers that save it. Not called for runs during
     /// shrinking.
-    fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
-        let _ = (books, last);
+    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
+        let _ = (results, last);
     }
 
     /// Returns whether a checkpoint is due. An exploration with checkpoints calls this often, and

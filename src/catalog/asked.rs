@@ -118,7 +118,7 @@ impl dyn AnyModel + '_ {
         if file.run.is_some() {
             return Err(Misfit(format!(
                 "{place} is a run that makes no progress, too long to step through; `splitbrain \
-                 explain` tells how it ends"
+                 explain` shows how it ends"
             ))
             .into());
         }
@@ -250,15 +250,17 @@ pub(super) fn as_it_stood(
     observer: &mut dyn Observer,
 ) -> Result<SimulateReport, Error> {
     let scenario = requested(model, request)?;
-    let books =
-        campaign.from.as_deref().ok_or_else(|| Error::Scenario("it has no books".into()))?;
-    let stood = simulate::campaign::books::as_it_stood(&scenario, campaign, (books, why));
+    let results = campaign
+        .from
+        .as_deref()
+        .ok_or_else(|| Error::Scenario("the campaign has no saved results".into()))?;
+    let stood = simulate::campaign::totals::as_it_stood(&scenario, campaign, (results, why));
     let report =
         SimulateReport::new(&scenario, campaign, &stood.map_err(Error::Scenario)?, None, observer);
-    let failures = books.kept.iter().cloned();
+    let failures = results.kept.iter().cloned();
     let mut failures = failures.map(|kept| FailureReport::noted(campaign.seed, kept));
     let (failure, other_failures) = (failures.next(), failures.collect());
-    Ok(SimulateReport { goals: books.goals.clone(), failure, other_failures, ..report })
+    Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
 }
 
 pub(super) fn plan(

@@ -448,7 +448,7 @@ impl<P: Protocol> Counterexample<P> {
         hint.or_else(|| self.discards_messages(scenario))
     }
 
-    /// Returns a note if the timed run of `settles` starts by losing messages, which no step shows.
+    /// Returns a note if the timed run of `converges` starts by losing messages, which no step shows.
     fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
         if invariant.kind() != InvariantKind::Converges || !scenario.loses_freely() {
@@ -466,8 +466,10 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns a hint if a state counts as quiescent although timers are set.
     fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
-        let held = scenario.find_invariant(&self.invariant)?;
-        if held.kind() != InvariantKind::Quiescent || scenario.protocol.as_transitions().is_some() {
+        let invariant = scenario.find_invariant(&self.invariant)?;
+        if invariant.kind() != InvariantKind::Quiescent
+            || scenario.protocol.as_transitions().is_some()
+        {
             return None;
         }
         let there = follow_all(scenario, &self.steps).ok()?;

@@ -42,12 +42,12 @@ pub(super) trait Search<'a>: Sized {
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
     /// Returns the number of states.
     fn states(&self) -> usize;
-    /// Visits the first state for each distinct tuple of nodes or, if `with_mail` is set, of nodes
+    /// Visits the first state for each distinct tuple of nodes or, if `with_messages` is set, of nodes
     /// and messages in flight.
     ///
     /// # Errors
     /// Fails if the states are no longer available, or if `show` fails.
-    fn worlds(&self, with_mail: bool, show: &mut Show<'_>) -> Result<(), String>;
+    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String>;
     /// Proves that the result of a recovery search also holds for the states that symmetry
     /// reduction left out.
     ///

@@ -156,8 +156,8 @@ mod tests {
             let Some((first, rest)) = steps.split_first() else { continue };
             let mut others = own.to_vec();
             others[node] = rest.to_vec();
-            let behind = orders(&others).into_iter();
-            all.extend(behind.map(|order| [vec![first.clone()], order].concat()));
+            let after = orders(&others).into_iter();
+            all.extend(after.map(|order| [vec![first.clone()], order].concat()));
         }
         all
     }

@@ -151,10 +151,10 @@ impl<'a> Search<'a> for Plain<'a> {
         self.states.len()
     }
 
-    fn worlds(&self, with_mail: bool, show: &mut Show<'_>) -> Result<(), String> {
+    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
         let mut known = IndexSet::<_, FxBuildHasher>::default();
         for (number, state) in self.states.iter().enumerate() {
-            let mail = with_mail.then_some(&state.world.mail);
+            let mail = with_messages.then_some(&state.world.mail);
             if state.panicked.is_none() && known.insert((&state.world.nodes, mail)) {
                 show((number, self.findings.depth_of(number)), &state.world)?;
             }

@@ -51,10 +51,10 @@ pub(crate) fn add_ways(
 ) -> Result<(), String> {
     for first in std::mem::take(&mut explored.found) {
         let name = first.invariant.clone();
-        let mut held = scenario.invariants.iter().filter(|held| held.name == name);
+        let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
         // Checking single states finds neither recovery violations nor nondeterminism.
-        let is_seen =
-            name != DETERMINISTIC && held.all(|held| held.kind() != InvariantKind::Recovers);
+        let is_seen = name != DETERMINISTIC
+            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers);
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested

@@ -24,10 +24,10 @@ pub use crate::scenario::storm::ClientRequest as Request;
 pub use crate::scenario::storm::{
     Answered, Asked, ClientRequest, Count, FaultKinds, Keeps, Operations, Storm,
 };
-pub use campaign::books::Books;
 pub use campaign::guide::{Entry, EntryError, Guidance, Guided};
 pub use campaign::kinds::Kept;
 pub use campaign::rerun::{Later, Rerun};
+pub use campaign::totals::Books;
 pub use campaign::{Campaign, Failure, Simulation, Until, plan_of};
 pub use plan::latency::{Latency, Percentile};
 pub use plan::preset::{Plans, Preset, plan_under};

@@ -52,7 +52,7 @@ impl<P: Protocol> World<P> {
             return Err(format!("the cluster has no {me}: it ends at n{}", self.nodes.len() - 1));
         };
         let up = || when(node.up, || format!("{me} is down"));
-        let in_mail = |from: NodeId, message: &P::Message| {
+        let in_mailbox = |from: NodeId, message: &P::Message| {
             self.mail[me.index()].ready(scenario.links, from, message).ok_or_else(|| {
                 format!("{message:?} from {from} is not in {me}'s mailbox, ready to arrive")
             })
@@ -60,7 +60,7 @@ impl<P: Protocol> World<P> {
         match &step.act {
             Act::Deliver { from, message } => {
                 up()?;
-                let message = in_mail(*from, message)?;
+                let message = in_mailbox(*from, message)?;
                 match node.takes(&scenario.protocol, me, *from, message) {
                     true => Ok(()),
                     false => Err(format!("{me} defers {message:?} from {from} now")),
@@ -70,9 +70,9 @@ impl<P: Protocol> World<P> {
                 when(!(node.up && scenario.lost_only_when_down), || {
                     format!("{me} is up, and messages are lost only at nodes that are down")
                 })?;
-                in_mail(*from, message).map(drop)
+                in_mailbox(*from, message).map(drop)
             }
-            Act::Duplicate { from, message } => in_mail(*from, message).map(drop),
+            Act::Duplicate { from, message } => in_mailbox(*from, message).map(drop),
             Act::Timeout(timer) => {
                 when(node.up && node.has_set(timer), || {
                     // If the timer's meaning depends on the state, its name alone is not
@@ -122,8 +122,9 @@ impl<P: Protocol> World<P> {
         me: NodeId,
         timer: &P::Timer,
     ) -> Option<&'static str> {
-        let held = (0..scenario.patience.len()).filter(|&rule| scenario.is_held_back(rule, timer));
-        held.into_iter()
+        let rules = (0..scenario.patience.len()).filter(|&rule| scenario.is_held_back(rule, timer));
+        rules
+            .into_iter()
             .find(|&rule| {
                 self.mail.iter().enumerate().any(|(to, mail)| {
                     mail.letters().iter().any(|letter| {

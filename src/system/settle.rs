@@ -1,4 +1,4 @@
-//! The check behind `settles`: from each reached state, one fault-free, timed, fair continuation
+//! The check of `converges`: from each reached state, one fault-free, timed, fair continuation
 //! must reach a state in which the invariant holds. It need not keep holding.
 //!
 //! A protocol that hangs violates no safety property, and `recovers` has to search every schedule.

@@ -178,7 +178,7 @@ impl<P: Protocol> Situation<P> {
         if let Some((node, panicked)) = &self.panicked {
             return vec![Violation::of_panic(panicked.reason(*node))];
         }
-        let waits = |held: &Invariant<P>| matches!(held.scope, Scope::Quiet(_));
+        let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiet(_));
         let quiet = scenario.invariants.iter().any(waits) && self.world.is_at_rest(scenario);
         let settling = scenario.loses_freely() || self.world.is_quiet();
         let look = Look { quiet, settling, changed, same: false, heard: true };
@@ -296,7 +296,7 @@ pub(crate) fn violations_of<P: Protocol>(
     let mut found = Vec::new();
     let mut watches = watches.iter();
     for invariant in &scenario.invariants {
-        let held = match &invariant.scope {
+        let result = match &invariant.scope {
             Scope::Quiet(_) if !look.quiet => Ok(()),
             Scope::Settles(..) if !look.settling => Ok(()),
             Scope::History(_) => {
@@ -305,7 +305,7 @@ pub(crate) fn violations_of<P: Protocol>(
             }
             _ => asked_now(invariant, scenario, world, look.changed),
         };
-        if let Err(broken) = held {
+        if let Err(broken) = result {
             let reason = broken.to_string();
             found.push(Violation { invariant: invariant.name.to_string(), reason });
         }

@@ -300,7 +300,7 @@ impl Values<'_> {
         self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
             Scope::Node(check) => {
                 let said = asked(|| check(&self.scenario.protocol, NodeId::at(at), node));
-                said.is_ok_and(|held| held.is_ok())
+                said.is_ok_and(|result| result.is_ok())
             }
             Scope::History(_) => true,
             Scope::Recovers(..) => true,

@@ -161,7 +161,7 @@ impl Expander {
         if tables.panicked[key.field(layout.field(nodes)) as usize] {
             return ExpansionResult::Whole { acts: false, impure: false };
         }
-        self.look_at_mail(tables);
+        self.scan_mailboxes(tables);
         self.resume(tables, layout, (key, sleep), only_acts, sink)
     }
 
@@ -348,7 +348,7 @@ impl Expander {
     }
 
     /// Computes which timers the messages in flight hold back, and the two slowest clocks.
-    fn look_at_mail(&mut self, tables: &Tables) {
+    fn scan_mailboxes(&mut self, tables: &Tables) {
         if tables.apart.is_some() {
             self.slowest = (u64::MAX, u64::MAX);
             for (place, &slot) in tables.places.iter().zip(&self.slots) {

@@ -245,9 +245,13 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Visits the ids of the first state for each distinct tuple of local states or, if `with_mail`
+    /// Visits the ids of the first state for each distinct tuple of local states or, if `with_messages`
     /// is set, of slots.
-    pub(super) fn each_world(&self, with_mail: bool, show: &mut ShowIds<'_>) -> Result<(), String> {
+    pub(super) fn each_world(
+        &self,
+        with_messages: bool,
+        show: &mut ShowIds<'_>,
+    ) -> Result<(), String> {
         in_any_width!(&self.states, visited => {
             if visited.fingerprint_bits().is_some() {
                 return Err("only fingerprints of the states are kept".to_string());
@@ -262,7 +266,7 @@ impl<'a> Core<'a> {
                 let key = keys.next().expect("a block has states");
                 let parts = (0..nodes).map(|node| {
                     let slot = key.field(layout.field(node));
-                    if with_mail { slot } else { self.tables.places[node].heads[slot as usize].local }
+                    if with_messages { slot } else { self.tables.places[node].heads[slot as usize].local }
                 });
                 let panicked = self.tables.panicked[key.field(layout.field(nodes)) as usize];
                 if !panicked && known.insert(parts) {

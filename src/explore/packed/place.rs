@@ -140,11 +140,11 @@ impl NodeValues {
             let number = self.letters.number_of(letter.clone());
             numbered.put(scenario.links, letter.from, number);
         }
-        self.known_mail(scenario, numbered)
+        self.intern_mailbox(scenario, numbered)
     }
 
     /// Interns a mailbox of message ids.
-    pub(super) fn known_mail(&mut self, scenario: &AnyScenario, mail: Mailbox<u32>) -> u32 {
+    pub(super) fn intern_mailbox(&mut self, scenario: &AnyScenario, mail: Mailbox<u32>) -> u32 {
         let (number, new) = self.mails.add(mail);
         if new {
             let mut known = MailboxInfo {
@@ -221,7 +221,7 @@ impl NodeValues {
         for letter in alive {
             cleaned.put(scenario.links, letter.from, letter.message);
         }
-        self.known_mail(scenario, cleaned)
+        self.intern_mailbox(scenario, cleaned)
     }
 
     /// Returns the mailbox after a message is delivered, dropped or duplicated.
@@ -252,7 +252,7 @@ impl NodeValues {
             MailFate::Duplicate => after.copy(scenario.links, from, &letter),
         };
         assert!(was_there, "the message is in the mailbox");
-        let after = self.known_mail(scenario, after);
+        let after = self.intern_mailbox(scenario, after);
         match fate {
             MailFate::Deliver | MailFate::Drop => {
                 self.takes.put(&mut self.boxes[mail as usize].takes, letter, after);
@@ -286,7 +286,7 @@ impl NodeValues {
         for letter in batch_letters.letters() {
             after.put(scenario.links, letter.from, letter.message);
         }
-        let after = self.known_mail(scenario, after);
+        let after = self.intern_mailbox(scenario, after);
         self.puts.put(&mut self.boxes[mail as usize].puts, batch, after);
         after
     }

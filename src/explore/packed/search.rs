@@ -133,8 +133,8 @@ impl<'a> Search<'a> for Packed<'a> {
         self.core.all_states()
     }
 
-    fn worlds(&self, with_mail: bool, show: &mut Show<'_>) -> Result<(), String> {
-        self.core.each_world(with_mail, &mut |start, ids| {
+    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
+        self.core.each_world(with_messages, &mut |start, ids| {
             show(start, &self.values.situation(ids, true).world)
         })
     }

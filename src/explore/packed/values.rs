@@ -226,30 +226,30 @@ impl<'a> Values<'a> {
         ids
     }
 
-    /// Unpacks the state with these ids. It has messages in flight only if `with_mail` is set, and
+    /// Unpacks the state with these ids. It has messages in flight only if `with_messages` is set, and
     /// never has discarded ones.
-    pub(super) fn situation(&self, ids: &[u32], with_mail: bool) -> Situation {
+    pub(super) fn situation(&self, ids: &[u32], with_messages: bool) -> Situation {
         let [slots @ .., ledger, watches] = ids else {
             unreachable!("a state has budget usage and monitors");
         };
         let (ledger, panicked) = &self.ledgers[*ledger];
         let watches = &self.watches[*watches];
         Situation {
-            world: self.world(slots, with_mail),
+            world: self.world(slots, with_messages),
             ledger: Arc::clone(ledger),
             watches: Arc::clone(watches),
             panicked: panicked.clone(),
         }
     }
 
-    /// Unpacks the nodes in these slots, and their messages in flight if `with_mail` is set.
-    fn world(&self, slots: &[u32], with_mail: bool) -> AnyWorld {
+    /// Unpacks the nodes in these slots, and their messages in flight if `with_messages` is set.
+    fn world(&self, slots: &[u32], with_messages: bool) -> AnyWorld {
         let mut nodes = Vec::with_capacity(slots.len());
-        let mut mail = Vec::with_capacity(if with_mail { slots.len() } else { 0 });
+        let mut mail = Vec::with_capacity(if with_messages { slots.len() } else { 0 });
         for (slot, place) in slots.iter().zip(&self.places) {
             let (local, letters) = place.parts(*slot);
             nodes.push(place.local(local).clone());
-            if with_mail {
+            if with_messages {
                 mail.push(place.written_out(self.scenario.links, letters));
             }
         }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::simulate::campaign::books::CampaignTotals;
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{BATCH, Campaign, Failure, Simulation, Source, Until, run_batch};
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
@@ -98,20 +98,20 @@ impl CampaignTotals {
         observer: &mut dyn Observer,
     ) -> Option<String> {
         let (mut stopped, interrupt) = (None, observer.interrupt(Duration::ZERO));
-        while stopped.is_none() && !campaign.is_over(&self.books) {
+        while stopped.is_none() && !campaign.is_over(&self.results) {
             // A resumed campaign may already be done.
-            if campaign.until == Until::Enough && self.books.runs > 0 && observer.enough() {
+            if campaign.until == Until::Enough && self.results.runs > 0 && observer.enough() {
                 break;
             }
-            let most = BATCH.min(campaign.end() - campaign.first - self.books.runs);
-            let (source, first, many) = match choosing.next(self.books.runs, most) {
+            let most = BATCH.min(campaign.end() - campaign.first - self.results.runs);
+            let (source, first, many) = match choosing.next(self.results.runs, most) {
                 Ok(next) => next,
                 Err(why) => {
                     stopped = Some(why);
                     break;
                 }
             };
-            let lasted = self.books.virtual_micros;
+            let lasted = self.results.virtual_micros;
             let (finished, interrupted) =
                 run_batch::<C>(ready, &source, campaign, (first, many), &interrupt);
             for (run, outcome, heard) in finished {
@@ -122,19 +122,19 @@ impl CampaignTotals {
                     choosing.failed(&source, run, violation);
                 }
                 choosing.note(&source, run, &outcome, heard);
-                if campaign.is_over(&self.books) {
+                if campaign.is_over(&self.results) {
                     break;
                 }
             }
             if C::IS_RESUMABLE {
-                observer.keep(&|| self.books(kinds), false);
+                observer.keep(&|| self.to_save(kinds), false);
             }
-            if campaign.is_over(&self.books) {
+            if campaign.is_over(&self.results) {
                 break;
             }
             stopped =
                 interrupted.or_else(|| observer.look(&self.progress(campaign, choosing.shown())));
-            if self.books.virtual_micros == lasted && campaign.until != Until::Runs {
+            if self.results.virtual_micros == lasted && campaign.until != Until::Runs {
                 stopped.get_or_insert(format!(
                     "no virtual time passes in {}",
                     words::many(many, "run")
@@ -142,7 +142,7 @@ impl CampaignTotals {
             }
         }
         if C::IS_RESUMABLE {
-            observer.keep(&|| self.books(kinds), true);
+            observer.keep(&|| self.to_save(kinds), true);
         }
         stopped
     }
@@ -162,8 +162,8 @@ impl CampaignTotals {
         let (failure, others) = (failures.next(), failures.collect::<Vec<_>>());
         let broken = failure.as_ref().map(|failure| &failure.violation);
         let evidence = self.judge(scenario, campaign, broken, stopped);
-        let books = &mut self.books;
-        let mut untested = untested(scenario, &books.unmoved, books.came_to_rest);
+        let results = &mut self.results;
+        let mut untested = untested(scenario, &results.unmoved, results.came_to_rest);
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {
                 untested.push(format!(
@@ -173,43 +173,43 @@ impl CampaignTotals {
                 ));
             }
         }
-        if let Some(boundary) = scenario.boundary.as_ref().filter(|_| books.at_boundary > 0) {
+        if let Some(boundary) = scenario.boundary.as_ref().filter(|_| results.at_boundary > 0) {
             untested.push(format!(
                 "{} of {} ended at the state constraint: {}",
-                books.at_boundary,
-                words::many(books.runs, "run"),
+                results.at_boundary,
+                words::many(results.runs, "run"),
                 boundary.sentence
             ));
         }
         // Tolerate a few such runs: severe faults can leave no majority for a long time.
-        if books.unserved * 5 <= books.runs {
-            books.one_unserved = None;
+        if results.unserved * 5 <= results.runs {
+            results.one_unserved = None;
         } else {
             untested.push(format!(
                 "in {} of {} clients were answered in less than a tenth of the seconds in which they \
                  waited",
-                books.unserved,
-                words::many(books.runs, "run")
+                results.unserved,
+                words::many(results.runs, "run")
             ));
         }
         Simulation { failure, others, ..self.simulation(scenario, evidence, untested) }
     }
 
     fn progress(&self, campaign: &Campaign, shown: Option<u64>) -> Progress<'static> {
-        let books = &self.books;
+        let results = &self.results;
         Progress::Simulating {
-            runs: books.runs,
+            runs: results.runs,
             of: (campaign.until == Until::Runs).then_some(campaign.runs),
-            steps: books.tally.steps,
-            lasted: books.lasted(),
+            steps: results.tally.steps,
+            lasted: results.lasted(),
             of_time: match campaign.until {
                 Until::Lasted(asked) => Some(asked),
                 Until::Runs | Until::Enough => None,
             },
-            reached: books.goals.iter().filter(|(_, runs)| *runs > 0).count(),
-            goals: books.goals.len(),
-            failures: books.failures,
-            faults: books.tally.kinds_of_fault(),
+            reached: results.goals.iter().filter(|(_, runs)| *runs > 0).count(),
+            goals: results.goals.len(),
+            failures: results.failures,
+            faults: results.tally.kinds_of_fault(),
             shown,
         }
     }

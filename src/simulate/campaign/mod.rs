@@ -1,16 +1,16 @@
 //! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
 //! - `choosing` is the main loop, and `guide` adds coverage guidance.
-//! - `books` holds the results and saved state, and `kinds` groups failures.
+//! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `twice` checks determinism.
 
-pub(crate) mod books;
 pub(crate) mod choosing;
 pub(crate) mod guide;
 pub(crate) mod kinds;
 pub(crate) mod rerun;
 pub(crate) mod shards;
+pub(crate) mod totals;
 mod twice;
 
 use std::borrow::Cow;
@@ -29,10 +29,10 @@ use crate::protocol::time::Span;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
-use crate::simulate::campaign::books::{Books, CampaignTotals, chained};
 use crate::simulate::campaign::choosing::{Choosing, Unguided};
 use crate::simulate::campaign::guide::{Guidance, Guided};
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
 use crate::simulate::campaign::twice::twice;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::preset::Plans;
@@ -241,12 +241,12 @@ pub(in crate::simulate) fn simulate(
     campaign: &Campaign,
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
-    if let Some(books) = campaign.from.as_deref()
+    if let Some(results) = campaign.from.as_deref()
         && !scenario.names_kinds()
-        && !books.as_allowed
+        && !results.as_allowed
         && !matches!(campaign.plans, Plans::Given(_))
     {
-        return report_legacy_campaign(scenario, (campaign, books), observer);
+        return report_legacy_campaign(scenario, (campaign, results), observer);
     }
     let (ready, storms) = campaign.prepare(scenario)?;
     if let Some(guidance) = &campaign.guided {
@@ -255,9 +255,9 @@ pub(in crate::simulate) fn simulate(
     let mut totals = CampaignTotals::none(scenario);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
     let mut stopped = None;
-    if let Some(books) = &campaign.from {
+    if let Some(results) = &campaign.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        stopped = totals.resume(books, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
+        stopped = totals.resume(results, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
     let (mut failures, interrupt) = (Vec::new(), observer.interrupt(GRACE));
@@ -277,14 +277,14 @@ pub(in crate::simulate) fn simulate(
 /// scenario named none. It cannot be extended, because new runs would sample differently.
 fn report_legacy_campaign(
     scenario: &AnyScenario,
-    (campaign, books): (&Campaign, &Books),
+    (campaign, results): (&Campaign, &Books),
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
-    if !(campaign.is_over(books) || campaign.until == Until::Enough && observer.enough()) {
+    if !(campaign.is_over(results) || campaign.until == Until::Enough && observer.enough()) {
         return Err(format!(
             "its {} sampled every kind of fault, but new runs sample only what the scenario \
              allows ({}): request no more runs than it has, or name another file",
-            many(books.runs, "run"),
+            many(results.runs, "run"),
             scenario.storm_kinds().in_words()
         ));
     }
@@ -483,34 +483,34 @@ fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnySc
 impl CampaignTotals {
     /// Adds a run to the totals.
     pub(in crate::simulate) fn add(&mut self, outcome: &Outcome) {
-        let books = &mut self.books;
-        if books.runs == 0 {
+        let results = &mut self.results;
+        if results.runs == 0 {
             self.first_digest = outcome.digest;
         }
         if outcome.measures.is_hardly_served() {
-            books.unserved += 1;
-            books.one_unserved.get_or_insert(books.runs);
+            results.unserved += 1;
+            results.one_unserved.get_or_insert(results.runs);
         }
-        books.runs += 1;
-        books.failures += u64::from(outcome.violation.is_some());
-        books.cut_short += u64::from(outcome.cut_short);
-        books.recovery_undecided += u64::from(outcome.recovery_undecided);
-        books.at_boundary += u64::from(outcome.at_boundary);
-        books.quiet += outcome.quiet;
-        books.came_to_rest |= outcome.came_to_rest;
-        books.unmoved.retain(|monitor| outcome.unmoved.contains(monitor));
-        books.asked_to_settle += outcome.asked_to_settle;
-        books.tally.add(&outcome.tally);
-        for ((_, runs), reached) in books.goals.iter_mut().zip(&outcome.goals) {
+        results.runs += 1;
+        results.failures += u64::from(outcome.violation.is_some());
+        results.cut_short += u64::from(outcome.cut_short);
+        results.recovery_undecided += u64::from(outcome.recovery_undecided);
+        results.at_boundary += u64::from(outcome.at_boundary);
+        results.quiet += outcome.quiet;
+        results.came_to_rest |= outcome.came_to_rest;
+        results.unmoved.retain(|monitor| outcome.unmoved.contains(monitor));
+        results.asked_to_settle += outcome.asked_to_settle;
+        results.tally.add(&outcome.tally);
+        for ((_, runs), reached) in results.goals.iter_mut().zip(&outcome.goals) {
             *runs += u64::from(*reached);
         }
         for (mark, times) in &outcome.marks {
-            let (runs, all) = books.marks.entry((*mark).to_string()).or_default();
+            let (runs, all) = results.marks.entry((*mark).to_string()).or_default();
             *runs += 1;
             *all += times;
         }
-        books.measures.add(&outcome.measures);
-        books.virtual_micros = (books.lasted() + outcome.lasted).as_micros();
+        results.measures.add(&outcome.measures);
+        results.virtual_micros = (results.lasted() + outcome.lasted).as_micros();
         self.digest = chained(self.digest, outcome.digest);
     }
 
@@ -523,11 +523,11 @@ impl CampaignTotals {
         broken: Option<&Violation>,
         stopped: Option<String>,
     ) -> Evidence {
-        let books = &self.books;
-        let seconds = books.virtual_micros / 1_000_000;
+        let results = &self.results;
+        let seconds = results.virtual_micros / 1_000_000;
         let covered = format!(
             "in {}{}{} (seed {}), {}, {}",
-            many(books.runs, "run"),
+            many(results.runs, "run"),
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
             match (campaign.guided.is_some(), campaign.twice) {
                 (true, true) => ", guided, each executed twice",
@@ -536,37 +536,37 @@ impl CampaignTotals {
                 (false, false) => "",
             },
             campaign.seed,
-            many(books.tally.steps, "step"),
+            many(results.tally.steps, "step"),
             many(seconds, "virtual second")
         );
-        let missing = books.goals.iter().filter(|(_, runs)| *runs == 0);
+        let missing = results.goals.iter().filter(|(_, runs)| *runs == 0);
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
-        for held in &scenario.invariants {
-            let seen = match held.kind() {
-                InvariantKind::Quiescent => books.quiet,
-                InvariantKind::Converges | InvariantKind::Recovers => books.asked_to_settle,
+        for invariant in &scenario.invariants {
+            let seen = match invariant.kind() {
+                InvariantKind::Quiescent => results.quiet,
+                InvariantKind::Converges | InvariantKind::Recovers => results.asked_to_settle,
                 _ => continue,
             };
             if seen == 0 {
-                missing.push(format!("a quiescent state, where `{}` is checked", held.name));
+                missing.push(format!("a quiescent state, where `{}` is checked", invariant.name));
             }
         }
-        if books.runs == 0 {
+        if results.runs == 0 {
             missing.push("a single run".to_string());
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
-        if books.cut_short > 0 {
-            let (runs, steps) = (books.cut_short, scenario.storm.steps);
+        if results.cut_short > 0 {
+            let (runs, steps) = (results.cut_short, scenario.storm.steps);
             omitted.push(Omission::TruncatedRuns { runs, steps });
         }
-        if books.recovery_undecided > 0 {
+        if results.recovery_undecided > 0 {
             let recovers =
                 scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::Recovers);
             let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
             let why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
-                many(books.recovery_undecided, "run")
+                many(results.recovery_undecided, "run")
             );
             omitted.push(Omission::Recovery { invariant, why });
         }

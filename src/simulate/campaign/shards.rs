@@ -11,9 +11,9 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::books::{Books, CampaignTotals, chained};
 use crate::simulate::campaign::choosing::Unguided;
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
 use crate::system::untyped::AnyScenario;
@@ -28,16 +28,18 @@ pub(crate) fn run(
     let (ready, storms) = prepare(scenario, shard)?;
     let (mut totals, mut kinds) =
         (CampaignTotals::none(scenario), Kinds::none(scenario, usize::MAX));
-    if let Some(books) = &shard.from {
+    if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        if let Some(why) = totals.resume(books, (&ready, &storms), shard, &mut kinds, &interrupt)? {
-            return Ok((totals.books(&kinds), Some(why)));
+        if let Some(why) =
+            totals.resume(results, (&ready, &storms), shard, &mut kinds, &interrupt)?
+        {
+            return Ok((totals.to_save(&kinds), Some(why)));
         }
     }
     let mut unguided =
         Unguided { storms: &storms, first: shard.first, on_digest, on_failure: &mut |_, _| {} };
     let stopped = totals.make(&ready, shard, &mut unguided, &mut kinds, observer);
-    Ok((totals.books(&kinds), stopped))
+    Ok((totals.to_save(&kinds), stopped))
 }
 
 /// Returns a campaign's state with the next shard appended.
@@ -50,13 +52,13 @@ pub(crate) fn append(
     let (ready, storms) = prepare(scenario, campaign)?;
     let (mut all, mut kinds) =
         (CampaignTotals::none(scenario), Kinds::none(scenario, campaign.keeps));
-    if let Some(books) = &campaign.from {
-        all.take(books, campaign)?;
-        all.books.goals.clone_from(&books.goals);
-        kinds.resume(&books.kept);
+    if let Some(results) = &campaign.from {
+        all.take(results, campaign)?;
+        all.results.goals.clone_from(&results.goals);
+        kinds.resume(&results.kept);
     }
     // The machine that made the shard may have run other code.
-    let range = Campaign { first: campaign.first + all.books.runs, ..campaign.clone() };
+    let range = Campaign { first: campaign.first + all.results.runs, ..campaign.clone() };
     let mut part = CampaignTotals::none(scenario);
     let its_kinds = &mut Kinds::none(scenario, usize::MAX);
     part.resume(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default())?;
@@ -64,15 +66,15 @@ pub(crate) fn append(
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
         return Err("the fingerprints of its runs do not match its totals".to_string());
     }
-    if all.books.runs == 0 {
+    if all.results.runs == 0 {
         all.first_digest = part.first_digest;
     }
     all.digest = chain(all.digest);
-    all.books.add(shard);
+    all.results.add(shard);
     for kept in &shard.kept {
         kinds.note(kept.run, &kept.violation(), kept.alike);
     }
-    Ok(all.books(&kinds))
+    Ok(all.to_save(&kinds))
 }
 
 fn prepare<'a>(

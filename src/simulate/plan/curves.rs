@@ -107,14 +107,14 @@ mod tests {
     #[test]
     fn normal_draws_have_their_mean_their_spread_and_their_tails() {
         let mut draws = stream(5, 0, Purpose::Run);
-        let drawn: Vec<f64> = (0..100_000).map(|_| normal(&mut draws) as f64 / ONE).collect();
-        let mean = drawn.iter().sum::<f64>() / 1e5;
-        let spread = (drawn.iter().map(|z| z * z).sum::<f64>() / 1e5).sqrt();
+        let sampled: Vec<f64> = (0..100_000).map(|_| normal(&mut draws) as f64 / ONE).collect();
+        let mean = sampled.iter().sum::<f64>() / 1e5;
+        let spread = (sampled.iter().map(|z| z * z).sum::<f64>() / 1e5).sqrt();
         assert!(mean.abs() < 0.01, "mean {mean}");
         assert!((spread - 1.0).abs() < 0.01, "spread {spread}");
         for (past, share) in [(0.0, 0.5), (1.0, 0.158_66), (2.0, 0.022_75), (3.0, 0.001_35)] {
             for side in [1.0, -1.0] {
-                let found = drawn.iter().filter(|z| side * **z > past).count() as f64 / 1e5;
+                let found = sampled.iter().filter(|z| side * **z > past).count() as f64 / 1e5;
                 let error = 4.0 * f64::sqrt(share / 1e5);
                 assert!((found - share).abs() < error, "{found} past {past}, not {share}");
             }

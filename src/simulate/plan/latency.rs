@@ -107,7 +107,7 @@ impl Latency {
     pub(crate) fn sample(&self, stream: &mut impl Rng) -> u64 {
         match self {
             Latency::Constant(span) => span.as_micros(),
-            drawn => drawn.sample_random(stream),
+            random => random.sample_random(stream),
         }
     }
 
@@ -126,8 +126,8 @@ impl Latency {
             }
             Latency::Normal { mean, spread, least } => {
                 let off = (i128::from(normal(stream)) * i128::from(spread.as_micros())) >> 32;
-                let drawn = i128::from(mean.as_micros()) + off;
-                drawn.max(i128::from(least.as_micros())) as u64
+                let sample = i128::from(mean.as_micros()) + off;
+                sample.max(i128::from(least.as_micros())) as u64
             }
             Latency::LogNormal { median, spread } => {
                 let exponent = i128::from(normal(stream)) * i128::from(*spread) / 1_000;
@@ -254,14 +254,14 @@ mod tests {
         ]
     }
 
-    fn drawn(latency: &Latency, many: usize) -> Vec<u64> {
+    fn samples(latency: &Latency, many: usize) -> Vec<u64> {
         let mut draws = stream(6, 1, Purpose::Run);
         (0..many).map(|_| latency.sample(&mut draws)).collect()
     }
 
     #[test]
     fn the_draws_of_each_kind_never_change() {
-        let found = each_kind().map(|latency| drawn(&latency, 4));
+        let found = each_kind().map(|latency| samples(&latency, 4));
         assert_eq!(found, GOLDEN, "every saved seed depends on these");
     }
 
@@ -281,10 +281,10 @@ mod tests {
             (7_235, 20_000, 10),
         ];
         for (latency, (mean, past, permille)) in each_kind().iter().zip(expected) {
-            let drawn = drawn(latency, 200_000);
-            let found = drawn.iter().sum::<u64>() / 200_000;
+            let samples = samples(latency, 200_000);
+            let found = samples.iter().sum::<u64>() / 200_000;
             assert!(found.abs_diff(mean) * 100 <= mean, "{latency}: mean {found}, not {mean}");
-            let tail = drawn.iter().filter(|drawn| **drawn > past).count() as i64 / 200;
+            let tail = samples.iter().filter(|it| **it > past).count() as i64 / 200;
             assert!((tail - permille).abs() <= 2, "{latency}: {tail} past {past}, not {permille}");
         }
     }
@@ -294,11 +294,11 @@ mod tests {
         let wild = Latency::LogNormal { median: 60.s(), spread: 10_000 };
         let heavy = Latency::Pareto { least: 1.ms(), shape: 1 };
         for latency in [&wild, &heavy] {
-            let drawn = drawn(latency, 1_000);
-            assert_eq!(drawn.iter().max(), Some(&Latency::MOST.as_micros()), "{latency}");
+            let samples = samples(latency, 1_000);
+            assert_eq!(samples.iter().max(), Some(&Latency::MOST.as_micros()), "{latency}");
         }
-        assert!(drawn(&each_kind()[6], 10_000).iter().all(|drawn| *drawn >= 10_000));
-        let normal = drawn(&each_kind()[4], 10_000);
+        assert!(samples(&each_kind()[6], 10_000).iter().all(|it| *it >= 10_000));
+        let normal = samples(&each_kind()[4], 10_000);
         assert_eq!(normal.iter().min(), Some(&5_000), "what would be shorter takes the least");
     }
 

@@ -14,8 +14,8 @@ use crate::simulate::plan::{Fault, Plan, TimedFault};
 impl Storms {
     /// Returns the enabled choices beyond the basic faults.
     pub(in crate::simulate) fn patterns(&self, kinds: FaultKinds) -> Vec<FaultChoice> {
-        let mut drawn = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| drawn.extend(some.iter().filter(|_| on));
+        let mut sampled = Vec::new();
+        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
         let patterns = kinds.patterns && self.nodes > 1;
         add(patterns, &[FaultChoice::Flapping]);
         add(patterns && self.nodes > 2, &[FaultChoice::Minority]);
@@ -26,7 +26,7 @@ impl Storms {
         add(waves, &[FaultChoice::AllCrash, FaultChoice::Rolling, FaultChoice::CrashLoop]);
         let corrections = kinds.corrections && !self.clocks.is_empty();
         add(corrections, &[FaultChoice::Stuck, FaultChoice::Smear, FaultChoice::Step]);
-        drawn
+        sampled
     }
 
     /// Samples one fault, which may consist of several.

@@ -41,8 +41,8 @@ impl Shares {
 
     /// Samples an index.
     pub(in crate::simulate) fn sample(&self, stream: &mut impl Rng) -> usize {
-        let drawn = below(stream, self.sums.last().copied().unwrap_or(1).max(1));
-        self.sums.partition_point(|sum| *sum <= drawn)
+        let sampled = below(stream, self.sums.last().copied().unwrap_or(1).max(1));
+        self.sums.partition_point(|sum| *sum <= sampled)
     }
 }
 
@@ -101,8 +101,8 @@ mod tests {
         assert!(found[1].abs_diff(75_000) < 600, "{found:?}");
         let mut draws = stream(1, 2, Purpose::Workload);
         let shares = Shares::of_keys(Keys::Zipf { of: 1_000, exponent: 900 });
-        let drawn: Vec<usize> = (0..8).map(|_| shares.sample(&mut draws)).collect();
-        assert_eq!(drawn, GOLDEN, "every saved seed depends on these");
+        let sampled: Vec<usize> = (0..8).map(|_| shares.sample(&mut draws)).collect();
+        assert_eq!(sampled, GOLDEN, "every saved seed depends on these");
     }
 
     const GOLDEN: [usize; 8] = [183, 12, 15, 276, 9, 9, 1, 299];

@@ -197,8 +197,8 @@ impl Storms {
         let wipe = kinds.wipes && !self.may_crash.is_empty();
         let jump = kinds.clocks && !self.clocks.is_empty();
         let partition = kinds.partitions && self.nodes > 1;
-        let mut drawn: Vec<FaultChoice> = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| drawn.extend(some.iter().filter(|_| on));
+        let mut sampled: Vec<FaultChoice> = Vec::new();
+        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
         add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OneWay]);
         add(partition && self.nodes > 2, &[FaultChoice::Bridge]);
         add(kinds.pauses, &[FaultChoice::Pause, FaultChoice::Pause]);
@@ -209,15 +209,15 @@ impl Storms {
             kinds.power && !self.may_crash.is_empty(),
             &[FaultChoice::PowerCut, FaultChoice::PowerCut],
         );
-        drawn.extend(self.patterns(kinds));
+        sampled.extend(self.patterns(kinds));
         if self.plans == Plans::Preset(Preset::Jepsen) {
-            drawn.retain(|kind| !kind.goes_on());
-            return self.one_at_a_time(stream, &drawn, stormy);
+            sampled.retain(|kind| !kind.goes_on());
+            return self.one_at_a_time(stream, &sampled, stormy);
         }
         let mut faults = Vec::new();
         let mut at = exponential(stream, between_two);
-        while !drawn.is_empty() && at < stormy.as_micros() {
-            let kind = pick(stream, &drawn);
+        while !sampled.is_empty() && at < stormy.as_micros() {
+            let kind = pick(stream, &sampled);
             if kind.is_plain() {
                 let fault = self.sample_fault(stream, kind);
                 let lasts = whole_millis(exponential(stream, lasts.as_micros()));

@@ -238,8 +238,8 @@ pub(in crate::simulate) fn most_clients<P: Protocol>(scenario: &Scenario<P>) -> 
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
-    let (named, drawn) = (scenario.storm.kinds, scenario.storm_kinds());
-    FaultKinds { wipes: named.wipes || drawn.wipes, power: named.power || drawn.power, ..named }
+    let (named, sampled) = (scenario.storm.kinds, scenario.storm_kinds());
+    FaultKinds { wipes: named.wipes || sampled.wipes, power: named.power || sampled.power, ..named }
 }
 
 fn unknown_node<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {

@@ -168,7 +168,7 @@ impl Workload {
         let arrivals = self.arrivals.map(|arrivals| arrivals.every());
         let spans = [self.waits, arrivals, Some(self.think)];
         let long = spans.into_iter().flatten().find(|span| *span > Latency::MOST);
-        let anew = matches!(self.retries, Some(Retries::Anew(_)));
+        let as_new = matches!(self.retries, Some(Retries::Anew(_)));
         if let Some(span) = long {
             return Some(format!("{span} is too long; write at most {}", Latency::MOST));
         }
@@ -184,8 +184,8 @@ impl Workload {
         if self.waits == Some(Span::ZERO) {
             return Some("a client that waits 0us gives up at once; write 1us or more".to_string());
         }
-        if self.gives_up == 0 && (self.waits.is_some() || anew) {
-            let how = if anew {
+        if self.gives_up == 0 && (self.waits.is_some() || as_new) {
+            let how = if as_new {
                 "retrying as a new request gives up the old one"
             } else {
                 "`waits` makes a client give up"

@@ -36,7 +36,7 @@ impl Run<'_> {
 
     /// Returns `span`, capped at `HEALED_THINK` after faults stop.
     pub(in crate::simulate) fn pace(&self, span: Span) -> Span {
-        if self.stormy { span } else { span.min(HEALED_THINK) }
+        if self.in_fault_phase { span } else { span.min(HEALED_THINK) }
     }
 
     /// Schedules the client's next action, replacing the previous one.

@@ -176,8 +176,8 @@ impl Run<'_> {
                     lost.ok().flatten().map(|lost| lost.to_string())
                 }
                 Scope::Settles(..) if settles => {
-                    let held = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
-                    held.err().map(|broken| broken.to_string())
+                    let result = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
+                    result.err().map(|broken| broken.to_string())
                 }
                 _ => None,
             };
@@ -211,7 +211,7 @@ impl Run<'_> {
                 self.end_fault(index);
             }
         }
-        self.stormy = false;
+        self.in_fault_phase = false;
         self.gauge.heals(self.now);
         if self.outcome.violation.is_none() && self.scenario.has_invariant(InvariantKind::Converges)
         {

@@ -101,7 +101,7 @@ pub(in crate::simulate) struct Run<'a> {
     pub(in crate::simulate) awaiting: usize,
     pub(in crate::simulate) stream: Draws,
     pub(in crate::simulate) now: u64,
-    pub(in crate::simulate) stormy: bool,
+    pub(in crate::simulate) in_fault_phase: bool,
     /// Whether faults have stopped and convergence has not been checked yet.
     pub(in crate::simulate) settling: bool,
     pub(in crate::simulate) agenda: Agenda,
@@ -185,7 +185,7 @@ impl<'a> Run<'a> {
             awaiting: 0,
             stream: Draws::of(stream(streams.0, streams.1, Purpose::Run)),
             now: 0,
-            stormy: true,
+            in_fault_phase: true,
             settling: false,
             agenda: Agenda::new(),
             deferred: Deferred::none(scenario.links),
@@ -273,10 +273,10 @@ impl<'a> Run<'a> {
             self.send_all(from);
         }
         for (index, timed) in (0..).zip(&self.plan.faults) {
-            let stormy = self.plan.stormy;
-            if timed.at < stormy {
+            let fault_phase = self.plan.stormy;
+            if timed.at < fault_phase {
                 self.agenda.put(timed.at.as_micros(), Due::Begin(index));
-                let end = (timed.at + timed.lasts).min(stormy);
+                let end = (timed.at + timed.lasts).min(fault_phase);
                 self.agenda.put(end.as_micros(), Due::End(index));
             }
         }
@@ -289,7 +289,7 @@ impl<'a> Run<'a> {
 
     /// Whether the progress goal was reached in the healed phase.
     fn progressed(&self) -> bool {
-        !self.stormy && self.output.reached.get(self.scenario.goals.len()) == Some(&true)
+        !self.in_fault_phase && self.output.reached.get(self.scenario.goals.len()) == Some(&true)
     }
 
     /// Checks the progress goal when time is up. Goals are evaluated only on steps, so a goal on
@@ -372,8 +372,8 @@ impl<'a> Run<'a> {
         let judges_at_once = !self.tracks_in_flight && !self.settling && self.deferred.is_empty();
         let is_quiet = judges_at_once.then_some(self.awaiting == 0);
         self.output.now = self.now;
-        let held = self.cluster.step(me, what, clock, is_quiet, &mut self.output);
-        if held == StepResult::Deferred {
+        let result = self.cluster.step(me, what, clock, is_quiet, &mut self.output);
+        if result == StepResult::Deferred {
             return self.defer(me, what, digest);
         }
         if !self.output.answers.is_empty() {
@@ -392,7 +392,7 @@ impl<'a> Run<'a> {
             return self.check_invariants(Since::Step(me));
         }
         self.note_quiet(self.awaiting == 0);
-        if held == StepResult::No {
+        if result == StepResult::No {
             self.outcome.violation = self.cluster.violation();
         }
     }

@@ -52,11 +52,11 @@ impl Run<'_> {
     /// Returns true with a probability of `millionths` during the fault phase, and false after it.
     #[inline]
     fn has_network_fault(&mut self, millionths: u32) -> bool {
-        if self.stormy && millionths == 0 {
+        if self.in_fault_phase && millionths == 0 {
             self.stream.skip();
             return false;
         }
-        self.stormy && chance(&mut self.stream, millionths)
+        self.in_fault_phase && chance(&mut self.stream, millionths)
     }
 
     #[inline(always)]

@@ -109,8 +109,8 @@ impl Sessions {
         let (mut operation, mut key) = ("", 0);
         if let Some(operations) = operations {
             key = self.keys.sample(&mut self.stream) as u32;
-            let drawn = self.mix.sample(&mut self.stream);
-            operation = operations.names.get(drawn).copied().unwrap_or("");
+            let index = self.mix.sample(&mut self.stream);
+            operation = operations.names.get(index).copied().unwrap_or("");
         }
         let request = OpenRequest { operation, key, tries: 0, taken: None };
         let session = &mut self.sessions[session];
@@ -142,21 +142,21 @@ impl Run<'_> {
     }
 
     /// Samples an exponential delay. The mean is capped after faults stop.
-    fn drawn(&mut self, mean: Span) -> u64 {
+    fn sample_pause(&mut self, mean: Span) -> u64 {
         let mean = self.pace(mean);
         exponential(&mut self.sessions().stream, mean.as_micros()).max(1)
     }
 
     /// Schedules the next request of a closed-loop client.
     fn rest(&mut self, who: ClientId) {
-        let pause = self.drawn(self.plan.workload.think);
+        let pause = self.sample_pause(self.plan.workload.think);
         self.schedule(who, self.now + pause);
     }
 
     /// Schedules the next arrival at an open-loop client.
     fn await_arrival(&mut self, who: ClientId) {
         let pause = match self.plan.workload.arrivals {
-            Some(Arrivals::Poisson { every, .. }) => self.drawn(every),
+            Some(Arrivals::Poisson { every, .. }) => self.sample_pause(every),
             Some(Arrivals::Constant { every, .. }) => self.pace(every).as_micros(),
             None => return,
         };
@@ -284,7 +284,7 @@ impl Run<'_> {
             (Some(Retries::Same(spacing) | Retries::Anew(spacing)), _) => {
                 now + spacing.after(request.tries).as_micros()
             }
-            (Some(Retries::Never) | None, _) => now + self.drawn(workload.think),
+            (Some(Retries::Never) | None, _) => now + self.sample_pause(workload.think),
         };
         until.map_or(again, |until| until.min(again))
     }

@@ -57,7 +57,7 @@ pub(in crate::simulate) struct Trip {
 /// The current phase and active faults.
 struct LinkConditions<'a> {
     now: u64,
-    stormy: bool,
+    in_fault_phase: bool,
     nodes: usize,
     /// How many faults cut each link.
     cuts: &'a [u16],
@@ -135,11 +135,12 @@ impl<'a> Wires<'a> {
             let wire = wire.expect("routes follow links");
             let left = wire.leave(at);
             let arrives = wire.arrival(left, slowness, stream);
-            if conditions.stormy && wire.loses(stream) && delivery == Delivery::Arrives {
+            if conditions.in_fault_phase && wire.loses(stream) && delivery == Delivery::Arrives {
                 delivery = Delivery::Lost;
             }
             double = double.map(|double| double + (arrives - at));
-            if conditions.stormy && chance(stream, wire.link.duplication) && !wire.link.fifo {
+            if conditions.in_fault_phase && chance(stream, wire.link.duplication) && !wire.link.fifo
+            {
                 let again = wire.arrival(left, slowness, stream);
                 double = double.or(Some(again));
             }
@@ -202,7 +203,7 @@ impl Run<'_> {
     pub(in crate::simulate) fn routed_trip(&mut self, from: NodeId, to: NodeId) -> Trip {
         let conditions = LinkConditions {
             now: self.now,
-            stormy: self.stormy,
+            in_fault_phase: self.in_fault_phase,
             nodes: self.scenario.nodes,
             cuts: &self.cuts,
             faults: &self.plan.faults,
@@ -217,19 +218,19 @@ impl Run<'_> {
     /// Samples the latency of a message sent now, in microseconds.
     #[inline]
     pub(in crate::simulate) fn travel_time(&mut self, from: NodeId, to: NodeId) -> u64 {
-        let drawn = self.plan.latency.sample(&mut self.stream);
+        let sampled = self.plan.latency.sample(&mut self.stream);
         if self.network.slow == 0 {
-            return drawn;
+            return sampled;
         }
         let conditions = LinkConditions {
             now: self.now,
-            stormy: self.stormy,
+            in_fault_phase: self.in_fault_phase,
             nodes: self.scenario.nodes,
             cuts: &self.cuts,
             faults: &self.plan.faults,
             active: &self.active,
             slow: true,
         };
-        slowed(drawn, conditions.slowness(from, to))
+        slowed(sampled, conditions.slowness(from, to))
     }
 }

@@ -1,4 +1,4 @@
-//! The check behind `recovers`: after faults stop, **every** schedule must reach a state in which
+//! The check of `recovers`: after faults stop, **every** schedule must reach a state in which
 //! the invariant holds.
 //!
 //! Faults may stop in any reachable state. From then on no node crashes and no message is

@@ -58,7 +58,7 @@ pub(super) struct NodeSnapshot {
     pub(super) letters: Vec<(NodeId, String)>,
     /// The analysed mailboxes, as message ids.
     pub(super) mails: Vec<Vec<u32>>,
-    pub(super) mail_count: usize,
+    pub(super) mailbox_count: usize,
     /// The kind of each cause of a handler call.
     pub(super) causes: Vec<(Sort, String)>,
     pub(super) calls: Vec<CallSnapshot>,
@@ -267,7 +267,7 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeSnapsho
         local_count: place.locals.len(),
         letters: place.letters.iter().map(|it| (it.from, debug(&it.message))).collect(),
         mails: mails.map(|it| it.letters().iter().map(|it| it.message).collect()).collect(),
-        mail_count: place.mails.len(),
+        mailbox_count: place.mails.len(),
         causes: causes.collect(),
         calls: call_snapshots(values, at),
         faults: fault_snapshots(values, tables, at),

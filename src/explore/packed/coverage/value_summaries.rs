@@ -80,7 +80,7 @@ fn forms(count: usize, table: &Table) -> Forms {
 fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
-    let (count, different) = (place.mail_count, distinct(mails).len());
+    let (count, different) = (place.mailbox_count, distinct(mails).len());
     let most = mails.iter().map(Vec::len).max().unwrap_or(0);
     let met = distinct(mails.iter().flatten().copied());
     let names = distinct(met.iter().map(|letter| &kinds[*letter as usize]));

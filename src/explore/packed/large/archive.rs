@@ -304,10 +304,10 @@ impl Archive {
         states: Range<usize>,
         with_sleep: bool,
     ) -> impl Iterator<Item = io::Result<(usize, StateBlock)>> {
-        let behind = |state: usize| self.blocks.partition_point(|(first, _)| *first <= state);
+        let after = |state: usize| self.blocks.partition_point(|(first, _)| *first <= state);
         let blocks = match states.is_empty() {
             true => &[],
-            false => &self.blocks[behind(states.start) - 1..behind(states.end - 1)],
+            false => &self.blocks[after(states.start) - 1..after(states.end - 1)],
         };
         blocks.iter().map(move |&(first, at)| Ok((first, self.block(at, with_sleep)?)))
     }

@@ -375,7 +375,7 @@ impl Values<'_> {
             renamed.put(self.scenario.links, self.places[to].letter(letter).from, letter);
         }
         let local = locals.image(&group, at, local, by);
-        let mail = self.places[to].known_mail(self.scenario, renamed);
+        let mail = self.places[to].intern_mailbox(self.scenario, renamed);
         let image = self.places[to].slot_of(self.scenario, &mut tables.places[to], local, mail);
         if self.places[to].parts(image) != (local, mail) {
             return Err(only_one("ignores a message (Protocol::ignores)", at, to));
@@ -520,9 +520,9 @@ impl Values<'_> {
         Situation { world, ..self.situation(ids, false) }
     }
 
-    /// Returns the renamed nodes of these slots, and their messages in flight if `with_mail` is
+    /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
     /// set.
-    fn world_renamed(&self, slots: &[u32], by: u16, with_mail: bool) -> AnyWorld {
+    fn world_renamed(&self, slots: &[u32], by: u16, with_messages: bool) -> AnyWorld {
         let (ValueImages { group, locals, letters, .. }, links) =
             (self.names(), self.scenario.links);
         let from = |to: usize| group.node(group.inverse(by), to);
@@ -541,7 +541,7 @@ impl Values<'_> {
             Arc::new(renamed)
         };
         let all = 0..slots.len();
-        let mail = if with_mail { all.clone().map(mail).collect() } else { Vec::new() };
+        let mail = if with_messages { all.clone().map(mail).collect() } else { Vec::new() };
         AnyWorld { nodes: all.map(node).collect(), mail }
     }
 
@@ -555,13 +555,13 @@ impl Values<'_> {
         looks: &str,
         world: &AnyWorld,
         slots: &[u32],
-        with_mail: bool,
+        with_messages: bool,
         is_so: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
     ) -> Result<bool, String> {
         let here = is_so(None, world);
         let Some(ValueImages { group, .. }) = &self.names else { return Ok(here) };
         for by in 1..group.len() as u16 {
-            let other = self.world_renamed(slots, by, with_mail);
+            let other = self.world_renamed(slots, by, with_messages);
             if is_so(Some(group.renaming(by)), &other) != here {
                 return Err(format!("{looks} depends on the names of nodes"));
             }

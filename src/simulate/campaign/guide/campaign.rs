@@ -7,12 +7,12 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::{GRACE, Observer};
 use crate::random::{Purpose, chance, stream};
 use crate::scenario::invariant::Violation;
-use crate::simulate::campaign::books::CampaignTotals;
 use crate::simulate::campaign::choosing::Choosing;
 use crate::simulate::campaign::guide::corpus::{Corpus, Entry};
 use crate::simulate::campaign::guide::signal::Signal;
 use crate::simulate::campaign::guide::{Guidance, Guided};
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Failure, Planned, Simulation, Source, record_failure};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::strategy::Storms;
@@ -33,7 +33,7 @@ pub(in crate::simulate) fn simulate(
 ) -> Simulation {
     // A resumed campaign starts after the last run in its corpus.
     let own = guidance.corpus.iter().filter(|entry| entry.seed == campaign.seed);
-    let behind = own.map(|entry| entry.run.saturating_add(1)).max().unwrap_or(0);
+    let after = own.map(|entry| entry.run.saturating_add(1)).max().unwrap_or(0);
     let scenario = ready.scenario;
     let mut by_rarity = ByRarity {
         ready,
@@ -41,7 +41,7 @@ pub(in crate::simulate) fn simulate(
         campaign,
         guidance,
         known: guidance.corpus.iter(),
-        next: campaign.first.max(behind).min(u64::MAX - campaign.runs),
+        next: campaign.first.max(after).min(u64::MAX - campaign.runs),
         corpus: Corpus::default(),
         guided: Guided::default(),
         failures: Vec::new(),
@@ -52,8 +52,8 @@ pub(in crate::simulate) fn simulate(
     let stopped = totals.make(ready, campaign, &mut by_rarity, &mut kinds, observer);
     let ByRarity { corpus, mut guided, failures, .. } = by_rarity;
     guided.features = corpus.features();
-    if guided.grew.last().is_none_or(|(runs, _)| *runs < totals.books.runs) {
-        guided.grew.push((totals.books.runs, guided.features));
+    if guided.grew.last().is_none_or(|(runs, _)| *runs < totals.results.runs) {
+        guided.grew.push((totals.results.runs, guided.features));
     }
     guided.corpus = corpus.entries();
     let simulation = totals.close(scenario, campaign, failures, &kinds, stopped);

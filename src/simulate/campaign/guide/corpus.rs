@@ -159,10 +159,10 @@ impl Corpus {
         if all == 0 {
             return None;
         }
-        let mut drawn = below(stream, all);
+        let mut ticket = below(stream, all);
         let (name, _) = weights.iter().find(|(_, weight)| {
-            let here = drawn < *weight;
-            drawn = drawn.saturating_sub(*weight);
+            let here = ticket < *weight;
+            ticket = ticket.saturating_sub(*weight);
             here
         })?;
         let feature = self.features.get_mut(name)?;

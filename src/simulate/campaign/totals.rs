@@ -100,10 +100,10 @@ impl Books {
     }
 }
 
-/// The running totals of a campaign. The fingerprints and failures in `books` are not kept up to
+/// The running totals of a campaign. The fingerprints and failures in `results` are not kept up to
 /// date: they live in the fields below and in `Kinds`.
 pub(in crate::simulate) struct CampaignTotals {
-    pub(in crate::simulate) books: Books,
+    pub(in crate::simulate) results: Books,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
 }
@@ -112,23 +112,23 @@ impl CampaignTotals {
     /// Returns the totals before the first run.
     pub(in crate::simulate) fn none(scenario: &AnyScenario) -> CampaignTotals {
         let counts = vec![0; scenario.storm.counts.len()];
-        let books = Books {
+        let results = Books {
             unmoved: Unmoved::first(scenario).left,
             goals: scenario.goals.iter().map(|goal| (goal.name.to_string(), 0)).collect(),
             measures: Measures { counts, ..Measures::default() },
             as_allowed: !scenario.names_kinds(),
             ..Books::default()
         };
-        CampaignTotals { books, digest: 0, first_digest: 0 }
+        CampaignTotals { results, digest: 0, first_digest: 0 }
     }
 
     /// Returns the state to save.
-    pub(in crate::simulate) fn books(&self, kinds: &Kinds<'_>) -> Books {
+    pub(in crate::simulate) fn to_save(&self, kinds: &Kinds<'_>) -> Books {
         Books {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
             kept: kinds.kept.clone(),
-            ..self.books.clone()
+            ..self.results.clone()
         }
     }
 
@@ -139,29 +139,29 @@ impl CampaignTotals {
         evidence: Evidence,
         untested: Vec<String>,
     ) -> Simulation {
-        let CampaignTotals { books, digest, .. } = self;
-        let goals = scenario.goals.iter().zip(&books.goals);
+        let CampaignTotals { results, digest, .. } = self;
+        let goals = scenario.goals.iter().zip(&results.goals);
         Simulation {
             verdict: evidence.verdict(),
             evidence,
             failure: None,
             others: Vec::new(),
-            runs: books.runs,
-            failures: books.failures,
-            cut_short: books.cut_short,
-            at_boundary: books.at_boundary,
-            quiet: books.quiet,
-            came_to_rest: books.came_to_rest,
+            runs: results.runs,
+            failures: results.failures,
+            cut_short: results.cut_short,
+            at_boundary: results.at_boundary,
+            quiet: results.quiet,
+            came_to_rest: results.came_to_rest,
             goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).collect(),
-            lasted: books.lasted(),
-            unmoved: books.unmoved,
+            lasted: results.lasted(),
+            unmoved: results.unmoved,
             untested,
-            asked_to_settle: books.asked_to_settle,
-            unserved: books.unserved,
-            one_unserved: books.one_unserved,
-            tally: books.tally,
-            marks: books.marks,
-            measures: books.measures,
+            asked_to_settle: results.asked_to_settle,
+            unserved: results.unserved,
+            one_unserved: results.one_unserved,
+            tally: results.tally,
+            marks: results.marks,
+            measures: results.measures,
             digest,
             guided: None,
         }
@@ -175,21 +175,21 @@ impl CampaignTotals {
     /// The state belongs to another campaign, or the model has changed.
     pub(in crate::simulate) fn resume(
         &mut self,
-        books: &Books,
+        results: &Books,
         (ready, storms): (&PreparedScenario<'_>, &Storms),
         campaign: &Campaign,
         kinds: &mut Kinds<'_>,
         interrupt: &Interrupt,
     ) -> Result<Option<String>, String> {
-        self.take(books, campaign)?;
+        self.take(results, campaign)?;
         let scenario = ready.scenario;
         let names = |goals: Vec<&str>| goals.join(", ");
-        let known = names(books.goals.iter().map(|(name, _)| name.as_str()).collect());
+        let known = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());
         let own = names(scenario.goals.iter().map(|goal| goal.name).collect());
         if known != own {
             return Err(format!("its goals are `{known}`, and the scenario's are `{own}`"));
         }
-        let counts = (books.measures.counts.len(), scenario.storm.counts.len());
+        let counts = (results.measures.counts.len(), scenario.storm.counts.len());
         if counts.0 != counts.1 {
             return Err(format!(
                 "it has {}, and the scenario {}",
@@ -205,18 +205,18 @@ impl CampaignTotals {
             )
         };
         let compared = interrupt.run(|| {
-            if books.runs > 0 && again(campaign.first).digest != self.first_digest {
+            if results.runs > 0 && again(campaign.first).digest != self.first_digest {
                 return Err(changed(campaign.first));
             }
-            for kept in books.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
+            for kept in results.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
                 if again(kept.run).violation != Some(kept.violation()) {
                     return Err(changed(kept.run));
                 }
             }
             Ok(())
         });
-        self.books.goals.clone_from(&books.goals);
-        kinds.resume(&books.kept);
+        self.results.goals.clone_from(&results.goals);
+        kinds.resume(&results.kept);
         match compared {
             Ok(unchanged) => unchanged.map(|()| None),
             Err(why) => Ok(Some(why)),
@@ -228,30 +228,30 @@ impl CampaignTotals {
     /// # Errors
     ///
     /// The state is inconsistent, or covers other runs.
-    pub(super) fn take(&mut self, books: &Books, campaign: &Campaign) -> Result<(), String> {
-        let end = campaign.first.checked_add(books.runs).ok_or("its run numbers overflow")?;
+    pub(super) fn take(&mut self, results: &Books, campaign: &Campaign) -> Result<(), String> {
+        let end = campaign.first.checked_add(results.runs).ok_or("its run numbers overflow")?;
         let ours = |kept: &Kept| (campaign.first..end).contains(&kept.run);
-        if let Some(other) = books.kept.iter().find(|kept| !ours(kept)) {
+        if let Some(other) = results.kept.iter().find(|kept| !ours(kept)) {
             let (first, run) = (campaign.first, other.run);
             return Err(format!("its run {run} failed, which is not among {first} to {end}"));
         }
-        if books.failures < books.kept.len() as u64
-            || books.kept.is_empty() != (books.failures == 0)
+        if results.failures < results.kept.len() as u64
+            || results.kept.is_empty() != (results.failures == 0)
         {
-            let kept = books.kept.len();
+            let kept = results.kept.len();
             return Err(format!(
                 "it says {} failed, and keeps {kept}",
-                many(books.failures, "run")
+                many(results.failures, "run")
             ));
         }
         let hexadecimal = |digest: &str| {
             u64::from_str_radix(digest, 16)
                 .map_err(|_| format!("its digest `{digest}` is not a hexadecimal number"))
         };
-        self.digest = hexadecimal(&books.digest)?;
-        self.first_digest = hexadecimal(&books.first_digest)?;
-        let Books { goals, as_allowed, .. } = std::mem::take(&mut self.books);
-        self.books = Books { goals, as_allowed, ..books.clone() };
+        self.digest = hexadecimal(&results.digest)?;
+        self.first_digest = hexadecimal(&results.first_digest)?;
+        let Books { goals, as_allowed, .. } = std::mem::take(&mut self.results);
+        self.results = Books { goals, as_allowed, ..results.clone() };
         Ok(())
     }
 }
@@ -261,11 +261,11 @@ impl CampaignTotals {
 pub(crate) fn as_it_stood(
     scenario: &AnyScenario,
     campaign: &Campaign,
-    (books, why): (&Books, &str),
+    (results, why): (&Books, &str),
 ) -> Result<Simulation, String> {
     let mut totals = CampaignTotals::none(scenario);
-    totals.take(books, campaign)?;
-    let broken = books.kept.first().map(Kept::violation);
+    totals.take(results, campaign)?;
+    let broken = results.kept.first().map(Kept::violation);
     let evidence = totals.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
     let untested = broken.map(|_| why.to_string()).into_iter().collect();
     Ok(totals.simulation(scenario, evidence, untested))
