@@ -448,7 +448,8 @@ impl<P: Protocol> Counterexample<P> {
         hint.or_else(|| self.discards_messages(scenario))
     }
 
-    /// Returns a note if the timed run of `converges` starts by losing messages, which no step shows.
+    /// Returns a note if the timed run of `converges` starts by losing messages, which no step
+    /// shows.
     fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
         if invariant.kind() != InvariantKind::Converges || !scenario.loses_freely() {
@@ -600,7 +601,8 @@ impl<P: Saved> Counterexample<P> {
 }
 
 /// Returns whether two reasons describe the same state, when the file was recorded with
-/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses [`Invariant::recovers`].
+/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses
+/// [`Invariant::recovers`].
 ///
 /// [`Invariant::converges`]: crate::Invariant::converges
 /// [`Invariant::quiescent`]: crate::Invariant::quiescent

@@ -42,8 +42,8 @@ pub(super) trait Search<'a>: Sized {
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
     /// Returns the number of states.
     fn states(&self) -> usize;
-    /// Visits the first state for each distinct tuple of nodes or, if `with_messages` is set, of nodes
-    /// and messages in flight.
+    /// Visits the first state for each distinct tuple of nodes or, if `with_messages` is set, of
+    /// nodes and messages in flight.
     ///
     /// # Errors
     /// Fails if the states are no longer available, or if `show` fails.
@@ -439,7 +439,7 @@ fn report<'a, S: Search<'a>>(
     }
 }
 
-/// Returns the marks that are hit in the continuation of a `settles` or `recovers` violation. The
+/// Returns the marks that are hit in the continuation of a `converges` or `recovers` violation. The
 /// continuation comes after the trace, so the search did not count its steps.
 fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;

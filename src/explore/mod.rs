@@ -328,7 +328,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     pub cut: BTreeSet<Bound>,
     /// Each goal in the scenario's order, with the least depth at which it was reached, if it was.
     pub goals: Vec<(&'static str, Option<u32>)>,
-    /// How often each mark was hit, in counted transitions and in the continuation of a `settles`
+    /// How often each mark was hit, in counted transitions and in the continuation of a `converges`
     /// or `recovers` violation.
     pub marks: BTreeMap<&'static str, u64>,
     /// The number of quiescent states: those in which no message can be delivered.
@@ -337,7 +337,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     /// Each [`recovers`](crate::Invariant::recovers) invariant that holds, with the largest number
     /// of timeouts that recovery takes.
     pub recovers: Vec<(&'static str, u32)>,
-    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases
+    /// What was shown of each `recovers` and `converges` invariant that holds, with the cases
     /// covered.
     pub recovery: Vec<String>,
     /// Warnings about what may not have been tested, such as invariants that may hold vacuously.

@@ -19,7 +19,7 @@ pub(super) struct Recovered {
     pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
-    /// What was shown of each `recovers` and `settles` invariant that holds, and under which
+    /// What was shown of each `recovers` and `converges` invariant that holds, and under which
     /// assumptions.
     pub(super) shown: Vec<String>,
     /// Why the remaining invariants are undecided.

@@ -11,7 +11,7 @@ use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::shrink::fit::{Following, Rewriting, Texts, fitting};
 use crate::shrink::shorter::within_budget_of;
 use crate::system::calm::Undecided;
-use crate::system::replay::{go_on, random_step, replay_watching, unwatched};
+use crate::system::replay::{drawn_step, go_on, replay_watching, unwatched};
 use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -211,7 +211,7 @@ pub(crate) fn walk_near(
                     step.choices = following.out.choices.taken();
                     step
                 }
-                None => match random_step(scenario, &here, &mut draws, &mut following.out) {
+                None => match drawn_step(scenario, &here, &mut draws, &mut following.out) {
                     Some((step, after)) => {
                         here = after;
                         step

@@ -249,7 +249,7 @@ fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<A
     let Start { mut steps, mut here, .. } = starts.swap_remove(index);
     let most = most + steps.len();
     while steps.len() < most
-        && let Some((step, after)) = random_step(scenario, &here, &mut random, &mut out)
+        && let Some((step, after)) = drawn_step(scenario, &here, &mut random, &mut out)
     {
         steps.push(step);
         here = after;
@@ -259,7 +259,7 @@ fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<A
 
 /// Samples a step uniformly from the enabled steps that the budgets allow, and returns it with the
 /// next state. Returns `None` if there is no such step.
-pub(crate) fn random_step(
+pub(crate) fn drawn_step(
     scenario: &AnyScenario,
     here: &Situation,
     random: &mut ChaCha8Rng,

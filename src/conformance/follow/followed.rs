@@ -34,7 +34,7 @@ pub struct Followed {
     pub unlogged: Vec<String>,
     /// The fields of the log that were not compared.
     pub ignored: Vec<String>,
-    /// The scenario's liveness invariants (`recovers`, `settles`). A finite log cannot violate
+    /// The scenario's liveness invariants (`recovers`, `converges`). A finite log cannot violate
     /// them, so they are not checked.
     pub unchecked: Vec<String>,
     /// The kinds of run that were not tried, if no run was found.

@@ -70,7 +70,7 @@ struct RunLayer<'a> {
 struct Enumeration<'f, 'a> {
     follower: &'f mut Follower<'a>,
     invariant: &'f Invariant<AnyProtocol>,
-    /// The steps that a crash may undo, by node and first line.
+    /// The steps that a crash may undo, by node and first line, sorted.
     undone: &'f [(NodeId, u32)],
     /// Whether unobserved steps are tried in one order only.
     reduces: bool,

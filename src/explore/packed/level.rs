@@ -245,8 +245,8 @@ impl<'a> Core<'a> {
         }
     }
 
-    /// Visits the ids of the first state for each distinct tuple of local states or, if `with_messages`
-    /// is set, of slots.
+    /// Visits the ids of the first state for each distinct tuple of local states or, if
+    /// `with_messages` is set, of slots.
     pub(super) fn each_world(
         &self,
         with_messages: bool,
@@ -266,7 +266,8 @@ impl<'a> Core<'a> {
                 let key = keys.next().expect("a block has states");
                 let parts = (0..nodes).map(|node| {
                     let slot = key.field(layout.field(node));
-                    if with_messages { slot } else { self.tables.places[node].heads[slot as usize].local }
+                    let heads = &self.tables.places[node].heads;
+                    if with_messages { slot } else { heads[slot as usize].local }
                 });
                 let panicked = self.tables.panicked[key.field(layout.field(nodes)) as usize];
                 if !panicked && known.insert(parts) {

@@ -226,8 +226,8 @@ impl<'a> Values<'a> {
         ids
     }
 
-    /// Unpacks the state with these ids. It has messages in flight only if `with_messages` is set, and
-    /// never has discarded ones.
+    /// Unpacks the state with these ids. It has messages in flight only if `with_messages` is set,
+    /// and never has discarded ones.
     pub(super) fn situation(&self, ids: &[u32], with_messages: bool) -> Situation {
         let [slots @ .., ledger, watches] = ids else {
             unreachable!("a state has budget usage and monitors");

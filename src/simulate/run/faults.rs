@@ -160,7 +160,7 @@ impl Run<'_> {
     }
 
     /// Checks the `recovers` invariants as if faults stopped now, and on request those of
-    /// `settles`.
+    /// `converges`.
     fn check_recovery(&mut self, settles: bool) {
         let (scenario, only) = (self.scenario, self.only);
         let mut world = None;
