@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 
 use crate::conformance::fields::{self, bare, kind};
 use crate::explore::coverage::reading::{parts, variant};
+use crate::lists::inserted;
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::Occurrence;
@@ -241,7 +242,7 @@ fn outcome(
 ) -> BTreeSet<String> {
     let saved = |role, value: &Value| fields::saved(protocol, role, value);
     let changed = new.fields.iter().filter(|field| !old.fields.contains(field));
-    let mut said: BTreeSet<String> = changed.map(|(name, _)| format!("changes {name}")).collect();
+    let mut said: BTreeSet<String> = inserted(changed.map(|(name, _)| format!("changes {name}")));
     said.extend(new.variants.iter().map(|(_, variant)| format!("is {variant}")));
     said.extend(out.sends.iter().map(|(_, message)| {
         let message = saved(ValueRole::Message, message);

@@ -2,6 +2,7 @@
 
 use rand::rand_core::Rng;
 
+use crate::lists::inserted;
 use crate::protocol::Protocol;
 use crate::protocol::time::Units;
 use crate::random::{below, between};
@@ -95,7 +96,7 @@ impl Demand {
             [Keys::One, Keys::Uniform { of }, Keys::Zipf { of, exponent }, Keys::Hot { of, share }];
         workload.keys = Some(pick(stream, &keys)).filter(|_| of > 1);
         let weights = self.names.iter().map(|name| (*name, pick(stream, &[1, 3, 10])));
-        workload.mix = weights.map(|(name, weight)| (name.to_string(), weight)).collect();
+        workload.mix = inserted(weights.map(|(name, weight)| (name.to_string(), weight)));
         let room = u64::from(self.sessions / workload.clients.max(1)).max(1);
         let outstanding = if self.answers { between(stream, 1, room) as u8 } else { 1 };
         let how = below(stream, 4);
