@@ -464,7 +464,7 @@ mod tests {
             (
                 "stormy = \"9s\"\n[[clocks]]\ndrift = 5\nnode = \"1\"".into(),
                 Some(4),
-                &["`1` is no node: write n0"],
+                &["`1` is not a node: write n0"],
             ),
             (fault("{}"), Some(6), &["expected a name, or one `name = …`"]),
             (
