@@ -473,7 +473,7 @@ mod tests {
                 &["expected a name, or one `name = …`"],
             ),
             (fault("{ isolat = \"n0\" }"), Some(6), &["unknown variant `isolat`", "`isolate`"]),
-            (fault("{ isolate = \"0\" }"), Some(6), &["`0` is no node: write n0"]),
+            (fault("{ isolate = \"0\" }"), Some(6), &["`0` is not a node: write n0"]),
             (fault("{ one_way = { from = \"n0\" } }"), Some(6), &["missing field `to`"]),
             (
                 fault("{ one_way = { from = \"n0\", to = \"n0\" } }"),
