@@ -208,6 +208,7 @@ impl Header {
     /// # Errors
     ///
     /// The text is not a counterexample, or has another version.
+    #[inline]
     pub fn parse(text: &str, place: &str) -> Result<Header, FileError> {
         #[derive(Deserialize)]
         struct Kind {
@@ -447,7 +448,8 @@ impl<P: Protocol> Counterexample<P> {
         hint.or_else(|| self.discards_messages(scenario))
     }
 
-    /// Returns a note if the timed run of `settles` starts by losing messages, which no step shows.
+    /// Returns a note if the timed run of `converges` starts by losing messages, which no step
+    /// shows.
     fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
         if invariant.kind() != InvariantKind::Converges || !scenario.loses_freely() {
@@ -465,8 +467,10 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns a hint if a state counts as quiescent although timers are set.
     fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
-        let held = scenario.find_invariant(&self.invariant)?;
-        if held.kind() != InvariantKind::Quiescent || scenario.protocol.as_transitions().is_some() {
+        let invariant = scenario.find_invariant(&self.invariant)?;
+        if invariant.kind() != InvariantKind::Quiescent
+            || scenario.protocol.as_transitions().is_some()
+        {
             return None;
         }
         let there = follow_all(scenario, &self.steps).ok()?;
@@ -597,7 +601,8 @@ impl<P: Saved> Counterexample<P> {
 }
 
 /// Returns whether two reasons describe the same state, when the file was recorded with
-/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses [`Invariant::recovers`].
+/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses
+/// [`Invariant::recovers`].
 ///
 /// [`Invariant::converges`]: crate::Invariant::converges
 /// [`Invariant::quiescent`]: crate::Invariant::quiescent

@@ -8,6 +8,7 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{PlaceTable, SlotHead};
+use crate::lists::SharedSort;
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
 use crate::protocol::shared::Shared;
@@ -110,7 +111,7 @@ impl NodeValues {
     pub(super) fn deliverable(&self, links: Links, mail: u32) -> Vec<u32> {
         let letters = self.mail(mail).deliverable(links);
         let mut letters: Vec<u32> = letters.map(|letter| letter.message).collect();
-        letters.sort_by(|&one, &other| self.letter(one).cmp(self.letter(other)));
+        letters.shared_sort_by(|&one, &other| self.letter(one).cmp(self.letter(other)));
         letters
     }
 
@@ -139,11 +140,11 @@ impl NodeValues {
             let number = self.letters.number_of(letter.clone());
             numbered.put(scenario.links, letter.from, number);
         }
-        self.known_mail(scenario, numbered)
+        self.intern_mailbox(scenario, numbered)
     }
 
     /// Interns a mailbox of message ids.
-    pub(super) fn known_mail(&mut self, scenario: &AnyScenario, mail: Mailbox<u32>) -> u32 {
+    pub(super) fn intern_mailbox(&mut self, scenario: &AnyScenario, mail: Mailbox<u32>) -> u32 {
         let (number, new) = self.mails.add(mail);
         if new {
             let mut known = MailboxInfo {
@@ -220,7 +221,7 @@ impl NodeValues {
         for letter in alive {
             cleaned.put(scenario.links, letter.from, letter.message);
         }
-        self.known_mail(scenario, cleaned)
+        self.intern_mailbox(scenario, cleaned)
     }
 
     /// Returns the mailbox after a message is delivered, dropped or duplicated.
@@ -251,7 +252,7 @@ impl NodeValues {
             MailFate::Duplicate => after.copy(scenario.links, from, &letter),
         };
         assert!(was_there, "the message is in the mailbox");
-        let after = self.known_mail(scenario, after);
+        let after = self.intern_mailbox(scenario, after);
         match fate {
             MailFate::Deliver | MailFate::Drop => {
                 self.takes.put(&mut self.boxes[mail as usize].takes, letter, after);
@@ -285,7 +286,7 @@ impl NodeValues {
         for letter in batch_letters.letters() {
             after.put(scenario.links, letter.from, letter.message);
         }
-        let after = self.known_mail(scenario, after);
+        let after = self.intern_mailbox(scenario, after);
         self.puts.put(&mut self.boxes[mail as usize].puts, batch, after);
         after
     }
