@@ -4,6 +4,7 @@ use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use rand::rand_core::Rng;
 
+use crate::lists::SharedSort;
 use crate::protocol::time::{Span, Units};
 use crate::protocol::{NodeId, Protocol};
 use crate::random::{below, between, chance, exponential};
@@ -196,8 +197,8 @@ impl Storms {
         let wipe = kinds.wipes && !self.may_crash.is_empty();
         let jump = kinds.clocks && !self.clocks.is_empty();
         let partition = kinds.partitions && self.nodes > 1;
-        let mut drawn: Vec<FaultChoice> = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| drawn.extend(some.iter().filter(|_| on));
+        let mut sampled: Vec<FaultChoice> = Vec::new();
+        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
         add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OneWay]);
         add(partition && self.nodes > 2, &[FaultChoice::Bridge]);
         add(kinds.pauses, &[FaultChoice::Pause, FaultChoice::Pause]);
@@ -208,15 +209,15 @@ impl Storms {
             kinds.power && !self.may_crash.is_empty(),
             &[FaultChoice::PowerCut, FaultChoice::PowerCut],
         );
-        drawn.extend(self.patterns(kinds));
+        sampled.extend(self.patterns(kinds));
         if self.plans == Plans::Preset(Preset::Jepsen) {
-            drawn.retain(|kind| !kind.goes_on());
-            return self.one_at_a_time(stream, &drawn, stormy);
+            sampled.retain(|kind| !kind.goes_on());
+            return self.one_at_a_time(stream, &sampled, stormy);
         }
         let mut faults = Vec::new();
         let mut at = exponential(stream, between_two);
-        while !drawn.is_empty() && at < stormy.as_micros() {
-            let kind = pick(stream, &drawn);
+        while !sampled.is_empty() && at < stormy.as_micros() {
+            let kind = pick(stream, &sampled);
             if kind.is_plain() {
                 let fault = self.sample_fault(stream, kind);
                 let lasts = whole_millis(exponential(stream, lasts.as_micros()));
@@ -230,7 +231,7 @@ impl Storms {
         // Drop faults that rounding or repetition moved past the fault phase.
         faults.retain(|timed: &TimedFault| timed.at < stormy);
         // The parts of a compound fault interleave with later faults.
-        faults.sort_by_key(|timed| timed.at);
+        faults.shared_sort_by_key(|timed| timed.at);
         faults
     }
 
@@ -299,7 +300,7 @@ impl Storms {
         let size = between(stream, 1, (u64::from(self.nodes) / 2).max(1)) as u8;
         let mut side: Vec<NodeId> =
             (0..size).map(|next| NodeId((first + next) % self.nodes)).collect();
-        side.sort_unstable();
+        side.shared_sort();
         side
     }
 }

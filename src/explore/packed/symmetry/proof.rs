@@ -21,6 +21,7 @@ use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
+use crate::lists::{SharedSort, inserted};
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
 use crate::protocol::{NodeId, Protocol};
@@ -340,7 +341,9 @@ impl Values<'_> {
             form.extend(mail.map(|letter| letters.image(group, at, letter.message, by)));
             match self.scenario.links {
                 // Keep the order of each sender's messages.
-                Links::Fifo => form[2..].sort_by_key(|letter| self.places[to].letter(*letter).from),
+                Links::Fifo => {
+                    form[2..].shared_sort_by_key(|letter| self.places[to].letter(*letter).from)
+                }
                 Links::Unordered | Links::Set => form[2..].sort_unstable(),
             }
             if least.is_empty() || form < least {
@@ -372,7 +375,7 @@ impl Values<'_> {
             renamed.put(self.scenario.links, self.places[to].letter(letter).from, letter);
         }
         let local = locals.image(&group, at, local, by);
-        let mail = self.places[to].known_mail(self.scenario, renamed);
+        let mail = self.places[to].intern_mailbox(self.scenario, renamed);
         let image = self.places[to].slot_of(self.scenario, &mut tables.places[to], local, mail);
         if self.places[to].parts(image) != (local, mail) {
             return Err(only_one("ignores a message (Protocol::ignores)", at, to));
@@ -495,7 +498,7 @@ impl Values<'_> {
         for by in 1..group.len() as u16 {
             let there = self.situation_renamed(ids, by);
             let (others, also) = self.judge(&there, group.node(by, node), goals);
-            let names = |found: &[Violation]| found.iter().map(|it| it.invariant.clone()).collect();
+            let names = |found: &[Violation]| inserted(found.iter().map(|it| it.invariant.clone()));
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(broken), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
@@ -517,9 +520,9 @@ impl Values<'_> {
         Situation { world, ..self.situation(ids, false) }
     }
 
-    /// Returns the renamed nodes of these slots, and their messages in flight if `with_mail` is
+    /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
     /// set.
-    fn world_renamed(&self, slots: &[u32], by: u16, with_mail: bool) -> AnyWorld {
+    fn world_renamed(&self, slots: &[u32], by: u16, with_messages: bool) -> AnyWorld {
         let (ValueImages { group, locals, letters, .. }, links) =
             (self.names(), self.scenario.links);
         let from = |to: usize| group.node(group.inverse(by), to);
@@ -538,7 +541,7 @@ impl Values<'_> {
             Arc::new(renamed)
         };
         let all = 0..slots.len();
-        let mail = if with_mail { all.clone().map(mail).collect() } else { Vec::new() };
+        let mail = if with_messages { all.clone().map(mail).collect() } else { Vec::new() };
         AnyWorld { nodes: all.map(node).collect(), mail }
     }
 
@@ -552,13 +555,13 @@ impl Values<'_> {
         looks: &str,
         world: &AnyWorld,
         slots: &[u32],
-        with_mail: bool,
+        with_messages: bool,
         is_so: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
     ) -> Result<bool, String> {
         let here = is_so(None, world);
         let Some(ValueImages { group, .. }) = &self.names else { return Ok(here) };
         for by in 1..group.len() as u16 {
-            let other = self.world_renamed(slots, by, with_mail);
+            let other = self.world_renamed(slots, by, with_messages);
             if is_so(Some(group.renaming(by)), &other) != here {
                 return Err(format!("{looks} depends on the names of nodes"));
             }
@@ -615,7 +618,7 @@ impl Values<'_> {
             (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
         };
         let mut sent: [Vec<_>; 2] = [answer.sent.iter().map(image).collect(), other.sent.to_vec()];
-        sent.iter_mut().for_each(|sent| sent.sort_by_key(|(to, _)| *to));
+        sent.iter_mut().for_each(|sent| sent.shared_sort_by_key(|(to, _)| *to));
         locals.image(group, at, answer.local, by) == other.local
             && observations.image(group, 0, answer.observed, by) == other.observed
             && (answer.note, answer.panicked()) == (other.note, other.panicked())
