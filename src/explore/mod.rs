@@ -13,6 +13,7 @@ pub mod coverage;
 mod estimate;
 mod findings;
 mod interrupted;
+mod liveness;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;

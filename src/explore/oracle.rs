@@ -37,9 +37,16 @@ impl<P: Protocol> Oracle<P> {
     /// system.
     ///
     /// # Errors
-    /// Returns an error message if the scenario is invalid or its prefix cannot happen.
+    /// Returns an error message if the scenario is invalid, its prefix cannot happen, or it has a
+    /// [liveness property](Scenario::temporal).
     pub fn new(scenario: Scenario<P>) -> Result<Oracle<P>, String> {
         scenario.validate()?;
+        if let Some(name) = scenario.temporal_names(None).first() {
+            return Err(format!(
+                "Stateright cannot check the liveness property `{name}`, because it has no \
+                 fairness: remove the property from the scenario"
+            ));
+        }
         replay::prefix(&scenario.system())?;
         let broken = scenario.depth.map(|_| Arc::default());
         Ok(Oracle { scenario, broken })

@@ -7,7 +7,7 @@
 //! - `storm`: the fault and workload settings of a simulation.
 //! - `liars`: Byzantine nodes.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
-//! - `states`: the builder methods for transition systems.
+//! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
 pub(crate) mod budget;
 pub(crate) mod calm;
@@ -20,6 +20,7 @@ pub(crate) mod replica;
 pub(crate) mod rules;
 pub(crate) mod states;
 pub(crate) mod storm;
+pub(crate) mod temporal;
 
 use std::collections::BTreeMap;
 

@@ -13,6 +13,7 @@ use crate::scenario::temporal::ClaimForm;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::verdict::Omission;
 
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {
@@ -193,4 +194,11 @@ fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
     let groups = groups.iter().filter(|(_, actions)| !actions.is_empty());
     let groups: Vec<String> = groups.map(|(how, all)| format!("{how}: {}", all.join(", "))).collect();
     format!("fair actions {}", groups.join("; "))
+}
+
+impl Omission {
+    /// Returns the omission for a liveness property that was neither proved nor refuted.
+    pub(crate) fn liveness(name: &str, why: &str) -> Omission {
+        Omission::Unchecked(format!("the liveness property `{name}` is undecided: {why}"))
+    }
 }

@@ -45,6 +45,8 @@ impl<'a, P: Protocol> Checks<'a, P> {
                 Scope::Settles(..) => checks.settling.push(invariant),
                 // The run checks it when its faults stop.
                 Scope::Recovers(..) => {}
+                // No run can check it, and the campaign reports that.
+                Scope::Temporal(_) => {}
                 // Monitors check these as they observe the steps.
                 Scope::History(_) => {}
             }
@@ -103,7 +105,7 @@ fn holds<P: Protocol>(
 }
 
 /// Evaluates an invariant in a global state. `changed` is the node that changed last, or `None` for
-/// all nodes. History and recovery invariants are checked elsewhere.
+/// all nodes. History, recovery and liveness invariants are checked elsewhere.
 pub(crate) fn asked_now<P: Protocol>(
     invariant: &Invariant<P>,
     scenario: &Scenario<P>,
@@ -129,6 +131,6 @@ fn says<P: Protocol>(
         (Scope::Nodes(check) | Scope::Quiet(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
         (Scope::Settles(within, well), _) => settles(scenario, nodes, *within, well),
-        (Scope::Recovers(..) | Scope::History(_), _) => Ok(()),
+        (Scope::Recovers(..) | Scope::Temporal(_) | Scope::History(_), _) => Ok(()),
     }
 }

@@ -12,6 +12,7 @@ use crate::scenario::Scenario;
 use crate::scenario::budget::{Faults, Firing};
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::system::answer::Answer;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::situation::Situation;
 use crate::system::starts::{Start, can_try_all, starts_in};
 use crate::system::untyped::{
@@ -53,6 +54,9 @@ pub struct Detour<P: Protocol = AnyProtocol> {
 /// violation ends the replay.
 ///
 /// Fault budgets are ignored: a trace may contain any enabled step.
+///
+/// A [liveness property](Scenario::temporal) is checked only if it is named. The trace violates it
+/// if it ends in a fair loop that does, or in a state in which it is fair to stutter forever.
 pub fn replay<P: Protocol>(
     scenario: &Scenario<P>,
     steps: &[Step<P>],
@@ -110,6 +114,11 @@ pub(crate) fn replay_watching(
         if let Some(violation) = sought(&here, Some(step.node)) {
             return Replay::Breaks { steps: at + 1, violation };
         }
+    }
+    if let Some(LivenessViolation { violation, .. }) =
+        LivenessViolation::of(scenario, steps, invariant)
+    {
+        return Replay::Breaks { steps: steps.len(), violation };
     }
     // Faults stop at the end of the trace.
     match here.lost(scenario, invariant) {

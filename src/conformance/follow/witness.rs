@@ -67,7 +67,7 @@ pub(super) enum Extent {
 
 /// Returns whether an invariant is a safety property, which a finite run can violate.
 pub(in crate::conformance) fn is_safety(invariant: &Invariant<AnyProtocol>) -> bool {
-    !matches!(invariant.scope, Scope::Settles(..) | Scope::Recovers(..))
+    !matches!(invariant.scope, Scope::Settles(..) | Scope::Recovers(..) | Scope::Temporal(_))
 }
 
 /// Returns whether an invariant depends on the messages in flight.

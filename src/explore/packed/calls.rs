@@ -303,7 +303,7 @@ impl Values<'_> {
                 said.is_ok_and(|result| result.is_ok())
             }
             Scope::History(_) => true,
-            Scope::Recovers(..) => true,
+            Scope::Recovers(..) | Scope::Temporal(_) => true,
             Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) | Scope::Settles(..) => false,
         })
     }

@@ -570,6 +570,9 @@ impl CampaignTotals {
             );
             omitted.push(Omission::Recovery { invariant, why });
         }
+        for name in scenario.temporal_names(campaign.only.as_deref()) {
+            omitted.push(Omission::liveness(name, "a simulation cannot check it; use exploration"));
+        }
         Evidence { violation: broken.cloned(), omitted, unreached: missing, covered }
     }
 }

@@ -17,7 +17,7 @@ use crate::system::calm::terms::NumberedPart;
 
 /// The classification of a component's loops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fairness {
+pub(super) enum LoopFairness {
     /// Every loop withholds a delivery or a restart, so every fair run leaves the component.
     Unfair,
     /// Messages can flow for ever, but a timer stays set all the time. Only the rule that timers
@@ -140,18 +140,18 @@ impl Cycles {
     }
 
     /// Classifies a component that withholds no deferred message.
-    pub(super) fn fairness(&self) -> Fairness {
+    pub(super) fn fairness(&self) -> LoopFairness {
         let (&first, _) = self.steps.first().expect("a component has a state");
         let mut unserved = self.duties_from(first);
         for step in self.steps.values().flat_map(|(_, steps)| steps) {
             unserved.retain(|duty| !step.served.contains(duty));
         }
         if unserved.is_empty() {
-            Fairness::Livelock
+            LoopFairness::Livelock
         } else if unserved.iter().any(|duty| matches!(duty, Duty::Action(..))) {
-            Fairness::Unfair
+            LoopFairness::Unfair
         } else {
-            Fairness::StarvesTimer
+            LoopFairness::StarvesTimer
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::lists::inserted;
-use crate::system::calm::fairness::{Cycles, Fairness};
+use crate::system::calm::fairness::{Cycles, LoopFairness};
 use crate::system::calm::graph::Graph;
 use crate::system::calm::loops::{LoopSummary, Prospect, components_within};
 use crate::system::calm::numbered::{Key, RecoveryAction, WorldStep};
@@ -171,9 +171,9 @@ impl Analysis {
                 continue;
             }
             match cycles.fairness() {
-                Fairness::Unfair => {}
-                Fairness::StarvesTimer => undecided = Some(STARVES_TIMER),
-                Fairness::Livelock => livelocks.push(members),
+                LoopFairness::Unfair => {}
+                LoopFairness::StarvesTimer => undecided = Some(STARVES_TIMER),
+                LoopFairness::Livelock => livelocks.push(members),
             }
         }
         let fails = |world: u32| graph.is_end(world) || summary.is_on_timed_loop(world);
