@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
+use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::steadiest;
 use crate::explore::recovery::{Recovered, recovered};
 use crate::explore::{Exploration, Found, Limits, Searched};
@@ -126,6 +127,7 @@ pub(super) struct Findings<S> {
     pub(super) unreduced: Vec<usize>,
     /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
+    pub(super) liveness: LivenessFindings,
 }
 
 impl<S> Findings<S> {
@@ -143,6 +145,7 @@ impl<S> Findings<S> {
             unmoved: Vec::new(),
             unreduced: Vec::new(),
             coverage: None,
+            liveness: LivenessFindings::default(),
         }
     }
 
@@ -161,6 +164,7 @@ impl<S> Findings<S> {
             unmoved: self.unmoved,
             unreduced: self.unreduced,
             coverage: self.coverage,
+            liveness: self.liveness,
         }
     }
 
@@ -507,6 +511,8 @@ fn evidence(
                 Some(_) => " after the named prefix and waypoints",
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
+            let asked = scenario.temporal_names(limits.only.as_deref());
+            findings.liveness.add_to(&mut evidence, &asked);
         }
     }
     if let Some(last) = evidence.unreached.last_mut() {

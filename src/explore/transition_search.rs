@@ -5,13 +5,17 @@
 //! successors of a state in one call, and stores only the states. It finds the same states in the
 //! same order as the other searches. Scenarios that need more than states are left to those; see
 //! [`suits`].
+//!
+//! It is also the only search that checks liveness properties. It records a graph for them as it
+//! goes; see [`liveness`](super::liveness).
 
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
 use crate::explore::findings::{Ended, Findings, Parent, Search};
+use crate::explore::liveness::{GraphExtent, LivenessAnswer, LivenessCheck};
 use crate::explore::{Limits, Searched};
-use crate::observer::Observer;
-use crate::protocol::node::asked;
+use crate::observer::{Observer, Progress};
+use crate::protocol::node::{Panicked, asked};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::space::StateSpace;
@@ -19,6 +23,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::budget::{Bound, Firing};
 use crate::scenario::invariant::Scope;
 use crate::shape::Shape;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::calm::Show;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
@@ -29,7 +34,7 @@ use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep
 pub(super) fn suits(scenario: &AnyScenario, limits: &Limits) -> bool {
     let by_state = |scope: &Scope<AnyProtocol>| match scope {
         Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) => true,
-        Scope::Recovers(..) => true,
+        Scope::Recovers(..) | Scope::Temporal(_) => true,
         Scope::History(_) | Scope::Settles(..) => false,
     };
     system(scenario).is_some()
@@ -64,6 +69,13 @@ pub(super) struct TransitionStates<'a> {
     /// goals and state constraints read nothing else.
     here: Situation,
     findings: Findings<AnyStep>,
+    /// The steps before the search.
+    way: Vec<AnyStep>,
+    /// The liveness properties to check, and their graph.
+    properties: Vec<&'static str>,
+    liveness: Option<LivenessCheck<'a>>,
+    /// Whether the depth limit excludes a step to a state that the search does not store.
+    has_cut_step: bool,
 }
 
 impl<'a> Search<'a> for TransitionStates<'a> {
@@ -90,6 +102,10 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             outside: 0,
             here: starts[0].here.clone(),
             findings: Findings::new(scenario),
+            way: way.to_vec(),
+            properties: scenario.temporal_names(limits.only.as_deref()),
+            liveness: None,
+            has_cut_step: false,
         };
         for Start { steps, here, within, .. } in starts {
             search.findings.begin_with(here.violations(scenario, None), &steps);
@@ -103,6 +119,12 @@ impl<'a> Search<'a> for TransitionStates<'a> {
                 search.findings.cut.insert(Bound::Boundary);
             }
         }
+        if !search.properties.is_empty() {
+            match LivenessCheck::new(scenario, &search.properties, way, &mut *search.space) {
+                Ok(check) => search.liveness = Some(check),
+                Err(panicked) => search.abandon_liveness(0, &panicked)?,
+            }
+        }
         Ok(search)
     }
 
@@ -113,12 +135,19 @@ impl<'a> Search<'a> for TransitionStates<'a> {
                 return Ok(Ended::Found);
             }
             if let Some(why) = self.limit(at, observer) {
+                self.check_liveness(GraphExtent::Partial, observer)?;
                 return Ok(Ended::Stopped(why, at));
             }
             self.expand(at)?;
             at += 1;
         }
-        Ok(if self.findings.done(self.limits) { Ended::Found } else { Ended::Exhausted })
+        if self.findings.done(self.limits) {
+            return Ok(Ended::Found);
+        }
+        let is_bounded = self.has_cut_step || self.findings.cut.contains(&Bound::Boundary);
+        let extent = if is_bounded { GraphExtent::Bounded } else { GraphExtent::Whole };
+        self.check_liveness(extent, observer)?;
+        Ok(Ended::Exhausted)
     }
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
@@ -159,17 +188,25 @@ impl TransitionStates<'_> {
     }
 
     fn bytes(&self, more_states: usize) -> usize {
-        self.space.bytes(more_states) + size_of_val(&*self.parents)
+        let graph = self.liveness.as_ref().map_or(0, LivenessCheck::bytes);
+        self.space.bytes(more_states) + size_of_val(&*self.parents) + graph
     }
 
     /// Takes every enabled step of a state. Fails if another search must be used.
     fn expand(&mut self, at: usize) -> Result<(), String> {
         let depth = self.findings.depth_of(at);
         let successors = asked(|| self.space.expand(at)).map_err(|panic| panic.0)?.ok_or(IMPURE)?;
-        if self.scenario.depth.is_some_and(|most| depth >= most) {
-            if successors > 0 {
-                self.findings.cut.insert(Bound::Depth);
+        let is_last = self.scenario.depth.is_some_and(|most| depth >= most);
+        if is_last && successors > 0 {
+            self.findings.cut.insert(Bound::Depth);
+        }
+        if let Some(check) = &mut self.liveness {
+            match check.begin_state(&mut *self.space, successors) {
+                Ok(()) => return self.record_steps(at, successors, (!is_last).then_some(depth + 1)),
+                Err(panicked) => self.abandon_liveness(at, &panicked)?,
             }
+        }
+        if is_last {
             return Ok(());
         }
         for successor in 0..successors {
@@ -179,6 +216,118 @@ impl TransitionStates<'_> {
                 let parent = Parent { state: at as u32, successor: successor as u32 };
                 self.check_and_store(parent, depth + 1)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Takes the steps of an expanded state, and adds it to the graph. `depth` is that of new
+    /// successors, or `None` at the depth limit, where only steps to stored states are added.
+    fn record_steps(
+        &mut self,
+        at: usize,
+        successors: usize,
+        depth: Option<u32>,
+    ) -> Result<(), String> {
+        for successor in 0..successors {
+            let mut target = self.target(successor);
+            match (target, depth) {
+                (Some(_), Some(_)) => self.findings.transitions += 1,
+                (None, Some(depth)) => {
+                    let (state, next) = (at as u32, self.states());
+                    self.check_and_store(Parent { state, successor: successor as u32 }, depth)?;
+                    target = (self.states() > next).then_some(next);
+                }
+                (_, None) => self.has_cut_step |= target.is_none(),
+            }
+            if let (Some(target), Some(check)) = (target, &mut self.liveness)
+                && target != at
+            {
+                check.add_step(successor, target);
+            }
+        }
+        self.liveness.iter_mut().for_each(LivenessCheck::end_state);
+        Ok(())
+    }
+
+    /// Returns the number of a successor, if it is stored and within the state constraint.
+    fn target(&mut self, successor: usize) -> Option<usize> {
+        self.space.number_of(successor).filter(|number| *number >= self.outside)
+    }
+
+    /// Checks the liveness properties on the graph. A lasso in a part of the graph is a
+    /// counterexample too.
+    fn check_liveness(
+        &mut self,
+        extent: GraphExtent,
+        observer: &mut dyn Observer,
+    ) -> Result<(), String> {
+        let Some(check) = self.liveness.take() else { return Ok(()) };
+        let mut holding = Vec::new();
+        for name in self.properties.clone() {
+            if self.findings.done(self.limits) {
+                self.findings.liveness.unknown.push((name, "another is violated".to_string()));
+                continue;
+            }
+            let progress = Progress::Exploring {
+                states: self.states(),
+                transitions: self.findings.transitions,
+                depth: self.findings.levels.len() as u32 - 1,
+                frontier: 0,
+                levels: &self.findings.levels,
+                deepest: self.scenario.depth,
+            };
+            let poll = &mut || observer.look(&progress).map_or(Ok(()), Err);
+            let answer = check.check(name, (self.starts.len(), extent), poll);
+            match answer.unwrap_or_else(LivenessAnswer::Unknown) {
+                LivenessAnswer::Holds => holding.push(name),
+                LivenessAnswer::Violated(start, steps) => {
+                    let trace = self.trace_along(start, &steps)?;
+                    self.confirm(name, trace, "a lasso does not replay; are its predicates pure?");
+                }
+                LivenessAnswer::Vacuous(missing) => self.findings.liveness.unreached.push(missing),
+                LivenessAnswer::Unknown(why) => self.findings.liveness.unknown.push((name, why)),
+            }
+        }
+        self.findings.liveness.answered.clone_from(&self.properties);
+        if !holding.is_empty() {
+            self.findings.liveness.covered = check.covered(&holding, extent);
+        }
+        self.liveness = Some(check);
+        Ok(())
+    }
+
+    /// Returns the trace of a path through the graph. Each step is an index among the steps that
+    /// were recorded for its state.
+    fn trace_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<AnyStep>, String> {
+        let (mut trace, mut at) = (self.starts[start].clone(), start);
+        for &step in steps {
+            let successors = asked(|| self.space.expand(at)).ok().flatten().ok_or(IMPURE)?;
+            let targets = (0..successors).filter_map(|it| Some((it as u32, self.target(it)?)));
+            let (successor, to) = targets.filter(|(_, to)| *to != at).nth(step).ok_or(IMPURE)?;
+            trace.push(self.step(Parent { state: at as u32, successor }, &self.state(to))?);
+            at = to;
+        }
+        Ok(trace)
+    }
+
+    /// Records a counterexample to a liveness property if a replay confirms it. Otherwise the
+    /// property is undecided, for the reason `why_not`.
+    fn confirm(&mut self, name: &'static str, trace: Vec<AnyStep>, why_not: &str) {
+        let whole = [&self.way[..], &trace].concat();
+        match LivenessViolation::of(self.scenario, &whole, Some(name)) {
+            Some(found) => self.findings.found.push((found.violation, trace)),
+            None => self.findings.liveness.unknown.push((name, why_not.to_string())),
+        }
+    }
+
+    /// Gives up the graph after a predicate panicked in a state. That violates the properties which
+    /// depend on the predicate.
+    fn abandon_liveness(&mut self, at: usize, panicked: &Panicked) -> Result<(), String> {
+        self.liveness = None;
+        let (trace, why) = (self.checked_trace(at)?, format!("a check panicked: {}", panicked.0));
+        for name in self.properties.clone() {
+            self.findings.liveness.answered.push(name);
+            self.confirm(name, trace.clone(), &why);
         }
         Ok(())
     }

@@ -52,9 +52,9 @@ pub(crate) fn add_ways(
     for first in std::mem::take(&mut explored.found) {
         let name = first.invariant.clone();
         let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
-        // Checking single states finds neither recovery violations nor nondeterminism.
+        // Checking single states finds neither liveness violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC
-            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers);
+            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers && held.kind() != InvariantKind::Temporal);
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested
@@ -83,6 +83,11 @@ pub(super) fn ways(
 ) -> Result<(Vec<Found>, Option<String>), String> {
     scenario.validate()?;
     scenario.promised(invariant)?;
+    if !scenario.temporal_names(Some(invariant)).is_empty() {
+        return Err(format!(
+            "`{invariant}` is a liveness property, of which exploration finds one counterexample"
+        ));
+    }
     let prefix = replay::prefix(scenario)?;
     let mut ways =
         DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };

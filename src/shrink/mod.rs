@@ -184,6 +184,11 @@ fn shrink_trace(
     };
     let mut work = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
     let minimality = work.until_interrupted(|work| {
+        // Removing steps would break the loop of a lasso, and exploration finds a short one.
+        if !scenario.temporal_names(Some(invariant)).is_empty() {
+            work.stage("found");
+            return Minimality::AsFound;
+        }
         work.keep_first_failure();
         work.stage("found");
         work.fewer_nodes();
