@@ -202,7 +202,9 @@ impl TransitionStates<'_> {
         }
         if let Some(check) = &mut self.liveness {
             match check.begin_state(&mut *self.space, successors) {
-                Ok(()) => return self.record_steps(at, successors, (!is_last).then_some(depth + 1)),
+                Ok(()) => {
+                    return self.record_steps(at, successors, (!is_last).then_some(depth + 1));
+                }
                 Err(panicked) => self.abandon_liveness(at, &panicked)?,
             }
         }

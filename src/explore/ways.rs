@@ -54,7 +54,10 @@ pub(crate) fn add_ways(
         let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
         // Checking single states finds neither liveness violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC
-            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers && held.kind() != InvariantKind::Temporal);
+            && named.all(|invariant| {
+                invariant.kind() != InvariantKind::Recovers
+                    && invariant.kind() != InvariantKind::Temporal
+            });
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested

@@ -50,7 +50,10 @@ impl<'a, T: Transitions> Temporal<'a, T> {
         left: impl Fn(&T::State) -> bool + 'a,
         right: impl Fn(&T::State) -> bool + 'a,
     ) -> Self {
-        Temporal { left: Some(Box::new(left)), ..Temporal::new(ClaimForm::LeadsTo, Box::new(right)) }
+        Temporal {
+            left: Some(Box::new(left)),
+            ..Temporal::new(ClaimForm::LeadsTo, Box::new(right))
+        }
     }
 
     /// Names the values of the formula's parameters in reports, such as `client 2`.

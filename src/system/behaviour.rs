@@ -182,7 +182,8 @@ fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
     if fair.is_empty() {
         return "the system declares no fairness".to_string();
     }
-    let mut groups = [("taken", Vec::new()), ("disabled", Vec::new()), ("disabled at times", vec![])];
+    let mut groups =
+        [("taken", Vec::new()), ("disabled", Vec::new()), ("disabled at times", vec![])];
     for (at, action) in fair.iter().enumerate() {
         let group = match (has_bit(&round.taken, at), has_bit(&round.somewhere, at)) {
             (true, _) => 0,
@@ -192,7 +193,8 @@ fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
         groups[group].1.push(action.to_string());
     }
     let groups = groups.iter().filter(|(_, actions)| !actions.is_empty());
-    let groups: Vec<String> = groups.map(|(how, all)| format!("{how}: {}", all.join(", "))).collect();
+    let groups: Vec<String> =
+        groups.map(|(how, all)| format!("{how}: {}", all.join(", "))).collect();
     format!("fair actions {}", groups.join("; "))
 }
 

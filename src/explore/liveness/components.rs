@@ -205,7 +205,8 @@ impl<'a> FairComponents<'a> {
         self.labels.list_neglected(fair, &mut self.neglected);
         if matters && self.neglected.is_empty() {
             self.has_fair = true;
-            let kind = if has_request { ComponentKind::FairWithRequest } else { ComponentKind::Fair };
+            let kind =
+                if has_request { ComponentKind::FairWithRequest } else { ComponentKind::Fair };
             return self.kinds.push(kind);
         }
         let may_have_fair_part = matters && self.neglected.iter().all(|&at| fair[at].is_strong);

@@ -69,13 +69,13 @@ impl<'a> LivenessCheck<'a> {
         space: &mut dyn StateSpace,
     ) -> Result<LivenessCheck<'a>, Panicked> {
         let labeller = asked(|| Labeller::new(scenario, names, space))?;
-        let prefix = match way {
-            [] => None,
-            _ => Some(
-                LabelledTrace::of(scenario, way, names)?
-                    .ok_or_else(|| Panicked("the prefix is not a path of the system".to_string()))?,
-            ),
-        };
+        let prefix =
+            match way {
+                [] => None,
+                _ => Some(LabelledTrace::of(scenario, way, names)?.ok_or_else(|| {
+                    Panicked("the prefix is not a path of the system".to_string())
+                })?),
+            };
         Ok(LivenessCheck { graph: StateGraph::new(&labeller), labeller, prefix })
     }
 

@@ -137,7 +137,8 @@ impl LassoSearch<'_> {
         reached: &mut [usize],
     ) -> Vec<usize> {
         let (graph, component) = (self.graph, self.components.component_of(from));
-        let inner = |state| graph.steps(state).filter(|&it| self.components.stays_in(component, it));
+        let inner =
+            |state| graph.steps(state).filter(|&it| self.components.stays_in(component, it));
         let (mut queue, mut next) = (vec![from as u32], 0);
         reached[from] = from;
         let (mut at, last) = loop {
