@@ -80,7 +80,7 @@ enum Phase {
 }
 
 impl CasPaxos {
-    /// Applies a request, unless it is a retry. Returns `None` if its client has moved on.
+    /// Applies a request, unless it is a retry. Returns `None` if its client has sent a newer one.
     fn apply(&self, value: &mut Value, request: Request) -> Option<Response> {
         let session = value.sessions.get(&request.client);
         let output = match session.filter(|_| self.bug != Some(Bug::AppliesRetryTwice)) {

@@ -1,33 +1,35 @@
-//! Paxos Commit with nodes and messages, where `models/gallery/src/paxos_commit.rs` has states and actions: both
-//! have the same states. A leader acts on all that was sent to it.
-//! `cargo run --release --example commit_by_messages`
+//! Paxos Commit, written with nodes and messages. `models/gallery/src/paxos_commit.rs` writes it
+//! with states and actions, and both have the same state space. The leader's actions depend on all
+//! messages ever sent to it.
+//!
+//! Run it with `cargo run --release --example commit_by_messages`.
 
 use splitbrain::engine::World;
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, broken, data,
 };
 
-/// Resource managers come first, then the acceptors, and last the leader.
+/// The protocol. Node IDs go to the resource managers, then the acceptors, then the leader.
 #[data(Saved)]
 pub struct PaxosCommit {
     pub managers: u8,
 }
 
 const ACCEPTORS: u8 = 3;
-/// Ballot 0 belongs to the resource managers themselves.
+/// The leader's ballot. Ballot 0 belongs to the resource managers.
 const SECOND: u8 = 1;
 
-/// What one instance of Paxos agrees on: whether its resource manager is prepared.
+/// The value that one Paxos instance decides: whether its resource manager is prepared.
 type Prepared = bool;
-/// A ballot, and what was voted for in it.
+/// A ballot and the value voted for in it.
 type Vote = (u8, Prepared);
 
 #[data]
 pub enum State {
     Manager(Manager),
-    /// By manager: the highest ballot it heard of, and its last vote.
+    /// For each resource manager, the highest ballot seen and the last vote.
     Acceptor(Vec<(u8, Option<Vote>)>),
-    /// It remembers nothing, and looks at what was sent.
+    /// The leader has no state. Its guards read the messages that were sent.
     Leader,
 }
 
@@ -39,7 +41,7 @@ pub enum Manager {
     Aborted,
 }
 
-/// `of` is the resource manager whose instance of Paxos a message belongs to.
+/// A message. `of` is the resource manager whose Paxos instance it belongs to.
 #[data(Saved)]
 pub enum Message {
     Phase1a { of: u8 },
@@ -50,7 +52,7 @@ pub enum Message {
     Abort,
 }
 
-/// What a resource manager does by itself.
+/// A spontaneous decision of a resource manager.
 #[data(Saved)]
 pub enum Decision {
     Prepare,
@@ -66,7 +68,7 @@ impl PaxosCommit {
         NodeId(self.managers + ACCEPTORS)
     }
 
-    /// Whether the leader may say that, after all that was sent.
+    /// Returns whether the leader may send `message`, given all messages sent so far.
     fn may_say(&self, world: &World<PaxosCommit>, message: &Message) -> bool {
         let to_leader = world.mail[self.leader().index()].letters();
         let votes = |of, vote| {
@@ -88,7 +90,7 @@ impl PaxosCommit {
                         _ => None,
                     })
                     .collect();
-                // Any two acceptors are a majority; the later of their votes binds, if there is one.
+                // Any two acceptors form a majority. Their latest vote, if any, fixes the value.
                 let binds = |one: usize, other: usize| {
                     promises[one].max(promises[other]).is_some_and(|(_, prepared)| prepared)
                 };
@@ -129,7 +131,7 @@ impl Protocol for PaxosCommit {
         self.acceptors().for_each(|acceptor| out.send(acceptor, vote.clone()));
     }
 
-    /// The leader says something.
+    /// Makes the leader send `message`.
     fn on_input(&self, _: &mut State, message: Message, out: &mut Outbox<Self>) {
         let decides = matches!(message, Message::Commit | Message::Abort);
         match decides {
@@ -166,7 +168,7 @@ impl Protocol for PaxosCommit {
         }
     }
 
-    /// What was sent to the leader stays where it is.
+    /// Messages to the leader stay in flight, so that its guards can read them.
     fn defers(&self, me: NodeId, _: &State, _: NodeId, _: &Message) -> bool {
         me == self.leader()
     }
@@ -182,7 +184,7 @@ pub fn scenario(managers: u8) -> Scenario<PaxosCommit> {
     let says = instances.chain([Message::Commit, Message::Abort]);
     let nodes = usize::from(managers + ACCEPTORS + 1);
     let scenario = Scenario::new("commit-by-messages", system, nodes).links(Links::Set);
-    // Each is said once at most, in any order: a client for each.
+    // One client per message, so that each is sent at most once, in any order.
     says.fold(scenario, |scenario, message| scenario.client([(leader, message)]))
         .global_input_guard(|world, _, message| {
             let managers = world.nodes.len() as u8 - ACCEPTORS - 1;

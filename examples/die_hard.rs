@@ -1,4 +1,4 @@
-//! A jug of 3 gallons, one of 5, and a fountain: measure 4 gallons. `cargo run --example die_hard`
+//! Measures 4 gallons with jugs of 3 and 5 gallons. Run it with `cargo run --example die_hard`.
 
 use splitbrain::{Enabled, Scenario, Transitions, data};
 

@@ -1,4 +1,6 @@
-//! An election by vote, checked. How many votes make a leader? `cargo run --example election`
+//! A leader election among four nodes, with a safe and an unsafe quorum size.
+//!
+//! Run it with `cargo run --example election`.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +9,13 @@ use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, data,
 };
 
-/// The code of one node; the value is its configuration.
+/// The protocol and its configuration.
 #[data(Saved)]
 pub struct Election {
     pub votes_needed: usize,
 }
 
-/// What one node remembers.
+/// The state of one node.
 #[data]
 pub struct Voter {
     voted: bool,
@@ -38,7 +40,7 @@ impl Protocol for Election {
         Voter { voted: false, votes: BTreeSet::new() }
     }
 
-    /// Nobody else has asked yet: it stands for election, with its own vote.
+    /// Becomes a candidate and votes for itself, unless it has already voted.
     fn on_timeout(&self, me: &mut Voter, (): (), out: &mut Outbox<Self>) {
         if !me.voted {
             *me = Voter { voted: true, votes: BTreeSet::from([out.me()]) };
@@ -48,13 +50,13 @@ impl Protocol for Election {
 
     fn on_message(&self, me: &mut Voter, from: NodeId, message: Message, out: &mut Outbox<Self>) {
         match message {
-            Message::Ask if me.voted => {} // One vote is all it has.
+            Message::Ask if me.voted => {} // A node votes only once.
             Message::Ask => {
                 me.voted = true;
                 out.send(from, Message::Vote);
             }
             Message::Vote => {
-                let new = me.votes.insert(from); // Counted once, however often it arrives.
+                let new = me.votes.insert(from); // A duplicate is not counted again.
                 if new && me.votes.len() == self.votes_needed {
                     out.emit(out.me());
                 }
@@ -62,13 +64,13 @@ impl Protocol for Election {
         }
     }
 
-    /// Its vote is on disk; what it was given is not.
+    /// The node's own vote is on disk. The votes that it received are not.
     fn restart(&self, crashed: &Voter, _: &mut Outbox<Self>) -> Voter {
         Voter { voted: crashed.voted, votes: BTreeSet::new() }
     }
 }
 
-/// Four nodes, one of which may crash and come back.
+/// Four nodes, one of which may crash and restart.
 pub fn scenario(votes_needed: usize) -> Scenario<Election> {
     Scenario::new("election", Election { votes_needed }, 4)
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })

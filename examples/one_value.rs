@@ -1,5 +1,7 @@
-//! Paxos as Lamport's specification has it, with the set of all messages ever sent in the state: module
-//! Paxos of "PaxosHowToWinATuringAward" in github.com/tlaplus/Examples. `cargo run --example one_value`
+//! Paxos as in Lamport's specification, where the state includes the set of all messages ever sent:
+//! module Paxos of "PaxosHowToWinATuringAward" in github.com/tlaplus/Examples.
+//!
+//! Run it with `cargo run --example one_value`.
 
 use std::collections::BTreeSet;
 
@@ -7,19 +9,19 @@ use splitbrain::{Enabled, Scenario, Transitions, data};
 
 const ACCEPTORS: u8 = 3;
 const VALUES: u8 = 2;
-/// Any two of the three are a quorum.
+/// Any two of the three acceptors form a quorum.
 const QUORUMS: [[u8; 2]; 3] = [[0, 1], [0, 2], [1, 2]];
 
-/// Its value is the number of ballots.
+/// The specification, with its number of ballots.
 #[data(Saved)]
 pub struct Paxos(pub u8);
 
-/// For which value an acceptor voted last, and before it in which ballot.
+/// A ballot and the value voted for in it.
 type Vote = (u8, u8);
 
 #[data]
 pub struct State {
-    /// Of each acceptor: the highest ballot that it heard of, and its last vote.
+    /// For each acceptor, the highest ballot seen and the last vote.
     acceptors: Vec<(Option<u8>, Option<Vote>)>,
     messages: BTreeSet<Message>,
 }
@@ -84,8 +86,8 @@ impl Transitions for Paxos {
 }
 
 impl State {
-    /// Whether nothing is proposed in a ballot yet, and some quorum has promised to keep to it whose last
-    /// vote, if it has any, was for that value.
+    /// Returns whether `value` may be proposed in `ballot`. The ballot must have no proposal yet,
+    /// and promises from a quorum whose latest vote, if any, is for `value`.
     fn may_propose(&self, ballot: u8, value: u8) -> bool {
         let proposed =
             |it: &Message| matches!(it, Message::Propose { ballot: b, .. } if *b == ballot);
@@ -106,7 +108,7 @@ impl State {
         !self.messages.iter().any(proposed) && QUORUMS.into_iter().any(safe)
     }
 
-    /// The values for which a quorum voted in one ballot.
+    /// Returns the values for which a quorum voted in one ballot.
     fn chosen(&self) -> BTreeSet<u8> {
         let voted = |acceptor, vote| self.messages.contains(&Message::Accept { acceptor, vote });
         let votes = self.messages.iter().filter_map(|message| match *message {

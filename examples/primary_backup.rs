@@ -1,5 +1,5 @@
-//! Primary and backup, after Alsberg and Day (1976): the primary copies each order to the backup,
-//! which takes over when it has waited too long. When may a customer be told "your order is safe"?
+//! Primary-backup replication, after Alsberg and Day (1976). The primary copies each order to the
+//! backup, which takes over after a timeout. When is it safe to confirm an order?
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ const PRIMARY: NodeId = NodeId(0);
 
 #[data(Saved)]
 pub struct PrimaryBackup {
-    eager: bool, // a mistake: it confirms an order before the backup has it
+    eager: bool, // a bug: the primary confirms an order before the backup has it
 }
 
 #[data(Saved)]
@@ -27,9 +27,9 @@ pub enum Event {
 }
 
 impl Protocol for PrimaryBackup {
-    type State = BTreeSet<u8>; // the orders this machine has, in memory
+    type State = BTreeSet<u8>; // the orders this node has, in memory
     type Message = Message;
-    type Timer = (); // the backup's patience
+    type Timer = (); // the backup's failover timeout
     type Input = u8; // an order
     type Event = Event;
 

@@ -1,5 +1,7 @@
-//! A lock server, and clients that ask again and again. Whom should it serve next, so that nobody waits for
-//! ever? `cargo run --example unfair_lock`
+//! A lock server whose clients request the lock repeatedly. In which order must it serve them so
+//! that none starves?
+//!
+//! Run it with `cargo run --example unfair_lock`.
 
 use splitbrain::{
     Calm, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken, data,
@@ -7,7 +9,7 @@ use splitbrain::{
 
 pub const SERVER: NodeId = NodeId(0);
 
-/// Whom the server serves next.
+/// The policy by which the server picks the next client.
 #[data(Copy, Saved)]
 pub enum Lock {
     FirstCome,
@@ -95,7 +97,7 @@ impl Protocol for Lock {
     }
 }
 
-/// So many clients, and nothing ever fails.
+/// A server and `clients` clients, without faults.
 pub fn scenario(lock: Lock, clients: usize) -> Scenario<Lock> {
     Scenario::new("lock", lock, clients + 1).links(Links::Fifo).invariant(Invariant::recovers(
         "last-is-served",

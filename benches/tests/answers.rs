@@ -1,5 +1,6 @@
-//! Answers to the exercises: right ones, some of them in another way than one would expect, and wrong and
-//! empty ones, each of which is caught. `examples/exercises/` knows nothing of this file, and its students need not.
+//! Tests the grader with answers to the exercises. Correct answers must pass, including unusual
+//! ones, and wrong or trivial answers must fail. They are kept here so that students do not see
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ use serde_json::Value as Json;
 use splitbrain::catalog::AnyModel;
 use splitbrain::{NodeId, data};
 
-/// Gives each answer its name and its functions.
+/// Defines a type for each answer, and implements the exercise's trait for it.
 macro_rules! answers {
     ($exercise:ident: $($name:ident { $($functions:tt)* })*) => {
         $(
@@ -29,16 +30,16 @@ macro_rules! answers {
     };
 }
 
-/// Says what is wrong with an answer, or that it is right.
-fn says(exercise: impl AnyModel) -> String {
+/// Returns the grader's feedback on an answer.
+fn feedback(exercise: impl AnyModel) -> String {
     grade(&exercise).sentence()
 }
 
-/// What an answer is told begins or ends like this.
+/// Asserts that the feedback on an answer contains `expected`.
 #[track_caller]
-fn holds(exercise: impl AnyModel, told: &str) {
-    let says = says(exercise);
-    assert!(says.contains(told), "{says}");
+fn assert_feedback(exercise: impl AnyModel, expected: &str) {
+    let text = feedback(exercise);
+    assert!(text.contains(expected), "{text}");
 }
 
 answers! { Plan:
@@ -79,12 +80,12 @@ answers! { Plan:
 
 #[test]
 fn two_generals() {
-    holds(lesson_1::exercise::<TwoMessengers>(), "Right");
-    holds(lesson_1::exercise::<TwoAnswers>(), "Right");
-    holds(lesson_1::exercise::<OneAnswer>(), "Bob attacks alone");
-    holds(lesson_1::exercise::<AnswerToTheAnswer>(), "Alice attacks alone");
-    holds(lesson_1::exercise::<StayAtHome>(), "this never happens: Both attack.");
-    holds(lesson_1::exercise::<NeverQuiet>(), "ever come to rest?");
+    assert_feedback(lesson_1::exercise::<TwoMessengers>(), "Correct");
+    assert_feedback(lesson_1::exercise::<TwoAnswers>(), "Correct");
+    assert_feedback(lesson_1::exercise::<OneAnswer>(), "Bob attacks alone");
+    assert_feedback(lesson_1::exercise::<AnswerToTheAnswer>(), "Alice attacks alone");
+    assert_feedback(lesson_1::exercise::<StayAtHome>(), "this never happens: Both attack.");
+    assert_feedback(lesson_1::exercise::<NeverQuiet>(), "ever terminate?");
 }
 
 answers! { Fence:
@@ -120,14 +121,14 @@ answers! { Fence:
 
 #[test]
 fn fences() {
-    holds(lesson_2::exercise::<Compares>(), "Right");
-    holds(lesson_2::exercise::<TakesTheGreater>(), "Right");
-    holds(lesson_2::exercise::<Forgets>(), "it took one of token 1 after one of token 2");
-    holds(lesson_2::exercise::<OneWriteEach>(), "it refused one of token 1");
-    holds(lesson_2::exercise::<TakesNothing>(), "it refused one of token 1");
+    assert_feedback(lesson_2::exercise::<Compares>(), "Correct");
+    assert_feedback(lesson_2::exercise::<TakesTheGreater>(), "Correct");
+    assert_feedback(lesson_2::exercise::<Forgets>(), "it took one of token 1 after one of token 2");
+    assert_feedback(lesson_2::exercise::<OneWriteEach>(), "it refused one of token 1");
+    assert_feedback(lesson_2::exercise::<TakesNothing>(), "it refused one of token 1");
 }
 
-/// Once a term, as Raft has it.
+/// Grants one vote per term, as Raft does.
 fn once_a_term(server: &mut Server, term: u8, candidate: NodeId) -> bool {
     if term > server.term {
         (server.term, server.voted_for) = (term, None);
@@ -202,14 +203,14 @@ answers! { Voter:
 
 #[test]
 fn voters() {
-    holds(lesson_3::exercise::<OnceATerm>(), "Right");
-    holds(lesson_3::exercise::<OnlyLaterTerms>(), "Right");
-    holds(lesson_3::exercise::<ForgetsAll>(), "has two leaders");
-    holds(lesson_3::exercise::<ForgetsItsVote>(), "has two leaders");
-    holds(lesson_3::exercise::<AnyOtherTerm>(), "has two leaders");
-    holds(lesson_3::exercise::<OnceForAll>(), "in a later term for another one.");
-    holds(lesson_3::exercise::<NeverVotes>(), "this never happens: n0 is elected.");
-    holds(lesson_3::exercise::<HasAFavourite>(), "this never happens: n1 is elected.");
+    assert_feedback(lesson_3::exercise::<OnceATerm>(), "Correct");
+    assert_feedback(lesson_3::exercise::<OnlyLaterTerms>(), "Correct");
+    assert_feedback(lesson_3::exercise::<ForgetsAll>(), "has two leaders");
+    assert_feedback(lesson_3::exercise::<ForgetsItsVote>(), "has two leaders");
+    assert_feedback(lesson_3::exercise::<AnyOtherTerm>(), "has two leaders");
+    assert_feedback(lesson_3::exercise::<OnceForAll>(), "in a later term for another one.");
+    assert_feedback(lesson_3::exercise::<NeverVotes>(), "this never happens: n0 is elected.");
+    assert_feedback(lesson_3::exercise::<HasAFavourite>(), "this never happens: n1 is elected.");
 }
 
 answers! { Paxos:
@@ -261,38 +262,38 @@ answers! { Paxos:
 
 #[test]
 fn one_value() {
-    holds(lesson_4::exercise::<OfTheHighest>(), "Right");
-    holds(lesson_4::exercise::<OnlyAsPromised>(), "Right");
-    holds(lesson_4::exercise::<BreaksPromises>(), "these are chosen");
-    holds(lesson_4::exercise::<ItsOwn>(), "these are chosen");
-    holds(lesson_4::exercise::<TheFirstReported>(), "these are chosen");
-    holds(lesson_4::exercise::<AcceptsOnlyAbove>(), "this never happens: Red is chosen.");
-    holds(lesson_4::exercise::<AcceptsNothing>(), "this never happens: Red is chosen.");
-    holds(lesson_4::exercise::<AlwaysRed>(), "this never happens: Blue is chosen.");
+    assert_feedback(lesson_4::exercise::<OfTheHighest>(), "Correct");
+    assert_feedback(lesson_4::exercise::<OnlyAsPromised>(), "Correct");
+    assert_feedback(lesson_4::exercise::<BreaksPromises>(), "these are chosen");
+    assert_feedback(lesson_4::exercise::<ItsOwn>(), "these are chosen");
+    assert_feedback(lesson_4::exercise::<TheFirstReported>(), "these are chosen");
+    assert_feedback(lesson_4::exercise::<AcceptsOnlyAbove>(), "this never happens: Red is chosen.");
+    assert_feedback(lesson_4::exercise::<AcceptsNothing>(), "this never happens: Red is chosen.");
+    assert_feedback(lesson_4::exercise::<AlwaysRed>(), "this never happens: Blue is chosen.");
 }
 
-/// The later end wins, and of equal ends the longer log.
-fn not_behind(mine: &[u8], candidate: &[u8]) -> bool {
+/// Compares logs by their last terms, and then by their lengths.
+fn is_up_to_date(mine: &[u8], candidate: &[u8]) -> bool {
     (candidate.last(), candidate.len()) >= (mine.last(), mine.len())
 }
 
 answers! { Raft:
     OwnTerm {
-        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { is_up_to_date(mine, candidate) }
         fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
             let last = (0..log.len()).rev().find(|&at| log[at] == term && copies[at] >= 2);
             last.map_or(0, |at| at + 1)
         }
     }
     OrHeldByAll {
-        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { is_up_to_date(mine, candidate) }
         fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
             let all = copies.iter().take_while(|&&copies| copies == 3).count();
             all.max(OwnTerm::commits(log, copies, term))
         }
     }
     CountsCopies {
-        fn votes(mine: &[u8], candidate: &[u8]) -> bool { not_behind(mine, candidate) }
+        fn votes(mine: &[u8], candidate: &[u8]) -> bool { is_up_to_date(mine, candidate) }
         fn commits(_: &[u8], copies: &[usize], _: u8) -> usize {
             copies.iter().take_while(|&&copies| copies >= 2).count()
         }
@@ -323,15 +324,15 @@ answers! { Raft:
 
 #[test]
 fn many_values() {
-    holds(lesson_5::exercise::<OwnTerm>(), "Right");
-    holds(lesson_5::exercise::<OrHeldByAll>(), "Right");
+    assert_feedback(lesson_5::exercise::<OwnTerm>(), "Correct");
+    assert_feedback(lesson_5::exercise::<OrHeldByAll>(), "Correct");
     // Figure 8.
     let figure_8 = grade(&lesson_5::exercise::<CountsCopies>());
     assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.sentence());
-    holds(lesson_5::exercise::<TheLongerLog>(), "that was committed");
-    holds(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
-    holds(lesson_5::exercise::<CommitsNothing>(), "this never happens: An entry is committed");
-    holds(lesson_5::exercise::<WaitsForAll>(), "that one server lacks");
+    assert_feedback(lesson_5::exercise::<TheLongerLog>(), "that was committed");
+    assert_feedback(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
+    assert_feedback(lesson_5::exercise::<CommitsNothing>(), "this never happens: An entry is committed");
+    assert_feedback(lesson_5::exercise::<WaitsForAll>(), "that one server lacks");
 }
 
 answers! { Changes:
@@ -342,7 +343,7 @@ answers! { Changes:
     }
     WhatMeets {
         fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
-            // The most that a majority of the new can do without meeting the smallest of the old.
+            // Two majorities must overlap if together they outnumber the servers.
             let majority = |of: &Members| of.len() / 2 + 1;
             let both: BTreeSet<_> = now.union(next).collect();
             heard && majority(now) + majority(next) > both.len()
@@ -368,15 +369,15 @@ answers! { Changes:
 
 #[test]
 fn members() {
-    holds(lesson_6::exercise::<OneAtATime>(), "Right");
-    holds(lesson_6::exercise::<WhatMeets>(), "Right");
-    holds(lesson_6::exercise::<DoesNotWait>(), "can, and so can");
-    holds(lesson_6::exercise::<AnyOnceHeard>(), "can, and so can");
-    holds(lesson_6::exercise::<NoChange>(), "this never happens: Three members become five.");
-    holds(lesson_6::exercise::<OnlyMore>(), "this never happens: Three members become two.");
+    assert_feedback(lesson_6::exercise::<OneAtATime>(), "Correct");
+    assert_feedback(lesson_6::exercise::<WhatMeets>(), "Correct");
+    assert_feedback(lesson_6::exercise::<DoesNotWait>(), "can, and so can");
+    assert_feedback(lesson_6::exercise::<AnyOnceHeard>(), "can, and so can");
+    assert_feedback(lesson_6::exercise::<NoChange>(), "this never happens: Three members become five.");
+    assert_feedback(lesson_6::exercise::<OnlyMore>(), "this never happens: Three members become two.");
 }
 
-/// Adds one to a replica's own number.
+/// Increments the replica's own count.
 fn own(known: &mut Known, me: usize) {
     known[me] += 1;
 }
@@ -426,12 +427,12 @@ answers! { Counter:
 
 #[test]
 fn counters() {
-    holds(lesson_7::exercise::<OneNumberEach>(), "Right");
-    holds(lesson_7::exercise::<InAnotherOrder>(), "Right");
-    holds(lesson_7::exercise::<AddsCopies>(), "No replica counts more likes than there were.");
-    holds(lesson_7::exercise::<TakesTheLarger>(), "every replica has the right total. But");
-    holds(lesson_7::exercise::<LeavesOneOut>(), "every replica has the right total. But");
-    holds(lesson_7::exercise::<CountsNothing>(), "every replica has the right total. But");
+    assert_feedback(lesson_7::exercise::<OneNumberEach>(), "Correct");
+    assert_feedback(lesson_7::exercise::<InAnotherOrder>(), "Correct");
+    assert_feedback(lesson_7::exercise::<AddsCopies>(), "No replica counts more likes than there were.");
+    assert_feedback(lesson_7::exercise::<TakesTheLarger>(), "every replica has the right total. But");
+    assert_feedback(lesson_7::exercise::<LeavesOneOut>(), "every replica has the right total. But");
+    assert_feedback(lesson_7::exercise::<CountsNothing>(), "every replica has the right total. But");
 }
 
 answers! { Rules:
@@ -463,12 +464,12 @@ answers! { Rules:
 
 #[test]
 fn rules() {
-    holds(lesson_8::exercise::<NoneMadeNoneLost>(), "Right");
-    holds(lesson_8::exercise::<NeverEleven>(), "Right");
-    holds(lesson_8::exercise::<TenAtAnyTime>(), "all is well. But it says no: Anna has");
-    holds(lesson_8::exercise::<OnlyAtRest>(), "pass: A coin leaves its account only when");
-    holds(lesson_8::exercise::<OnlyNoneMade>(), "pass: A coin that was overtaken");
-    holds(lesson_8::exercise::<NothingIsWell>(), "Anna has 5 coins, and Ben 5");
+    assert_feedback(lesson_8::exercise::<NoneMadeNoneLost>(), "Correct");
+    assert_feedback(lesson_8::exercise::<NeverEleven>(), "Correct");
+    assert_feedback(lesson_8::exercise::<TenAtAnyTime>(), "returns true. But it says no: Anna has");
+    assert_feedback(lesson_8::exercise::<OnlyAtRest>(), "bug: A coin leaves its account only when");
+    assert_feedback(lesson_8::exercise::<OnlyNoneMade>(), "bug: A coin that was overtaken");
+    assert_feedback(lesson_8::exercise::<NothingIsWell>(), "Anna has 5 coins, and Ben 5");
 }
 
 #[test]

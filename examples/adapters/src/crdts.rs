@@ -1,4 +1,5 @@
-//! [crdts](https://docs.rs/crdts) 7.3.2: a map whose values are registers, sent as a whole and merged.
+//! An adapter for [crdts](https://docs.rs/crdts) 7.3.2: a map of registers, whose replicas exchange
+//! and merge their whole state.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,7 @@ use crdts::{CmRDT, CvRDT, MVReg, Map};
 use splitbrain::foreign::{Document, Documents, documents};
 use splitbrain::{NodeId, Scenario, data};
 
-/// A replica of the map, and whose it is.
+/// A replica's ID and its map.
 pub struct Replica(u8, Registers);
 
 type Registers = Map<u8, MVReg<u8, u8>, u8>;
@@ -48,7 +49,7 @@ impl Document for Replica {
     }
 }
 
-/// Three replicas; one writes and removes, another one writes.
+/// Three replicas: one writes and removes the key, and another writes it.
 pub fn scenario() -> Scenario<Documents<Replica>> {
     documents("crdts", &[&[Edit::Write(1), Edit::Remove], &[Edit::Write(2)], &[]])
 }
@@ -59,7 +60,7 @@ fn replicas_converge() {
     scenario().simulate(1_000, 1).assert_holds();
 }
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: crate::Adapter<Documents<Replica>> = crate::Adapter {
     name: "crdts-7.3.2",
     about: "Replicas of a map that merge the same changes in every order.",

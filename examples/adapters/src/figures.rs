@@ -1,4 +1,4 @@
-//! The rows of the table in README.md.
+//! Prints the rows of the results table in README.md.
 #![allow(clippy::disallowed_types, reason = "the table says how long a check took")]
 
 use std::path::Path;
@@ -8,29 +8,29 @@ use splitbrain::engine::Saved;
 use splitbrain::testing::Checked;
 use splitbrain::{Scenario, Verdict};
 
-/// Explores a scenario, and prints a row that says what came of it. A counterexample is saved in
-/// `counterexamples/`, and told on standard error.
+/// Explores a scenario and prints its row. A counterexample is saved in `counterexamples/` and
+/// printed to standard error.
 pub fn explore<P: Saved>(version: &str, bounds: &str, scenario: &Scenario<P>) {
     row(version, ("explored", bounds), || scenario.explore());
 }
 
-/// The same of so many simulated runs.
+/// Simulates `runs` runs of a scenario, and reports the result like [`explore`].
 pub fn simulate<P: Saved>(version: &str, scenario: &Scenario<P>, runs: u64) {
-    row(version, ("simulated", "storms"), || scenario.simulate(runs, 1));
+    row(version, ("simulated", "random faults"), || scenario.simulate(runs, 1));
 }
 
 fn row<P: Saved>(version: &str, (how, system): (&str, &str), check: impl FnOnce() -> Checked<P>) {
     let began = Instant::now();
     let checked = check();
     let seconds = began.elapsed().as_secs_f64();
-    let came_of_it = match (&checked.verdict, &checked.counterexample) {
+    let result = match (&checked.verdict, &checked.counterexample) {
         (Verdict::Holds { .. }, _) => "holds".to_string(),
         (Verdict::Violated { invariant, .. }, Some((scenario, file))) => {
             let folder = Path::new("counterexamples").join(version.replace(' ', "-"));
-            file.save(&folder.join(format!("{how}.json"))).expect("a folder that can be written");
+            file.save(&folder.join(format!("{how}.json"))).expect("a writable directory");
             eprintln!("{}", file.story(scenario).steps_in_words().join("\n"));
             let (steps, minimality) = (file.length(), file.minimality.in_words());
-            format!("breaks `{invariant}` in {steps} steps ({minimality})")
+            format!("violates `{invariant}` in {steps} steps ({minimality})")
         }
         (verdict, _) => verdict.to_string(),
     };
@@ -39,10 +39,10 @@ fn row<P: Saved>(version: &str, (how, system): (&str, &str), check: impl FnOnce(
         1 => "1 run".to_string(),
         runs => format!("{} runs", grouped(runs)),
     };
-    println!("| {version} | {how}: {system} | {came_of_it} | {covered} | {seconds:.1} |");
+    println!("| {version} | {how}: {system} | {result} | {covered} | {seconds:.1} |");
 }
 
-/// A number as people write it: 120,798.
+/// Formats a number with thousands separators: 120,798.
 fn grouped(number: u64) -> String {
     match number {
         0..1_000 => number.to_string(),

@@ -1,8 +1,7 @@
-//! Published crates as they are on the registry, run by splitbrain: each in a version with a fault, and
-//! in one without where there is one.
+//! Adapters that run unmodified published crates under splitbrain, where possible in both a buggy
+//! and a fixed version.
 //!
-//! [`all`] lists them. `README.md` has a table of what was found, written by
-//! `./write`.
+//! [`all`] lists them. `./write` regenerates the results table in `README.md`.
 
 pub mod crdts;
 pub mod figures;
@@ -17,7 +16,7 @@ use splitbrain::engine::Saved;
 use splitbrain::foreign::{Progress, Replica, Shows, log_invariants, something_committed};
 use splitbrain::{Outbox, Protocol, Scenario, Units};
 
-/// The adapters by name. Their command line is `cargo run --release --features command-line`.
+/// Returns the catalog of adapters, for `cargo run --release --features command-line`.
 pub fn all() -> Catalog {
     Catalog::new()
         .with(noraft::v0_4_0::ADAPTER)
@@ -30,49 +29,49 @@ pub fn all() -> Catalog {
         .with(omnipaxos::v0_2_2::ADAPTER)
 }
 
-/// A crate in one version, in the systems in which it is checked.
+/// One version of a crate, and the scenarios that check it.
 pub struct Adapter<P: Saved> {
     /// The crate and its version: `noraft-0.7.1`.
     pub name: &'static str,
-    /// What is to be found in it, in a sentence.
+    /// A one-sentence summary of the findings.
     pub about: &'static str,
-    /// The system that is explored. There is none for nodes that cannot be copied and exchange many
-    /// messages: a search cannot see that two ways lead to the same state.
+    /// The scenario to explore. It is `None` for nodes that cannot be cloned and exchange many
+    /// messages, because the search cannot detect that two paths reach the same state.
     pub explored: Option<Explored<P>>,
-    /// The system that is simulated.
+    /// The scenario to simulate.
     pub simulated: fn() -> Scenario<P>,
 }
 
-/// Which system is explored.
+/// The scenario to explore.
 pub enum Explored<P: Saved> {
-    /// This one, within the bounds asked for.
+    /// A scenario that is built from the given bounds.
     Within(fn(Bounds) -> Scenario<P>),
-    /// The one that is simulated: it is small enough.
+    /// The simulated scenario, which is small enough to explore.
     AsSimulated,
 }
 
-/// How much may happen in an exploration.
+/// The bounds of an exploration.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// How often servers wait too long for a leader.
+    /// The number of election timeouts.
     pub elections: u16,
-    /// How often leaders send heartbeats.
+    /// The number of heartbeat timeouts.
     pub heartbeats: u16,
-    /// How many commands a client asks for.
+    /// The number of client commands.
     pub commands: u16,
-    /// How often servers crash, and run again.
+    /// The number of crashes, and of restarts.
     pub crashes: u16,
     /// Whether a server may crash between two of its writes.
     pub stops: bool,
 }
 
 impl Bounds {
-    /// Three timeouts, and nothing else.
+    /// Three election timeouts, and no heartbeats, commands or crashes.
     pub const SMALL: Bounds =
         Bounds { elections: 3, heartbeats: 0, commands: 0, crashes: 0, stops: false };
 }
 
-/// Three servers that replicate a log, with all that must hold of it.
+/// Returns a scenario with the invariants and the goal of a replicated log.
 pub fn replicated_log<P>(name: &str, protocol: P, nodes: usize) -> Scenario<P>
 where
     P: Protocol<State: Shows, Event = Progress>,
@@ -81,22 +80,23 @@ where
     log_invariants().into_iter().fold(scenario, Scenario::invariant)
 }
 
-/// Ends what a server of a Raft does in one step: it tells what changed, and sets its only timer. A leader's
-/// sends heartbeats. The others wait for a leader, and begin anew when they have `heard` from one or voted.
-pub fn go_on<P>(before: &Replica, now: &Replica, heard: bool, out: &mut Outbox<P>)
+/// Finishes a step of a Raft server: emits its progress and sets its only timer. A leader sets the
+/// heartbeat timer. Other servers reset the election timer if they stepped down, or if `heard` says
+/// that they heard from a leader or granted a vote.
+pub fn finish_step<P>(before: &Replica, now: &Replica, heard: bool, out: &mut Outbox<P>)
 where
     P: Protocol<Timer = (), Event = Progress>,
 {
     match now.leads {
         true => out.set_timer((), 50.ms()),
-        false if heard || before.leads => wait_for_a_leader(out),
+        false if heard || before.leads => reset_election_timer(out),
         false => {}
     }
     now.tell(before, out);
 }
 
-/// Lets a server wait for a leader from now on.
-pub fn wait_for_a_leader<P: Protocol<Timer = ()>>(out: &mut Outbox<P>) {
+/// Resets the server's election timer.
+pub fn reset_election_timer<P: Protocol<Timer = ()>>(out: &mut Outbox<P>) {
     out.set_timer((), 150.ms()..300.ms());
 }
 
@@ -124,10 +124,10 @@ impl<P: Saved> Model for Adapter<P> {
     }
     fn parameters(&self) -> &'static [Parameter] {
         const ALL: &[Parameter] = &[
-            parameter("elections", "How often servers wait too long for a leader.", 3),
-            parameter("heartbeats", "How often leaders send heartbeats.", 0),
-            parameter("commands", "How many commands a client asks for.", 0),
-            parameter("crashes", "How often servers crash, and run again.", 0),
+            parameter("elections", "The number of election timeouts.", 3),
+            parameter("heartbeats", "The number of heartbeat timeouts.", 0),
+            parameter("commands", "The number of client commands.", 0),
+            parameter("crashes", "The number of crashes and restarts.", 0),
             parameter("stops", "1 if a server may crash between two of its writes.", 0),
         ];
         if let Some(Explored::Within(_)) = self.explored { ALL } else { &[] }
@@ -136,13 +136,13 @@ impl<P: Saved> Model for Adapter<P> {
         const ALL: &[ScenarioInfo] = &[
             ScenarioInfo {
                 name: EXPLORED,
-                about: "Small bounds, in every order.",
+                about: "Every schedule within small bounds.",
                 engine: Engine::Explore,
                 settings: &[],
             },
             ScenarioInfo {
                 name: SIMULATED,
-                about: "Clients and crashes, in storms.",
+                about: "Clients, crashes and other random faults.",
                 engine: Engine::Simulate,
                 settings: &[],
             },
@@ -166,7 +166,7 @@ impl<P: Saved> Model for Adapter<P> {
     }
 }
 
-/// Checks all of them, and prints a row of the table for each system.
+/// Checks every adapter, and prints a row of the results table for each scenario.
 pub fn write_rows() {
     let crash = Bounds { crashes: 1, ..Bounds::SMALL };
     let command = Bounds { elections: 2, crashes: 1, commands: 1, ..Bounds::SMALL };

@@ -1,5 +1,5 @@
-//! Writes the rows of the table in README.md, as `examples/adapters/write` asks. With the feature `command-line`
-//! it is splitbrain's command line for these crates.
+//! Prints the rows of the results table in README.md, for `examples/adapters/write`. With the
+//! feature `command-line`, runs splitbrain's command line on the adapters instead.
 
 use std::process::ExitCode;
 

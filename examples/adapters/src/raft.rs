@@ -1,5 +1,5 @@
-//! [raft](https://docs.rs/raft) 0.7.0, the Raft of TiKV. Its nodes cannot be copied, so they are
-//! [`Replayed`].
+//! An adapter for TiKV's [raft](https://docs.rs/raft) 0.7.0. Its nodes cannot be cloned, so they
+//! are [`Replayed`].
 
 use raft::eraftpb::{Entry, HardState, Message, MessageType};
 use raft::storage::MemStorage;
@@ -8,23 +8,23 @@ use splitbrain::foreign::{Keyed, Machine, Progress, Replayed, Replica, Shows};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
-use crate::{Adapter, go_on, replicated_log, wait_for_a_leader};
+use crate::{Adapter, finish_step, replicated_log, reset_election_timer};
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<Raft> = Adapter {
     name: "raft-0.7.0",
-    about: "Three servers and three clients. Nothing is found in these storms.",
+    about: "Three servers and up to three clients. Simulation finds no bug.",
     explored: None,
     simulated,
 };
 
 const SERVERS: usize = 3;
 
-/// How many ticks a server waits for a leader. The crate draws the number from a range, and this is the
-/// only one in it.
+/// The election timeout in ticks. The crate samples it from a range, which contains only this value
+/// here.
 const ELECTION_TICKS: usize = 2;
 
-/// The crate's node of that id, started from what its storage holds.
+/// Starts a node with the given ID from `storage`.
 pub fn node_on(id: u64, storage: MemStorage) -> RawNode<MemStorage> {
     let config = Config {
         id,
@@ -35,7 +35,7 @@ pub fn node_on(id: u64, storage: MemStorage) -> RawNode<MemStorage> {
         ..Config::default()
     };
     let logger = slog::Logger::root(slog::Discard, slog::o!());
-    RawNode::new(&config, storage, &logger).expect("a sound configuration")
+    RawNode::new(&config, storage, &logger).expect("a valid configuration")
 }
 
 /// Ticks until the node's timer fires.
@@ -46,14 +46,14 @@ pub fn time_out(node: &mut RawNode<MemStorage>) {
     }
 }
 
-/// What a server has written.
+/// A server's durable state.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     state: HardState,
     log: Vec<Entry>,
 }
 
-/// What happens to a server.
+/// An input to the crate's node.
 #[data]
 pub enum Happens {
     Timeout,
@@ -81,7 +81,7 @@ impl Machine for Server {
         let Server(node) = self;
         match event {
             Happens::Timeout => time_out(node),
-            // It refuses what comes too late, and commands while it knows no leader.
+            // The node rejects stale messages, and commands while it knows no leader.
             Happens::Message(message) => drop(node.step(Message::clone(message))),
             Happens::Command => drop(node.propose(vec![], vec![1])),
         }
@@ -94,13 +94,13 @@ impl Machine for Server {
             term: raft.term,
             leads: raft.state == StateRole::Leader,
             committed: raft.raft_log.committed as usize,
-            log: log.map(|term| term.expect("nothing is cut from the log")).collect(),
+            log: log.map(|term| term.expect("the log is never compacted")).collect(),
         }
     }
 }
 
 impl Server {
-    /// Writes what the node wants written, and returns what it wants sent.
+    /// Performs the node's pending writes, and returns the messages to send.
     fn write(&mut self) -> Vec<Message> {
         let Server(node) = self;
         let mut messages = Vec::new();
@@ -131,7 +131,7 @@ impl Server {
     }
 }
 
-/// The crate as a protocol.
+/// The crate as a [`Protocol`].
 #[data(Copy, Saved)]
 pub struct Raft;
 
@@ -145,11 +145,11 @@ impl Raft {
             heard |= message.get_msg_type() == MsgRequestVoteResponse && !message.reject;
             out.send(NodeId(message.to as u8 - 1), Keyed::new(message));
         }
-        go_on(&before, &server.replica(), heard, out);
+        finish_step(&before, &server.replica(), heard, out);
     }
 
     fn boot(self, disk: Disk, out: &mut Outbox<Self>) -> Replayed<Server> {
-        wait_for_a_leader(out);
+        reset_election_timer(out);
         Replayed::new((u64::from(out.me().0) + 1, Keyed::new(disk)))
     }
 }
@@ -177,7 +177,7 @@ impl Protocol for Raft {
         self.call(server, Happens::Message(message), out);
     }
     fn on_timeout(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
-        wait_for_a_leader(out);
+        reset_election_timer(out);
         self.call(server, Happens::Timeout, out);
     }
     fn on_input(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
@@ -185,7 +185,7 @@ impl Protocol for Raft {
     }
 }
 
-/// Three servers and three clients in storms.
+/// Returns the scenario to simulate: three servers and up to three clients.
 pub fn simulated() -> Scenario<Raft> {
     let storm =
         Storm::<Raft>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);

@@ -1,25 +1,25 @@
-//! [raft-io](https://docs.rs/raft-io) 1.0.0, a Raft whose nodes can be neither copied nor compared nor
-//! printed: they are [`Replayed`].
+//! An adapter for [raft-io](https://docs.rs/raft-io) 1.0.0. Its nodes cannot be cloned, compared or
+//! printed, so they are [`Replayed`].
 //!
-//! Operators add and remove servers while it runs. A leader does so before it has committed an entry of
-//! its term, so the majorities of two leaders need not share a server.
+//! Clients add and remove servers. A leader accepts such a change before it has committed an entry
+//! of its own term, so the majorities of two leaders can be disjoint.
 
 use raft_io::{Action, Event, MemoryLog, Message, RaftConfig, RaftLog, RaftNode};
 use splitbrain::foreign::{Keyed, Machine, Progress, Replayed, Replica, Shows};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
-use crate::{Adapter, go_on, replicated_log, wait_for_a_leader};
+use crate::{Adapter, finish_step, replicated_log, reset_election_timer};
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<RaftIo> = Adapter {
     name: "raft-io-1.0.0",
-    about: "Leaders change the members before they have committed an entry of their term.",
+    about: "Leaders change the membership before they commit an entry of their term.",
     explored: None,
     simulated,
 };
 
-/// A cluster that begins with so many members.
+/// A cluster that starts with `members` members.
 #[data(Copy, Saved)]
 pub struct RaftIo {
     pub members: u8,
@@ -32,7 +32,7 @@ pub enum Input {
     Remove(u8),
 }
 
-/// What happens to the crate's node.
+/// An input to the crate's node.
 #[data]
 pub enum Happens {
     Tick,
@@ -40,7 +40,7 @@ pub enum Happens {
     Asked(Input),
 }
 
-/// What is to be seen of a server.
+/// The observable state of a server.
 #[data]
 pub struct View {
     pub replica: Replica,
@@ -62,7 +62,7 @@ impl Machine for Server {
     type Answer = Vec<Action>;
     type View = View;
 
-    /// Every tick is a timeout: the scenario says when, and no number is drawn.
+    /// Configures the node so that every tick is a timeout. Only the scenario decides the timing.
     fn start((id, members, log): &Self::Start) -> Server {
         let config = RaftConfig::new(*id, 0..u64::from(*members));
         let config = config.with_election_timeout(1, 1).with_heartbeat_interval(1);
@@ -76,7 +76,7 @@ impl Machine for Server {
             Happens::Asked(Input::Add(node)) => Event::AddServer(u64::from(*node)),
             Happens::Asked(Input::Remove(node)) => Event::RemoveServer(u64::from(*node)),
         });
-        answer.unwrap_or_default() // a change is in progress, or it does not lead
+        answer.unwrap_or_default() // a change is in progress, or the node is not the leader
     }
     fn view(&self) -> View {
         let Server(node) = self;
@@ -99,11 +99,11 @@ impl RaftIo {
                 out.send(NodeId(to as u8), Keyed::new(message));
             }
         }
-        go_on(&before, &server.replica(), heard, out);
+        finish_step(&before, &server.replica(), heard, out);
     }
 
     fn boot(self, log: MemoryLog, out: &mut Outbox<Self>) -> Replayed<Server> {
-        wait_for_a_leader(out);
+        reset_election_timer(out);
         Replayed::new((u64::from(out.me().0), self.members, Keyed::new(log)))
     }
 }
@@ -131,7 +131,7 @@ impl Protocol for RaftIo {
         self.call(server, Happens::Message(message), out);
     }
     fn on_timeout(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
-        wait_for_a_leader(out);
+        reset_election_timer(out);
         self.call(server, Happens::Tick, out);
     }
     fn on_input(&self, server: &mut Replayed<Server>, input: Input, out: &mut Outbox<Self>) {
@@ -148,7 +148,7 @@ impl Protocol for RaftIo {
     }
 }
 
-/// Four servers, and operators who remove and add them.
+/// Returns the scenario to simulate: four servers, and clients that remove and add them.
 pub fn simulated() -> Scenario<RaftIo> {
     let storm =
         Storm::<RaftIo>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);

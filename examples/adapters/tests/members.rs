@@ -1,4 +1,4 @@
-//! The adapter of which docs/your-crate.md shows parts: foca 2.0.0 keeps a list of the members of a cluster.
+//! An adapter for the membership crate foca 2.0.0. docs/your-crate.md quotes parts of it.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +31,7 @@ impl foca::Identity for Name {
     }
 }
 
-/// What happens to a member.
+/// An input to the crate's node.
 #[data]
 enum Happens {
     Join(Name),
@@ -74,7 +74,7 @@ impl Machine for Member {
 #[data(Saved)]
 struct Packet(Vec<u8>);
 
-/// What the crate reports.
+/// A notification from the crate.
 #[data(Copy, Saved)]
 enum Told {
     Up(Name),
@@ -102,7 +102,7 @@ fn call(member: &mut Replayed<Member>, what: Happens, out: &mut Outbox<Swim>) {
         match told {
             OwnedNotification::MemberUp(who) => out.emit(Told::Up(who)),
             OwnedNotification::MemberDown(who) => out.emit(Told::Down(who)),
-            _ => {} // nothing is asked of the rest
+            _ => {} // no invariant uses the other notifications
         }
     }
     let mut timers = Vec::new();

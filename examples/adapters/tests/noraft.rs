@@ -10,7 +10,7 @@ const FOUND: &str = "counterexamples/noraft-0.4.0";
 const CRASH: Bounds = Bounds { elections: 2, crashes: 1, stops: true, ..Bounds::SMALL };
 
 #[test]
-fn the_old_version_breaks_in_twelve_steps() {
+fn the_old_version_fails_in_twelve_steps() {
     let explored = v0_4_0::adapter::explored(Bounds::SMALL).explore();
     let found = explored.assert_violates("leader-completeness");
     assert_eq!(found.steps.len(), 12);
@@ -19,13 +19,13 @@ fn the_old_version_breaks_in_twelve_steps() {
 }
 
 #[test]
-fn the_new_version_holds_where_the_old_one_breaks() {
+fn the_new_version_holds_where_the_old_one_fails() {
     v0_7_1::adapter::explored(CRASH).explore().assert_holds();
     v0_7_1::adapter::simulated().simulate(100, 1).assert_holds();
 }
 
 #[test]
-fn a_saved_counterexample_tells_the_versions_apart() {
+fn a_saved_counterexample_distinguishes_the_versions() {
     assert_reproduces(FOUND, &[v0_4_0::adapter::explored(Bounds::SMALL)]);
     assert_fixed_with(
         FOUND,
@@ -35,9 +35,9 @@ fn a_saved_counterexample_tells_the_versions_apart() {
 }
 
 #[test]
-fn the_keys_say_all_that_matters() {
+fn the_keys_cover_all_relevant_state() {
     let bounds = Bounds { commands: 1, ..CRASH };
     v0_4_0::adapter::explored(bounds).assert_keys(200, 1);
     let compared = v0_7_1::adapter::explored(bounds).assert_keys(200, 1);
-    assert!(compared > 0, "it counts, and its counters are no part of the key");
+    assert!(compared > 0, "states that differ only in metrics have the same key");
 }

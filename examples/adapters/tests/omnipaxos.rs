@@ -1,4 +1,5 @@
-//! Decided logs disagree in omnipaxos 0.2.2. In 0.2.4 they do not: `omnipaxos-0.2.4/` has its test.
+//! Decided logs disagree in omnipaxos 0.2.2. The test for the fixed version is in
+//! `omnipaxos-0.2.4/`.
 
 use splitbrain::testing::assert_reproduces;
 use splitbrain_adapters::omnipaxos::v0_2_2::adapter;

@@ -1,4 +1,4 @@
-//! Nothing is found in the Raft of TiKV.
+//! Simulation finds no bug in TiKV's raft.
 
 use splitbrain_adapters::raft;
 

@@ -1,4 +1,4 @@
-//! A leader of raft-io 1.0.0 may lack committed entries once the members have changed.
+//! A leader of raft-io 1.0.0 can lack committed entries after a membership change.
 
 use splitbrain::testing::assert_reproduces;
 use splitbrain_adapters::raft_io;

@@ -1,4 +1,5 @@
-//! The first adapter of docs/your-crate.md, as it stands there. `members.rs` and `src/crdts.rs` have the others.
+//! The first adapter of docs/your-crate.md, verbatim. The others are in `members.rs` and
+//! `src/crdts.rs`.
 
 use noraft_0_4_0 as noraft;
 
@@ -23,11 +24,11 @@ fn every_snippet_of_the_page_is_in_a_test() {
 }
 
 #[test]
-fn the_picture_is_of_the_twelve_steps() {
+fn the_picture_shows_the_counterexample() {
     let picture = scenario().explore().story().unwrap().to_svg();
     assert!(
         include_str!("../../../docs/noraft.svg") == picture,
-        "take the one that `it_holds` draws"
+        "replace docs/noraft.svg with the picture that `it_holds` saves"
     );
 }
 

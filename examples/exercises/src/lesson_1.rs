@@ -1,9 +1,9 @@
 //! Lesson 1: two generals.
 //!
-//! Alice and Bob can take a town together; whoever attacks alone is beaten. They talk by messengers, who
-//! cross the enemy's valley, and the enemy catches one of them: any one, or none.
+//! Alice and Bob can capture a town together, but a general who attacks alone is defeated. They
+//! communicate by messengers, and the enemy catches at most one.
 //!
-//! The two functions in `impl Plan for Yours` are your part. The rest is there to be read.
+//! Complete the two functions in `impl Plan for Yours`. You do not need to change the rest.
 
 use std::marker::PhantomData;
 
@@ -19,15 +19,15 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Plan for Yours {
-    /// Alice decides that today is the day. Does she attack (`alice.attacks = true`)? How many messengers
-    /// does she send to Bob?
+    /// Called when Alice decides that they should attack. Set `alice.attacks` if she attacks, and
+    /// return the number of messengers that she sends to Bob.
     fn decides(alice: &mut General) -> usize {
         alice.attacks = true;
         1
     }
 
-    /// A messenger arrives, at Alice or at Bob: see `general.name`. Does the general attack? How many
-    /// messengers does he or she send back?
+    /// Called when a messenger reaches Alice or Bob (see `general.name`). Set `general.attacks` if
+    /// this general attacks, and return the number of messengers to send back.
     fn hears(general: &mut General) -> usize {
         general.attacks = true;
         0
@@ -36,7 +36,7 @@ impl Plan for Yours {
 
 // ---- The rest is given. ----
 
-/// What the generals do.
+/// The behaviour of the generals.
 pub trait Plan: Data {
     fn decides(alice: &mut General) -> usize;
     fn hears(general: &mut General) -> usize;
@@ -46,7 +46,7 @@ pub trait Plan: Data {
 pub struct General {
     pub name: Name,
     pub attacks: bool,
-    /// How many messengers have reached this general.
+    /// The number of messengers that have reached this general.
     pub heard: usize,
 }
 
@@ -62,7 +62,7 @@ pub struct Messenger;
 #[data(Saved)]
 pub struct Decide;
 
-/// Two generals with a plan.
+/// The protocol: two generals who follow the plan `P`.
 #[data(Saved)]
 pub struct Generals<P>(PhantomData<P>);
 
@@ -114,7 +114,7 @@ fn scenario<P: Plan>(_: Option<&str>) -> Scenario<Generals<P>> {
         .faults(Faults { drops: 1, ..Faults::NONE })
         .invariant(Invariant::quiescent(
             "together",
-            "When no messenger is on the way, both attack or neither does.",
+            "When no messenger is in transit, both attack or neither does.",
             |_, generals| match (generals[0].state.attacks, generals[1].state.attacks) {
                 (true, false) => broken("Alice attacks alone"),
                 (false, true) => broken("Bob attacks alone"),

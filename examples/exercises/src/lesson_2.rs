@@ -1,10 +1,10 @@
 //! Lesson 2: locks, leases and fencing.
 //!
-//! A lock service lets one client after the other write to a store. Each has the lock for a while, its
-//! *lease*; then it is the next one's turn, whether or not the last one's writes have arrived. With the lock
-//! comes a number, the *token*: 1 for the first holder, 2 for the second, and so on. Every write shows it.
+//! A lock service lets one client at a time write to a store. When a client's *lease* expires, the
+//! next client gets the lock, even if earlier writes are still in flight. Each lease has a *token*:
+//! 1 for the first holder, 2 for the second, and so on. Every write carries its token.
 //!
-//! The function in `impl Fence for Yours` is your part. The rest is there to be read.
+//! Complete the function in `impl Fence for Yours`. You do not need to change the rest.
 
 use std::marker::PhantomData;
 
@@ -22,8 +22,8 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Fence for Yours {
-    /// A write with this token reaches the store. Does the store take it? In `memory` it keeps a number
-    /// from one write to the next: what it means is up to you, and at first it is 0.
+    /// Returns whether the store accepts a write with this token. `memory` is a number that the
+    /// store keeps between writes. It starts at 0, and you decide what it means.
     fn takes(memory: &mut u8, token: u8) -> bool {
         *memory = token;
         true
@@ -32,7 +32,7 @@ impl Fence for Yours {
 
 // ---- The rest is given. ----
 
-/// What the store does about late writes.
+/// The store's rule for rejecting stale writes.
 pub trait Fence: Data {
     fn takes(memory: &mut u8, token: u8) -> bool;
 }
@@ -46,7 +46,7 @@ pub enum State {
 
 #[data(Saved)]
 pub enum Message {
-    /// The lock is yours, under this token.
+    /// Grants the lock with this token.
     Granted {
         token: u8,
     },
@@ -61,18 +61,18 @@ pub enum Event {
     Refused { token: u8 },
 }
 
-/// The lease of whoever has the lock is over.
+/// The timer that ends the current lease.
 #[data(Copy, Saved)]
 pub struct LeaseEnds;
 
-/// A lock, its clients, and a store with some fence.
+/// The protocol: a lock service, two clients, and a store with the fence `F`.
 #[data(Saved)]
 pub struct Lock<F>(PhantomData<F>);
 
 const SERVICE: NodeId = NodeId(0);
 const STORE: NodeId = NodeId(3);
 
-/// The clients, n1 and n2, have the lock in turns.
+/// Returns the holder of `token`. The clients n1 and n2 take turns.
 fn holder(token: u8) -> NodeId {
     NodeId(2 - token % 2)
 }
@@ -120,7 +120,7 @@ impl<F: Fence> Protocol for Lock<F> {
     }
 }
 
-/// `newest` is the highest token of a write that was taken.
+/// Checks that the store rejects exactly the stale writes. `newest` is the highest accepted token.
 fn fenced<F: Fence>(newest: &mut u8, observed: &Observed<'_, Lock<F>>) -> Held {
     let Observed::Event { event, .. } = observed else { return Ok(()) };
     match event {
@@ -139,7 +139,7 @@ fn fenced<F: Fence>(newest: &mut u8, observed: &Observed<'_, Lock<F>>) -> Held {
 }
 
 pub fn exercise<F: Fence>() -> Exercise<Lock<F>> {
-    let asks = "Which writes does a store take, if those of old holders may come late?";
+    let asks = "Which writes should a store accept, if earlier holders' writes can be delayed?";
     Exercise { name: "lesson_2", asks, mistakes: &[], scenario }
 }
 
@@ -149,11 +149,11 @@ fn scenario<F: Fence>(_: Option<&str>) -> Scenario<Lock<F>> {
         .timer("leases end", |_| true, Firing::Times(2))
         .invariant(Invariant::history(
             "fenced",
-            "The store takes every write, unless it has taken one of a newer holder.",
+            "The store accepts every write, unless it has accepted one with a higher token.",
             0,
             fenced,
         ))
-        .goal(Goal::event("late-write", "The store turns a late write away.", |event| {
+        .goal(Goal::event("late-write", "The store rejects a stale write.", |event| {
             matches!(event, Event::Refused { .. })
         }))
 }

@@ -1,10 +1,10 @@
 //! Lesson 3: electing a leader.
 //!
-//! Three servers want one leader. One that has heard of none for a while begins a new *term*: it votes
-//! for itself and asks the others for their votes. Two votes of three make a leader of that term. Servers
-//! may crash and come back.
+//! Three servers need one leader. A server that has not heard from a leader for a while starts a
+//! new *term*: it votes for itself and requests the others' votes. With two of three votes it
+//! becomes the leader of that term. Servers may crash and restart.
 //!
-//! The two functions in `impl Voter for Yours` are your part. The rest is there to be read.
+//! Complete the two functions in `impl Voter for Yours`. You do not need to change the rest.
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -23,15 +23,15 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Voter for Yours {
-    /// `candidate` asks for a vote in `term`. Does this server give it? Note in `server.term` and
-    /// `server.voted_for` what it must know the next time.
+    /// Returns whether this server votes for `candidate` in `term`. Record what it must remember in
+    /// `server.term` and `server.voted_for`.
     fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool {
         server.term = term;
         server.voted_for = Some(candidate);
         true
     }
 
-    /// The server has crashed, and comes back. What does it still know?
+    /// Returns the state with which a crashed server restarts.
     fn after_crash(crashed: &Server) -> Server {
         Server::default()
     }
@@ -39,7 +39,7 @@ impl Voter for Yours {
 
 // ---- The rest is given. ----
 
-/// What makes an election safe.
+/// The rules for voting and restarting.
 pub trait Voter: Data {
     fn votes(server: &mut Server, term: u8, candidate: NodeId) -> bool;
     fn after_crash(crashed: &Server) -> Server;
@@ -47,11 +47,11 @@ pub trait Voter: Data {
 
 #[data(Default)]
 pub struct Server {
-    /// The last term it knows of, and whom it voted for in that term.
+    /// The latest term that the server knows. `voted_for` is its vote in that term.
     pub term: u8,
     pub voted_for: Option<NodeId>,
     pub role: Role,
-    /// Who voted for this server in its term.
+    /// The servers that voted for this one in its current term.
     pub votes: BTreeSet<NodeId>,
 }
 
@@ -81,7 +81,7 @@ pub struct Elected {
     term: u8,
 }
 
-/// An election among servers that vote in some way.
+/// The protocol: an election among servers that follow the rules `V`.
 #[data(Saved)]
 pub struct Election<V>(PhantomData<V>);
 
@@ -123,7 +123,7 @@ impl<V: Voter> Protocol for Election<V> {
                     out.emit(Elected { leader: out.me(), term });
                 }
             }
-            Message::Vote { .. } => {} // It stands no more for election in that term.
+            Message::Vote { .. } => {} // It is no longer a candidate in that term.
         }
     }
 
@@ -133,12 +133,12 @@ impl<V: Voter> Protocol for Election<V> {
     }
 }
 
-/// A server has heard of no leader for a while.
+/// The election timeout.
 #[data(Copy, Saved)]
 pub struct Silence;
 
 pub fn exercise<V: Voter>() -> Exercise<Election<V>> {
-    let asks = "For whom does a server vote, and what must it not forget?";
+    let asks = "When does a server grant a vote, and what must survive a crash?";
     Exercise { name: "lesson_3", asks, mistakes: &[], scenario }
 }
 
@@ -165,7 +165,7 @@ fn scenario<V: Voter>(_: Option<&str>) -> Scenario<Election<V>> {
             "A server votes for one leader, and in a later term for another one.",
             |_, servers| {
                 let leaders = servers.iter().filter(|it| it.state.leads());
-                // Those that leaders gave themselves do not count.
+                // A leader's vote for itself does not count.
                 let votes = leaders.flat_map(|it| &it.state.votes);
                 votes.filter(|voter| !servers[voter.index()].state.leads()).count() == 2
             },

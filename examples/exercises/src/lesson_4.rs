@@ -1,11 +1,12 @@
 //! Lesson 4: one value.
 //!
-//! Three proposers, each with a value of its own, and three *acceptors*. Whatever two acceptors accept in
-//! one ballot is *chosen*, and at most one value may ever be chosen. Each proposer runs one ballot, in two
-//! phases. It asks the acceptors to *promise* that they take part in no lower ballot any more; with the
-//! answer, each says what it has accepted so far. With two promises, the proposer proposes a value.
+//! There are three proposers, each with its own value, and three *acceptors*. A value is *chosen*
+//! when two acceptors accept it in one ballot, and at most one value may ever be chosen. Each
+//! proposer runs one ballot, in two phases. First it asks the acceptors to *promise* to accept no
+//! lower ballot, and to report what they have accepted so far. With two promises, it proposes a
+//! value.
 //!
-//! The two functions in `impl Paxos for Yours` are your part. The rest is there to be read.
+//! Complete the two functions in `impl Paxos for Yours`. You do not need to change the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
@@ -23,14 +24,14 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Paxos for Yours {
-    /// A proposal of this ballot reaches an acceptor that has promised to take part in no ballot below
-    /// `promised`. Does it accept?
+    /// Returns whether an acceptor accepts a proposal in `ballot`. It has promised to accept no
+    /// ballot below `promised`.
     fn accepts(promised: u8, ballot: u8) -> bool {
         true
     }
 
-    /// Two acceptors have promised. `accepted` is what they had accepted by then: none, one or two
-    /// proposals. Which value does the proposer propose? Its own is `own`.
+    /// Returns the value to propose once two acceptors have promised. `accepted` has the proposals
+    /// that they reported: none, one or two. `own` is the proposer's own value.
     fn proposes(own: Value, accepted: &[Proposal]) -> Value {
         own
     }
@@ -38,7 +39,7 @@ impl Paxos for Yours {
 
 // ---- The rest is given. ----
 
-/// What makes Paxos safe.
+/// The rules for accepting and proposing.
 pub trait Paxos: Data {
     fn accepts(promised: u8, ballot: u8) -> bool;
     fn proposes(own: Value, accepted: &[Proposal]) -> Value;
@@ -64,7 +65,7 @@ pub enum State {
         accepted: Option<Proposal>,
     },
     Proposer {
-        /// The answers to its first phase.
+        /// The responses to its first phase.
         promises: BTreeMap<NodeId, Option<Proposal>>,
         proposed: Option<Proposal>,
     },
@@ -77,21 +78,21 @@ pub enum Message {
     Propose(Proposal),
 }
 
-/// Begin your ballot.
+/// The input that starts a proposer's ballot.
 #[data(Saved)]
 pub struct Begin;
 
-/// An acceptor accepts.
+/// The event that an acceptor accepts a proposal.
 #[data]
 pub struct Accepted(Proposal);
 
-/// Acceptors and proposers that follow some rules.
+/// The protocol: acceptors and proposers that follow the rules `P`.
 #[data(Saved)]
 pub struct Cluster<P>(PhantomData<P>);
 
 const ACCEPTORS: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
 
-/// The ballot and the value of a proposer.
+/// Returns a proposer's ballot and its own value.
 fn own(proposer: NodeId) -> Proposal {
     let ballot = proposer.0 - 2;
     Proposal { ballot, value: [Value::Red, Value::Green, Value::Blue][usize::from(ballot) - 1] }
@@ -148,7 +149,7 @@ impl<P: Paxos> Protocol for Cluster<P> {
         }
     }
 
-    /// What comes too late for anybody to care is forgotten, which makes the search shorter.
+    /// Discards obsolete messages, which makes the search faster.
     fn ignores(&self, _: NodeId, state: &State, _: NodeId, message: &Message) -> bool {
         match (state, message) {
             (State::Acceptor { promised, .. }, Message::Prepare { ballot }) => ballot <= promised,
@@ -158,7 +159,7 @@ impl<P: Paxos> Protocol for Cluster<P> {
     }
 }
 
-/// Who accepted what: what two have accepted is chosen.
+/// Records each acceptance, and checks that at most one value is chosen.
 fn one_value<P: Paxos>(
     votes: &mut BTreeSet<(Proposal, NodeId)>,
     observed: &Observed<'_, Cluster<P>>,
@@ -174,7 +175,7 @@ fn one_value<P: Paxos>(
     }
 }
 
-/// Whether two acceptors hold one proposal, of this value.
+/// Returns whether two acceptors hold the same proposal for `value`.
 fn is_chosen<P: Paxos>(nodes: &Nodes<Cluster<P>>, value: Value) -> bool {
     let held = nodes.iter().filter_map(|node| match &node.state {
         State::Acceptor { accepted, .. } => *accepted,
@@ -204,7 +205,7 @@ fn scenario<P: Paxos>(_: Option<&str>) -> Scenario<Cluster<P>> {
         .goal(Goal::nodes("blue", "Blue is chosen.", |_, nodes| is_chosen(nodes, Value::Blue)))
         .goal(Goal::event(
             "adopted",
-            "A proposer proposes another one's value.",
+            "A proposer proposes another proposer's value.",
             |it: &Accepted| it.0.ballot == 3 && it.0.value == Value::Red,
         ))
 }

@@ -1,13 +1,12 @@
 //! Lesson 5: many values.
 //!
-//! Three servers keep one log. Its leader appends entries and copies its log to the others; the next
-//! leader does the same with its own. An entry is *committed* once the leader says so, and from then on
-//! nobody may lose it. To keep this short there are no messages here: an election, or a log that is copied,
-//! is one step.
+//! Three servers replicate a log. Each leader appends entries and copies its log to the others.
+//! Once a leader has *committed* an entry, it must never be lost. To keep the model short, it has
+//! no messages: an election is one step, and so is copying a log.
 //!
 //! A log is written as the terms in which its entries were appended: `[1, 1, 3]`.
 //!
-//! The two functions in `impl Raft for Yours` are your part. The rest is there to be read.
+//! Complete the two functions in `impl Raft for Yours`. You do not need to change the rest.
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -22,14 +21,13 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Raft for Yours {
-    /// A candidate with this log asks a server with that log for its vote. Does it vote?
+    /// Returns whether a server with the log `mine` votes for a candidate with the log `candidate`.
     fn votes(mine: &[u8], candidate: &[u8]) -> bool {
         true
     }
 
-    /// The leader of `term` has this log. Of each entry it knows how many of the three servers hold it,
-    /// itself included: `copies[0]` for `log[0]`, and so on. How many entries, from the first on, does it
-    /// call committed?
+    /// Returns how many entries the leader of `term` commits, counted from the start of `log`.
+    /// `copies[i]` is the number of servers that have `log[i]`, including the leader.
     fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
         (0..log.len()).take_while(|&entry| copies[entry] >= 2).count()
     }
@@ -37,7 +35,7 @@ impl Raft for Yours {
 
 // ---- The rest is given. ----
 
-/// What makes a log safe.
+/// The rules for voting and committing.
 pub trait Raft: Data {
     fn votes(mine: &[u8], candidate: &[u8]) -> bool;
     fn commits(log: &[u8], copies: &[usize], term: u8) -> usize;
@@ -46,7 +44,7 @@ pub trait Raft: Data {
 #[data]
 pub struct State {
     servers: Vec<Server>,
-    /// All that was ever committed: places in the log, and the terms of their entries.
+    /// The position and term of every entry that was ever committed.
     committed: BTreeSet<(usize, u8)>,
 }
 
@@ -55,27 +53,27 @@ pub struct Server {
     term: u8,
     leads: bool,
     log: Vec<u8>,
-    /// As long as it leads: how much of its log the others hold.
+    /// For a leader, how many of its entries each other server has.
     held: [usize; 3],
 }
 
 #[data(Saved)]
 pub enum Action {
-    /// A server is elected with the vote of another one.
+    /// A server is elected with the vote of one other server.
     Elect { leader: NodeId, voter: NodeId },
-    /// A leader takes a command of a client.
+    /// A leader appends a client's command.
     Append { leader: NodeId },
     /// A leader copies its log to another server.
     Copy { leader: NodeId, to: NodeId },
-    /// A leader commits what it may.
+    /// A leader commits the entries that its rule allows.
     Commit { leader: NodeId },
 }
 
-/// Servers that follow some rules.
+/// The model: servers that follow the rules `R`.
 #[data(Saved)]
 pub struct Log<R>(PhantomData<R>);
 
-/// After the fourth term nobody is elected any more.
+/// The last term in which a leader can be elected.
 const TERMS: u8 = 4;
 
 impl<R: Raft> Transitions for Log<R> {
@@ -98,7 +96,7 @@ impl<R: Raft> Transitions for Log<R> {
                         state.servers[other].follow(term);
                     });
                 }
-                // A server that knows of a later term takes nothing from this leader.
+                // A server that knows a later term rejects this leader's entries.
                 if it.leads && its.term <= it.term && it.held[other] < it.log.len() {
                     enabled.add(Action::Copy { leader: me, to: NodeId::at(other) }, |state| {
                         state.servers[other].follow(it.term);
@@ -107,8 +105,8 @@ impl<R: Raft> Transitions for Log<R> {
                     });
                 }
             }
-            // Two commands in the first term, so that logs with the same end differ in length. After that
-            // one in each is enough.
+            // Two commands in the first term let logs with the same last term differ in length. One
+            // command is enough in each later term.
             let commands = if it.term == 1 { 2 } else { 1 };
             if it.leads && it.log.iter().filter(|&&term| term == it.term).count() < commands {
                 enabled.add(Action::Append { leader: me }, |state| {
@@ -143,7 +141,7 @@ impl State {
         log.iter().copied().enumerate().take(R::commits(log, &copies, *term)).collect()
     }
 
-    /// The newest leader lacks nothing that was ever committed.
+    /// Checks that the latest leader has every committed entry.
     fn is_complete(&self) -> Held {
         let term = self.term();
         let Some(leader) = self.servers.iter().position(|it| it.leads && it.term == term) else {
@@ -160,7 +158,7 @@ impl State {
 }
 
 pub fn exercise<R: Raft>() -> Exercise<Log<R>> {
-    let asks = "For whom does a server vote, and when is an entry committed?";
+    let asks = "When does a server grant a vote, and when is an entry committed?";
     Exercise { name: "lesson_5", asks, mistakes: &[], scenario }
 }
 

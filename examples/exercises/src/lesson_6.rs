@@ -1,11 +1,10 @@
-//! Lesson 6: changing the members.
+//! Lesson 6: membership changes.
 //!
-//! A cluster decides by majority: but of whom, while its members change? The leader, n0, writes the new
-//! members into its log, and each server goes by the newest members that it has heard of. So for a while
-//! some go by the old ones. If a majority of the old and a majority of the new have no server in common,
-//! each can elect a leader of its own.
+//! The leader, n0, writes a new membership into its log, and each server uses the latest membership
+//! that it knows. So for a while some servers still use the old one. If a majority of the old
+//! members and a majority of the new members are disjoint, each can elect its own leader.
 //!
-//! The function in `impl Changes for Yours` is your part. The rest is there to be read.
+//! Complete the function in `impl Changes for Yours`. You do not need to change the rest.
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -20,8 +19,8 @@ use crate::Exercise;
 pub struct Yours;
 
 impl Changes for Yours {
-    /// May the leader replace the members `now` by the members `next`, in one step? `heard` says whether a
-    /// majority of `now` has heard already that they are the members.
+    /// Returns whether the leader may replace the membership `now` with `next` in one step. `heard`
+    /// is true if a majority of `now` already knows that `now` is the membership.
     fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
         true
     }
@@ -31,35 +30,35 @@ impl Changes for Yours {
 
 pub type Members = BTreeSet<NodeId>;
 
-/// What makes a change safe.
+/// The rule for membership changes.
 pub trait Changes: Data {
     fn may_follow(now: &Members, next: &Members, heard: bool) -> bool;
 }
 
 #[data]
 pub struct State {
-    /// The members at first, and after each change.
+    /// The initial membership, and the membership after each change.
     members: Vec<Members>,
-    /// How many changes each server has heard of. The leader has heard of all.
+    /// The number of changes that each server knows. The leader knows all of them.
     heard: [usize; SERVERS],
 }
 
 #[data(Saved)]
 pub enum Action {
-    /// The leader changes the members.
+    /// The leader changes the membership.
     Change(Members),
-    /// A server hears of all changes so far.
+    /// A server learns all changes so far.
     Hear(NodeId),
 }
 
-/// A cluster that changes its members by some rule.
+/// The model: a cluster that changes its membership by the rule `C`.
 #[data(Saved)]
 pub struct Cluster<C>(PhantomData<C>);
 
 const SERVERS: usize = 5;
 const CHANGES: usize = 2;
 
-/// A set of servers, from the digits of a number: 0b00011 is n0 and n1.
+/// Converts a bit mask to a set of servers: `0b00011` is n0 and n1.
 fn set(bits: usize) -> Members {
     (0..SERVERS).filter(|server| bits >> server & 1 == 1).map(NodeId::at).collect()
 }
@@ -75,7 +74,7 @@ impl<C: Changes> Transitions for Cluster<C> {
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
         let changes = state.members.len() - 1;
         let now = &state.members[changes];
-        let heard = state.going_by(changes).intersection(now).count() * 2 > now.len();
+        let heard = state.servers_knowing(changes).intersection(now).count() * 2 > now.len();
         // The leader stays a member.
         let others = (1..1 << SERVERS).step_by(2).map(set).filter(|next| next != now);
         for next in others.filter(|next| changes < CHANGES && C::may_follow(now, next, heard)) {
@@ -91,13 +90,13 @@ impl<C: Changes> Transitions for Cluster<C> {
 }
 
 impl State {
-    /// The servers that have heard of exactly so many changes.
-    fn going_by(&self, changes: usize) -> Members {
+    /// Returns the servers that know exactly `changes` changes.
+    fn servers_knowing(&self, changes: usize) -> Members {
         (0..SERVERS).filter(|&it| self.heard[it] == changes).map(NodeId::at).collect()
     }
 
-    /// Whether these can elect one of them: a majority of the members that it goes by votes for it, and
-    /// none of them has heard of later ones.
+    /// Returns whether `voters` can elect a leader: they are a majority of the latest membership
+    /// that any of them knows.
     fn can_elect(&self, voters: &Members) -> bool {
         let latest = voters.iter().map(|voter| self.heard[voter.index()]).max();
         latest.is_some_and(|changes| {
@@ -106,8 +105,8 @@ impl State {
         })
     }
 
-    /// Two groups without a common server that can both elect a leader.
-    fn apart(&self) -> Option<(Members, Members)> {
+    /// Returns two disjoint groups that can each elect a leader, if there are any.
+    fn disjoint_quorums(&self) -> Option<(Members, Members)> {
         let groups = (1..1 << SERVERS).filter(|&group| self.can_elect(&set(group)));
         let groups: Vec<usize> = groups.collect();
         let mut pairs = groups.iter().flat_map(|one| groups.iter().map(move |other| (one, other)));
@@ -117,7 +116,7 @@ impl State {
 }
 
 pub fn exercise<C: Changes>() -> Exercise<Cluster<C>> {
-    let asks = "Which members may follow which, and when?";
+    let asks = "Which membership changes are safe, and when?";
     Exercise { name: "lesson_6", asks, mistakes: &[], scenario }
 }
 
@@ -126,7 +125,7 @@ fn scenario<C: Changes>(_: Option<&str>) -> Scenario<Cluster<C>> {
         .invariant(Invariant::node(
             "one-side",
             "No two groups of servers can each elect a leader.",
-            |_, _, node| match node.state.apart() {
+            |_, _, node| match node.state.disjoint_quorums() {
                 Some((one, other)) => broken(format!("{one:?} can, and so can {other:?}")),
                 None => Ok(()),
             },

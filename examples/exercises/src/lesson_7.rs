@@ -1,10 +1,10 @@
-//! Lesson 7: copies without consensus.
+//! Lesson 7: replication without consensus.
 //!
-//! Three replicas count the likes of a page. Each counts its own visitors' and answers at once; then it
-//! sends the others a copy of all it knows, and they *merge* it with what they know. Copies overtake each
-//! other, and one may arrive twice. In the end everybody must have the right total.
+//! Three replicas count the likes of a page. Each counts a like immediately and sends a copy of its
+//! state to the others, which *merge* it into theirs. Messages can be reordered, and one can be
+//! duplicated. Once all have arrived, every replica must have the correct total.
 //!
-//! The three functions in `impl Counter for Yours` are your part. The rest is there to be read.
+//! Complete the three functions in `impl Counter for Yours`. You do not need to change the rest.
 
 use std::marker::PhantomData;
 
@@ -15,7 +15,7 @@ use splitbrain::{
 
 use crate::Exercise;
 
-/// What a replica knows: three numbers, all 0 at first. What they mean is up to you.
+/// The state of a replica: three numbers that start at 0. You decide what they mean.
 pub type Known = [u8; 3];
 
 /// Your answer.
@@ -23,17 +23,17 @@ pub type Known = [u8; 3];
 pub struct Yours;
 
 impl Counter for Yours {
-    /// A visitor of replica `me` (0, 1 or 2) likes the page.
+    /// Records a like at replica `me` (0, 1 or 2).
     fn like(known: &mut Known, me: usize) {
         known[0] += 1;
     }
 
-    /// Another replica's copy arrives.
+    /// Merges a copy of another replica's state.
     fn merge(known: &mut Known, copy: &Known) {
         known[0] = known[0].max(copy[0]);
     }
 
-    /// How many likes are there?
+    /// Returns the total number of likes.
     fn total(known: &Known) -> u8 {
         known[0]
     }
@@ -41,7 +41,7 @@ impl Counter for Yours {
 
 // ---- The rest is given. ----
 
-/// A counter that is merged.
+/// A replicated counter.
 pub trait Counter: Data {
     fn like(known: &mut Known, me: usize);
     fn merge(known: &mut Known, copy: &Known);
@@ -51,7 +51,7 @@ pub trait Counter: Data {
 #[data]
 pub struct Replica {
     known: Known,
-    /// How many likes it took itself. The counter does not see this; the check does.
+    /// The number of likes received at this replica. Only the invariants read it.
     took: u8,
 }
 
@@ -61,7 +61,7 @@ pub struct Copy(Known);
 #[data(Saved)]
 pub struct Like;
 
-/// Replicas with some counter.
+/// The protocol: replicas of the counter `C`.
 #[data(Saved)]
 pub struct Replicas<C>(PhantomData<C>);
 
@@ -88,7 +88,7 @@ impl<C: Counter> Protocol for Replicas<C> {
 }
 
 pub fn exercise<C: Counter>() -> Exercise<Replicas<C>> {
-    let asks = "How do three replicas count together without asking each other?";
+    let asks = "How do three replicas keep one count without coordination?";
     Exercise { name: "lesson_7", asks, mistakes: &[], scenario }
 }
 
@@ -125,7 +125,7 @@ fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {
                 }
             },
         ))
-        .goal(Goal::nodes("four", "Somebody counts four likes.", |_, replicas| {
+        .goal(Goal::nodes("four", "A replica counts four likes.", |_, replicas| {
             replicas.iter().any(|it| C::total(&it.state.known) == 4)
         }))
 }

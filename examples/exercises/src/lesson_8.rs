@@ -1,11 +1,11 @@
-//! Lesson 8: what must never happen?
+//! Lesson 8: writing invariants.
 //!
-//! Anna and Ben have five coins each, and send each other some, by messages that overtake each other and may
-//! arrive twice. Somebody has written this bank well, and somebody else has made mistakes in it. Here you do
-//! not write the protocol but what is said of it: the search knows no more of what is right than you tell
-//! it. What you say must hold of the good bank, and must break in each of the bad ones.
+//! Anna and Ben have five coins each, and send coins to each other. Messages can be reordered and
+//! duplicated. The bank has one correct version and three buggy ones. This time you write the
+//! invariants, which are all that the checker knows about correctness. They must hold for the
+//! correct bank and catch each bug.
 //!
-//! The two functions in `impl Rules for Yours` are your part. The rest is there to be read.
+//! Complete the two functions in `impl Rules for Yours`. You do not need to change the rest.
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -16,19 +16,19 @@ use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, broken, data,
 };
 
-use crate::{Exercise, mistake};
+use crate::{Exercise, bug};
 
 /// Your answer.
 #[data]
 pub struct Yours;
 
 impl Rules for Yours {
-    /// Asked after every step. `anna` and `ben` are the coins on their accounts: is all well?
+    /// Returns whether the balances `anna` and `ben` are valid. Checked after every step.
     fn always(anna: u8, ben: u8) -> bool {
         true
     }
 
-    /// Asked only when no message is on its way: is all well?
+    /// Returns whether the balances are valid. Checked only when no message is in flight.
     fn at_rest(anna: u8, ben: u8) -> bool {
         true
     }
@@ -36,7 +36,7 @@ impl Rules for Yours {
 
 // ---- The rest is given. ----
 
-/// What must be true of a bank.
+/// The invariants of a bank.
 pub trait Rules: Data {
     fn always(anna: u8, ben: u8) -> bool;
     fn at_rest(anna: u8, ben: u8) -> bool;
@@ -45,7 +45,7 @@ pub trait Rules: Data {
 #[data]
 pub struct Account {
     coins: u8,
-    /// The number of the last coin that it sent, and those of the coins that it received.
+    /// The number of the last coin sent. `received` has the numbers of the coins received.
     sent: u8,
     received: BTreeSet<u8>,
 }
@@ -66,13 +66,13 @@ pub enum Mistake {
     PaysLater,
 }
 
-const MISTAKES: &[BugInfo] = &[
-    mistake("books-twice", "A coin that arrives twice is booked twice."),
-    mistake("loses-late", "A coin that was overtaken by the next one is taken for a copy."),
-    mistake("pays-later", "A coin leaves its account only when the other one has received it."),
+const BUGS: &[BugInfo] = &[
+    bug("books-twice", "A coin that arrives twice is credited twice."),
+    bug("loses-late", "A coin that was overtaken by the next one is dropped as a duplicate."),
+    bug("pays-later", "A coin leaves its account only when the other one has received it."),
 ];
 
-/// Two accounts, and what somebody says of them.
+/// The protocol: two accounts, checked against the invariants `R`.
 #[data(Saved)]
 pub struct Bank<R> {
     mistake: Option<Mistake>,
@@ -103,12 +103,12 @@ impl<R: Rules> Protocol for Bank<R> {
             Message::Coin { number } => {
                 let late = account.received.last().is_some_and(|&last| last > number);
                 let is_new = account.received.insert(number);
-                let books = match self.mistake {
+                let credits = match self.mistake {
                     Some(Mistake::BooksTwice) => true,
                     Some(Mistake::LosesLate) => is_new && !late,
                     Some(Mistake::PaysLater) | None => is_new,
                 };
-                account.coins += u8::from(books);
+                account.coins += u8::from(credits);
                 if self.mistake == Some(Mistake::PaysLater) && is_new {
                     out.send(from, Message::Received);
                 }
@@ -119,8 +119,8 @@ impl<R: Rules> Protocol for Bank<R> {
 }
 
 pub fn exercise<R: Rules>() -> Exercise<Bank<R>> {
-    let asks = "What must be true of a bank, after every step and when it is at rest?";
-    Exercise { name: "lesson_8", asks, mistakes: MISTAKES, scenario }
+    let asks = "What must be true of a bank, after every step and when no message is in flight?";
+    Exercise { name: "lesson_8", asks, mistakes: BUGS, scenario }
 }
 
 fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
@@ -130,7 +130,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
         _ => Mistake::PaysLater,
     });
     let (anna, ben) = (To::Node(NodeId(0)), To::Node(NodeId(1)));
-    // A copy that arrives late is enough to show what copies do.
+    // Only the correct bank and the bug about duplicates need a duplicated message.
     let faults = match mistake {
         None | Some(Mistake::BooksTwice) => Faults { duplicates: 1, ..Faults::NONE },
         Some(Mistake::LosesLate | Mistake::PaysLater) => Faults::NONE,
@@ -142,7 +142,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
         .faults(faults)
         .invariant(Invariant::nodes(
             "always",
-            "After every step, `always` says that all is well.",
+            "After every step, `always` returns true.",
             |_, accounts| {
                 let (anna, ben) = (accounts[0].state.coins, accounts[1].state.coins);
                 match R::always(anna, ben) {
@@ -153,7 +153,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
         ))
         .invariant(Invariant::quiescent(
             "at-rest",
-            "When no message is on its way, `at_rest` says that all is well.",
+            "When no message is in flight, `at_rest` returns true.",
             |_, accounts| {
                 let (anna, ben) = (accounts[0].state.coins, accounts[1].state.coins);
                 match R::at_rest(anna, ben) {

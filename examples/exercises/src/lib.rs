@@ -1,7 +1,7 @@
-//! Protocols with a hole, one for each lesson in `docs/lessons/`. Each file begins with what is yours to
-//! write; a search through every schedule tells whether it is right.
+//! Incomplete protocols, one for each lesson in `docs/lessons/`. Each file starts with the part for
+//! you to write. The grader checks your answer by exploring every schedule.
 
-// A function that is yet to be written uses nothing of what it is given.
+// The incomplete functions do not use their arguments yet.
 #![allow(unused_variables)]
 
 pub mod lesson_1;
@@ -25,13 +25,14 @@ use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain::{Scenario, Verdict};
 
-/// How a student starts the command line for the exercises.
+/// The command that runs the command line for the exercises.
 const COMMAND: &str = "cargo run --release -p exercises --features play --";
 
-/// More states than any right answer has: a protocol that has more goes on for ever.
+/// The state limit. Correct answers stay below it, so one that reaches it probably never
+/// terminates.
 const STATES: usize = 500_000;
 
-/// The exercises, with your answers.
+/// Returns the exercises with your answers.
 pub fn all() -> Catalog {
     Catalog::new()
         .with(lesson_1::exercise::<lesson_1::Yours>())
@@ -44,22 +45,22 @@ pub fn all() -> Catalog {
         .with(lesson_8::exercise::<lesson_8::Yours>())
 }
 
-/// An exercise: a protocol whose hole is filled with some answer.
+/// An exercise together with an answer.
 pub struct Exercise<P: Saved> {
-    /// Its name: `lesson_3`.
+    /// The name, such as `lesson_3`.
     pub name: &'static str,
-    /// What it asks.
+    /// The question that the exercise asks.
     pub asks: &'static str,
-    /// Mistakes of others that the answer must find, where the answer is a rule and no protocol.
+    /// The bugs that the answer must catch, if the answer is an invariant.
     pub mistakes: &'static [BugInfo],
-    /// The system in which the answer is tried, with one of those mistakes or with none.
+    /// Builds the scenario that checks the answer, with the named bug or with none.
     pub scenario: fn(Option<&str>) -> Scenario<P>,
 }
 
 const SCENARIO: &str = "exercise";
 
-/// A mistake of somebody else.
-pub(crate) const fn mistake(name: &'static str, about: &'static str) -> BugInfo {
+/// Describes a bug that an answer must catch.
+pub(crate) const fn bug(name: &'static str, about: &'static str) -> BugInfo {
     let exposed: (&str, &[(&str, u64)]) = (SCENARIO, &[]);
     let (source, invariant) = ("docs/lessons", "always");
     BugInfo { name, about, source, invariant, explored: exposed, simulated: exposed }
@@ -87,7 +88,7 @@ impl<P: Saved> Model for Exercise<P> {
         const {
             &[ScenarioInfo {
                 name: SCENARIO,
-                about: "Your answer is tried here.",
+                about: "Checks your answer.",
                 engine: Engine::Explore,
                 settings: &[],
             }]
@@ -101,47 +102,47 @@ impl<P: Saved> Model for Exercise<P> {
     }
 }
 
-/// What the search says of an answer.
+/// The result of checking an answer.
 pub struct Grade {
     /// The name of the exercise.
     pub exercise: &'static str,
-    /// What was found.
+    /// The report of the exploration.
     pub report: ExploreReport,
-    /// A mistake of somebody else that the answer does not find.
+    /// A bug that the answer fails to catch.
     pub missed: Option<&'static BugInfo>,
 }
 
-/// Tries an answer in every schedule.
+/// Checks an answer in every schedule.
 pub fn grade(exercise: &dyn AnyModel) -> Grade {
-    let explore = |mistake: Option<&str>| {
-        let bug = mistake.map(str::to_string);
+    let explore = |bug: Option<&str>| {
+        let bug = bug.map(str::to_string);
         let request = Request { scenario: SCENARIO.to_string(), bug, ..Request::default() };
         let limits = Limits { states: Some(STATES), ..Limits::default() };
-        exercise.explore(&request, &limits, &mut Undisturbed).expect("a sound scenario")
+        exercise.explore(&request, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let report = explore(None);
-    let found = |mistake: &BugInfo| !explore(Some(mistake.name)).counterexamples.is_empty();
+    let found = |bug: &BugInfo| !explore(Some(bug.name)).counterexamples.is_empty();
     let missed = match report.verdict.holds() {
-        true => exercise.bugs().iter().find(|mistake| !found(mistake)),
+        true => exercise.bugs().iter().find(|bug| !found(bug)),
         false => None,
     };
     Grade { exercise: exercise.name(), report, missed }
 }
 
 impl Grade {
-    /// Whether the answer is right.
+    /// Returns whether the answer is correct.
     pub fn is_right(&self) -> bool {
         self.report.verdict.holds() && self.missed.is_none()
     }
 
-    /// The verdict in a sentence or two.
+    /// Describes the result in one or two sentences.
     pub fn sentence(&self) -> String {
-        if let Some(mistake) = self.missed {
-            return format!("Your rules let a mistake pass: {}", mistake.about);
+        if let Some(bug) = self.missed {
+            return format!("Your invariants miss a bug: {}", bug.about);
         }
         let ExploreReport { verdict, system, goals, states, .. } = &self.report;
         match verdict {
-            Verdict::Holds { .. } => format!("Right, in all {states} states that there are."),
+            Verdict::Holds { .. } => format!("Correct in all {states} states."),
             Verdict::Violated { invariant, reason } => {
                 let rule = system.invariants.iter().find(|(name, ..)| name == invariant);
                 let rule = rule.map_or("Your code must not panic.", |(_, sentence, _)| sentence);
@@ -152,43 +153,40 @@ impl Grade {
                     |name: &String| goals.iter().any(|(it, at)| it == name && at.is_none());
                 let missed = system.goals.iter().filter(|(name, _)| is_missed(name));
                 let missed: Vec<&str> = missed.map(|(_, sentence)| sentence.as_str()).collect();
-                format!("Nothing goes wrong, but this never happens: {}", missed.join(" "))
+                format!("No invariant is violated, but this never happens: {}", missed.join(" "))
             }
             Verdict::Inconclusive { .. } => {
-                format!(
-                    "There are more than {STATES} states: does your protocol ever come to rest?"
-                )
+                format!("There are more than {STATES} states: does your protocol ever terminate?")
             }
         }
     }
 
-    /// Ends the test unless the answer is right: with the shortest run that shows what is wrong, and the
-    /// command that opens it.
+    /// Asserts that the answer is correct.
     ///
     /// # Panics
-    /// When the answer is not right.
+    /// If it is not. The message has a shortest counterexample and the command that opens it.
     pub fn assert_right(&self) {
         if self.is_right() {
             return;
         }
         let Grade { exercise, report, missed } = self;
-        let mut told = format!("{exercise} is not solved yet.\n\n{}\n", self.sentence());
+        let mut message = format!("{exercise} is not solved yet.\n\n{}\n", self.sentence());
         let mut subject = match missed {
-            Some(mistake) => format!("{exercise} --bug {}", mistake.name),
+            Some(bug) => format!("{exercise} --bug {}", bug.name),
             None => (*exercise).to_string(),
         };
         if let Some(found) = report.counterexamples.first() {
             subject = format!("found/{exercise}.json");
             let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(&subject);
-            write_whole(&path, &found.file).expect("a file for the run");
+            write_whole(&path, &found.file).expect("the counterexample can be saved");
             let steps = found.story.steps_in_words().join("\n");
-            let _ = write!(told, "\nThis is how, in the fewest steps there are:\n\n{steps}\n");
+            let _ = write!(message, "\nShortest counterexample:\n\n{steps}\n");
         }
-        panic!("{told}\nStep through it:\n{COMMAND} play {subject}\n");
+        panic!("{message}\nStep through it:\n{COMMAND} play {subject}\n");
     }
 }
 
-/// The grades in JSON, a row for each exercise.
+/// Returns the grades as a JSON array, with one object per exercise.
 pub fn table(grades: &[Grade]) -> String {
     let row = |grade: &Grade| {
         let exercise = quoted(grade.exercise);
@@ -202,16 +200,16 @@ pub fn table(grades: &[Grade]) -> String {
     format!("[\n{}\n]", rows.join(",\n"))
 }
 
-/// A text in JSON.
+/// Returns `text` as a JSON string.
 fn quoted(text: &str) -> String {
     let mut quoted = String::from('"');
-    for letter in text.chars() {
-        match letter {
-            '"' | '\\' => quoted.extend(['\\', letter]),
-            letter if letter.is_control() => {
-                let _ = write!(quoted, "\\u{:04x}", u32::from(letter));
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => quoted.extend(['\\', character]),
+            character if character.is_control() => {
+                let _ = write!(quoted, "\\u{:04x}", u32::from(character));
             }
-            letter => quoted.push(letter),
+            character => quoted.push(character),
         }
     }
     quoted + "\""

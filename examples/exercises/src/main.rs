@@ -1,14 +1,14 @@
-//! `cargo run -p exercises` says which exercises are solved; `-- --json` says it to a program. With the
-//! feature `play`, any other words are those of the `splitbrain` command, for the exercises.
+//! `cargo run -p exercises` lists which exercises are solved, and `-- --json` prints that as JSON.
+//! With the feature `play`, other arguments are run as a `splitbrain` command on the exercises.
 
 use std::process::ExitCode;
 
 use exercises::{Grade, all, grade};
 
 fn main() -> ExitCode {
-    let asked: Vec<String> = std::env::args().skip(1).collect();
-    let as_json = asked == ["--json"];
-    if !asked.is_empty() && !as_json {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let as_json = arguments == ["--json"];
+    if !arguments.is_empty() && !as_json {
         return command_line();
     }
     let catalog = all();
@@ -32,7 +32,7 @@ fn command_line() -> ExitCode {
 #[cfg(not(feature = "play"))]
 fn command_line() -> ExitCode {
     eprintln!(
-        "That needs the feature `play`: cargo run --release -p exercises --features play -- …"
+        "This needs the feature `play`: cargo run --release -p exercises --features play -- …"
     );
     ExitCode::from(2)
 }

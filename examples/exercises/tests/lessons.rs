@@ -1,4 +1,4 @@
-//! `cargo test -p exercises lesson_3` tells whether your answer is right.
+//! One test per exercise: `cargo test -p exercises lesson_3` checks your answer to lesson 3.
 
 fn solved(exercise: &str) {
     let exercises = exercises::all();

@@ -1,6 +1,6 @@
 //! omnipaxos 0.2.4.
 
-// What the versions share converts numbers and answers that are other types in 0.2.2.
+// The shared adapter has conversions that only 0.2.2 needs.
 #![allow(clippy::unnecessary_cast, clippy::unit_arg)]
 
 type Place = usize;
@@ -43,13 +43,13 @@ fn outgoing(node: &mut adapter::Node) -> Vec<adapter::Message> {
 #[path = "../../src/figures.rs"]
 pub mod figures;
 
-/// Simulates it, and prints a row of the table.
+/// Simulates this version, and prints its row of the results table.
 pub fn write_rows(version: &str) {
     figures::simulate(version, &adapter::simulated(), 20_000);
 }
 
 #[test]
-fn it_holds_where_0_2_2_breaks() {
+fn it_holds_where_0_2_2_fails() {
     let scenario = adapter::simulated();
     scenario.simulate(200, 1).assert_holds();
     let effort = splitbrain::testing::Recheck::QUICK.accept_sample();

@@ -1,4 +1,4 @@
-//! The adapter, the same for every version: what differs is in `handle` and `restart`.
+//! The adapter that all versions share. Each version supplies `handle` and `restart`.
 
 use splitbrain::foreign::{Keyed, Progress, Replica, Shows};
 use splitbrain::settings::Firing;
@@ -8,7 +8,7 @@ use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
 use super::{handle, noraft, restart};
 use crate::{Bounds, replicated_log};
 
-/// What a server has written: each value in the place of the one before.
+/// A server's durable state. Each write replaces the previous value.
 #[derive(Clone, Debug)]
 pub struct Disk {
     pub term: noraft::Term,
@@ -16,7 +16,7 @@ pub struct Disk {
     pub log: noraft::Log,
 }
 
-/// The crate's node in memory, with the actions that it still wants done, and the disk.
+/// The crate's in-memory node, including its pending actions, and the disk.
 #[derive(Clone, Debug)]
 pub struct Server {
     pub node: noraft::Node,
@@ -24,10 +24,10 @@ pub struct Server {
     pub starts: u64,
 }
 
-/// The crate as a protocol.
+/// The crate as a [`Protocol`].
 #[data(Copy, Saved)]
 pub struct Noraft {
-    /// Whether a server may crash between two of the actions of one call. Then each write ends a step.
+    /// Whether a server may crash between two actions of one call. If so, each write ends a step.
     pub stops: bool,
 }
 
@@ -35,7 +35,7 @@ pub struct Noraft {
 pub enum Timer {
     Election,
     Heartbeat,
-    /// The rest of the actions.
+    /// Resumes the pending actions.
     Rest,
 }
 
@@ -52,7 +52,7 @@ impl Shows for Server {
 }
 
 impl Noraft {
-    /// Lets something happen to the node, once all is done that it wanted before.
+    /// Finishes the node's pending actions, calls it, and performs the new actions.
     fn call(
         self,
         server: &mut Server,
@@ -66,7 +66,7 @@ impl Noraft {
         server.replica().tell(&before, out);
     }
 
-    /// Does what the node wants done, in its order.
+    /// Performs the node's pending actions in order.
     fn act(self, Server { node, disk, .. }: &mut Server, out: &mut Outbox<Self>) {
         while let Some(action) = node.actions_mut().next() {
             match action {
@@ -107,7 +107,7 @@ fn id(node: noraft::NodeId) -> NodeId {
 }
 
 impl Disk {
-    /// New entries stand in the place of all that was there from their beginning on.
+    /// Writes `new`, replacing all existing entries from its first position on.
     fn append(&mut self, new: &noraft::LogEntries) {
         let mut entries = self.log.entries().clone();
         entries.truncate(
@@ -122,7 +122,7 @@ impl Protocol for Noraft {
     type State = Keyed<Server>;
     type Message = Keyed<noraft::Message>;
     type Timer = Timer;
-    type Input = (); // a command: the crate knows commands by their places in the log
+    type Input = (); // a command: the crate identifies commands by their log positions
     type Event = Progress;
 
     fn start(&self, out: &mut Outbox<Self>) -> Keyed<Server> {
@@ -141,7 +141,7 @@ impl Protocol for Noraft {
         message: Keyed<noraft::Message>,
         out: &mut Outbox<Self>,
     ) {
-        // What changes nothing does not hurry the rest of the actions either.
+        // An ignored message must have no effect, so it must not flush the pending actions.
         if !server.node.actions().is_empty() && self.ignores(out.me(), server, from, &message) {
             return;
         }
@@ -159,7 +159,7 @@ impl Protocol for Noraft {
     fn accepts(&self, _: NodeId, server: &Keyed<Server>, (): &()) -> bool {
         server.node.role().is_leader()
     }
-    /// Replies of old terms, and votes for a candidate that is none any more. The search proves it.
+    /// Ignores replies from old terms, and votes for a former candidate. Exploration verifies this.
     fn ignores(
         &self,
         _: NodeId,
@@ -180,12 +180,12 @@ impl Noraft {
         let me = noraft::NodeId::new(out.me().0.into());
         let mut server = Server { node: restart(me, starts, disk.clone()), disk, starts };
         self.act(&mut server, out);
-        // What 0.7.1 counts changes nothing that it does, and 0.4.0 knows itself how often it started.
+        // The metrics of 0.7.1 do not affect its behaviour, and 0.4.0 stores its own restart count.
         Keyed::without(server, &["metrics", "starts"])
     }
 }
 
-/// Three servers, explored.
+/// Returns the scenario to explore: three servers.
 pub fn explored(bounds: Bounds) -> Scenario<Noraft> {
     let Bounds { elections, heartbeats, commands, crashes, stops } = bounds;
     replicated_log("noraft", Noraft { stops }, 3)
@@ -195,7 +195,7 @@ pub fn explored(bounds: Bounds) -> Scenario<Noraft> {
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
 }
 
-/// Three servers and a client in storms, in which they crash, too.
+/// Returns the scenario to simulate: three servers and a client, with crashes.
 pub fn simulated() -> Scenario<Noraft> {
     replicated_log("noraft", Noraft { stops: true }, 3)
         .client([(To::Any, ())])

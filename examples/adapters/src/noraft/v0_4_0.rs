@@ -1,4 +1,4 @@
-//! Voters compare the lengths of logs, and not the terms in them.
+//! noraft 0.4.0, whose voters compare log lengths instead of terms.
 
 use noraft_0_4_0 as noraft;
 
@@ -7,10 +7,10 @@ use crate::{Adapter, Explored};
 #[path = "adapter.rs"]
 pub mod adapter;
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<adapter::Noraft> = Adapter {
     name: "noraft-0.4.0",
-    about: "Voters compare the lengths of logs, and not the terms in them.",
+    about: "Voters compare log lengths instead of terms.",
     explored: Some(Explored::Within(adapter::explored)),
     simulated: adapter::simulated,
 };

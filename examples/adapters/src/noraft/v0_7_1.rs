@@ -1,4 +1,4 @@
-//! The newest version.
+//! noraft 0.7.1, in which the voting bug is fixed.
 
 use noraft_0_7_1 as noraft;
 
@@ -7,16 +7,16 @@ use crate::{Adapter, Explored};
 #[path = "adapter.rs"]
 pub mod adapter;
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<adapter::Noraft> = Adapter {
     name: "noraft-0.7.1",
-    about: "The newest version.",
+    about: "The voting bug of 0.4.0 is fixed.",
     explored: Some(Explored::Within(adapter::explored)),
     simulated: adapter::simulated,
 };
 
 fn handle(node: &mut noraft::Node, message: &noraft::Message) {
-    node.handle_message(message).expect("nothing is wrong with the message");
+    node.handle_message(message).expect("a valid message");
 }
 
 fn restart(me: noraft::NodeId, _: u64, disk: adapter::Disk) -> noraft::Node {

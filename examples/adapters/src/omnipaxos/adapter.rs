@@ -1,5 +1,5 @@
-//! The adapter: what differs between versions is in the module that has it. The crate's nodes cannot be
-//! copied, so they are [`Replayed`].
+//! The adapter that all versions share. The parent module supplies what differs. The crate's nodes
+//! cannot be cloned, so they are [`Replayed`].
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -14,7 +14,7 @@ use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
 use super::{Appended, Place, appended, outgoing};
 
-/// The crate's node, and its messages.
+/// The crate's node.
 pub type Node = OmniPaxos<Command, File>;
 pub type Message = omnipaxos::messages::Message<Command>;
 
@@ -25,7 +25,7 @@ impl Entry for Command {
     type Snapshot = NoSnapshot;
 }
 
-/// What a server has written.
+/// A server's durable state.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     log: Vec<Command>,
@@ -34,7 +34,7 @@ pub struct Disk {
     decided: Place,
 }
 
-/// A disk that the crate writes, and the adapter reads.
+/// A handle to the disk, shared by the crate and the adapter.
 #[derive(Clone, Default)]
 pub struct File(Arc<Mutex<Disk>>);
 
@@ -89,7 +89,7 @@ impl Storage<Command> for File {
     fn get_promise(&self) -> StorageResult<Option<Ballot>> {
         Ok(self.open().promise)
     }
-    // The log is never cut, and the members stay.
+    // The scenario has no compaction and no membership changes.
     fn set_stopsign(&mut self, _: Option<StopSign>) -> StorageResult<()> {
         Ok(())
     }
@@ -113,7 +113,7 @@ impl Storage<Command> for File {
     }
 }
 
-/// What happens to a server.
+/// An input to the crate's node.
 #[data]
 pub enum Happens {
     Tick,
@@ -121,7 +121,7 @@ pub enum Happens {
     Command(Command),
 }
 
-/// A server: its node, and its disk.
+/// The crate's node and its disk.
 pub struct Server(Node, File);
 
 impl Machine for Server {
@@ -130,7 +130,7 @@ impl Machine for Server {
     type Answer = Vec<Message>;
     type View = Replica;
 
-    /// Every tick ends a round of the election.
+    /// Configures the node so that every tick ends an election round.
     fn start((pid, disk): &Self::Start) -> Server {
         let file = File(Arc::new(Mutex::new(Disk::clone(disk))));
         let nodes = (1..=SERVERS as u64).collect();
@@ -143,7 +143,7 @@ impl Machine for Server {
                 ..ServerConfig::default()
             },
         };
-        Server(config.build(file.clone()).expect("a sound configuration"), file)
+        Server(config.build(file.clone()).expect("a valid configuration"), file)
     }
     fn step(&mut self, event: &Happens) -> Vec<Message> {
         let Server(node, _) = self;
@@ -158,7 +158,7 @@ impl Machine for Server {
         let disk = self.1.open();
         Replica {
             term: disk.promise.map_or(0, |ballot| ballot.n.into()),
-            leads: false, // nothing is asked of leaders
+            leads: false, // no invariant here depends on the leader
             committed: disk.decided as usize,
             log: disk.log.iter().map(|command| command.0).collect(),
         }
@@ -167,7 +167,7 @@ impl Machine for Server {
 
 const SERVERS: usize = 3;
 
-/// The crate as a protocol.
+/// The crate as a [`Protocol`].
 #[data(Copy, Saved)]
 pub struct OmniPaxosCrate;
 
@@ -215,7 +215,8 @@ impl Protocol for OmniPaxosCrate {
     }
 }
 
-/// Three servers and three clients in storms. The crate counts on links that keep messages in order.
+/// Returns the scenario to simulate: three servers and up to two clients. The crate requires FIFO
+/// links.
 pub fn simulated() -> Scenario<OmniPaxosCrate> {
     let storm = Storm::<OmniPaxosCrate>::default().lasts(10.s(), 1.s());
     Scenario::new("omnipaxos", OmniPaxosCrate, SERVERS)

@@ -1,11 +1,11 @@
-//! A new leader keeps entries that nobody chose, before those that are decided.
+//! omnipaxos 0.2.2, in which a new leader keeps unchosen entries in the decided prefix.
 
 use crate::Adapter;
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<adapter::OmniPaxosCrate> = Adapter {
     name: "omnipaxos-0.2.2",
-    about: "A new leader keeps entries that nobody chose, before those that are decided.",
+    about: "A new leader keeps unchosen entries in the decided prefix.",
     explored: None,
     simulated: adapter::simulated,
 };

@@ -1,4 +1,4 @@
-//! The adapter, the same for every version.
+//! The adapter that all versions share.
 
 use splitbrain::foreign::{Document, Documents, documents};
 use splitbrain::{NodeId, Scenario, data};
@@ -6,7 +6,7 @@ use splitbrain::{NodeId, Scenario, data};
 use super::yrs::updates::decoder::Decode;
 use super::yrs::{Doc, GetString, ReadTxn, Text, Transact, TransactionMut, Update};
 
-/// What somebody does to the text.
+/// A user's edit to the text.
 #[data(Copy, Saved)]
 pub enum Edit {
     Type(char),
@@ -17,7 +17,7 @@ pub enum Edit {
 pub struct YrsText(Doc);
 
 impl YrsText {
-    /// Changes it, and returns the update that says what has changed.
+    /// Changes the document, and returns the encoded update.
     fn change(&self, change: impl FnOnce(&mut TransactionMut<'_>)) -> Vec<u8> {
         let mut transaction = self.0.transact_mut();
         change(&mut transaction);
@@ -50,7 +50,7 @@ impl Document for YrsText {
     }
 }
 
-/// Two copies; the user of one types two letters, and deletes all.
+/// Two replicas. One user types two characters and then deletes everything.
 pub fn scenario() -> Scenario<Documents<YrsText>> {
     documents("yrs", &[&[Edit::Type('a'), Edit::Type('b'), Edit::DeleteAll], &[]])
 }

@@ -1,4 +1,4 @@
-//! Deletions of text that is still to come are forgotten in part.
+//! yrs 0.27.1, which partly forgets deletions of text that has not arrived yet.
 
 use yrs_0_27_1 as yrs;
 
@@ -9,10 +9,10 @@ use crate::{Adapter, Explored};
 #[path = "adapter.rs"]
 pub mod adapter;
 
-/// How it is checked.
+/// The catalog entry.
 pub const ADAPTER: Adapter<Documents<adapter::YrsText>> = Adapter {
     name: "yrs-0.27.1",
-    about: "Deletions of text that is still to come are forgotten in part.",
+    about: "Deletions of text that has not arrived yet are partly forgotten.",
     explored: Some(Explored::AsSimulated),
     simulated: adapter::scenario,
 };

@@ -1,4 +1,4 @@
-//! A server behind the bridges. All that a bridge does stands under a condition that names it.
+//! A server wrapped in bridges. Each adjustment is guarded by a condition that names its bridge.
 
 use raft::eraftpb::MessageType::{
     MsgAppend, MsgAppendResponse, MsgHeartbeat, MsgHeartbeatResponse, MsgRequestVote,
@@ -14,26 +14,26 @@ use splitbrain_models::parts::machine::{Add, Request};
 
 use crate::SERVERS;
 use crate::bridges::{Bridge, Fault, Setup};
-use crate::server::{self, Did, Server, leads};
-use crate::words::id_of;
+use crate::server::{self, Output, Server, leads};
+use crate::convert::id_of;
 
 pub struct Bridged {
     pub server: Server,
     setup: Setup,
-    /// The followers that lacked entries at the last heartbeat, until an answer makes the leader send them.
-    asked: Vec<u64>,
+    /// The followers that lacked entries at the last heartbeat, and have not been sent them since.
+    lagging: Vec<u64>,
 }
 
 impl Bridged {
-    /// All servers, with empty disks.
+    /// Returns all servers, with empty disks.
     pub fn cluster(setup: Setup) -> Vec<Bridged> {
         let ids = || (0..SERVERS as u8).map(|at| id_of(NodeId(at)));
         let disk = || MemStorage::new_with_conf_state((ids(), []));
-        ids().map(|id| Bridged { server: node_on(id, disk()), setup, asked: vec![] }).collect()
+        ids().map(|id| Bridged { server: node_on(id, disk()), setup, lagging: vec![] }).collect()
     }
 
     /// Starts the server from its disk, for the first time or after a crash.
-    pub fn start(&mut self) -> Did {
+    pub fn start(&mut self) -> Output {
         let disk = self.server.store().clone();
         if self.setup.has(Bridge::DurableCommit) {
             disk.wl().mut_hard_state().commit = 0;
@@ -45,19 +45,19 @@ impl Bridged {
         self.finish()
     }
 
-    pub fn time_out(&mut self) -> Did {
+    pub fn time_out(&mut self) -> Output {
         if leads(&self.server) {
             let raft = &self.server.raft;
             let behind =
                 raft.prs().iter().filter(|(_, it)| it.matched < raft.raft_log.last_index());
-            self.asked = behind.map(|(id, _)| *id).collect();
+            self.lagging = behind.map(|(id, _)| *id).collect();
         }
         time_out(&mut self.server);
         self.finish()
     }
 
-    /// Gives a leader a client's request.
-    pub fn propose(&mut self, request: &Request<Add>) -> Did {
+    /// Passes a client's request to a leader.
+    pub fn propose(&mut self, request: &Request<Add>) -> Output {
         let (data, log) = (json!(request).to_string().into_bytes(), &self.server.raft.raft_log);
         let has_it = |entry: &Entry| entry.index <= log.committed && entry.data == data;
         if !(self.setup.has(Bridge::Sessions) && log.all_entries().iter().any(has_it)) {
@@ -66,38 +66,38 @@ impl Bridged {
         self.finish()
     }
 
-    pub fn receive(&mut self, message: Message) -> Did {
+    pub fn receive(&mut self, message: Message) -> Output {
         let term = self.server.raft.term;
         let is_now = message.term == term;
         match message.msg_type {
-            MsgRequestVote | MsgAppend if message.term < term => self.take_stale_call(message),
-            MsgRequestVote => self.take_candidacy(message),
+            MsgRequestVote | MsgAppend if message.term < term => self.on_stale_request(message),
+            MsgRequestVote => self.on_vote_request(message),
             MsgRequestVoteResponse
                 if is_now && message.reject && self.setup.has(Bridge::CountedRefusals) =>
             {
                 self.finish()
             }
-            MsgAppend => self.take_append(message),
+            MsgAppend => self.on_append(message),
             MsgAppendResponse if is_now && leads(&self.server) => match message.reject {
-                true => self.take_rejection(message),
-                false => self.take_success(message),
+                true => self.on_rejection(message),
+                false => self.on_success(message),
             },
             _ => self.step(message),
         }
     }
 
-    fn take_stale_call(&mut self, call: Message) -> Did {
+    fn on_stale_request(&mut self, call: Message) -> Output {
         let msg_type =
             if call.msg_type == MsgAppend { MsgAppendResponse } else { MsgRequestVoteResponse };
         let (from, to, term) = (call.to, call.from, self.server.raft.term);
-        let mut did = self.step(call);
+        let mut output = self.step(call);
         if self.setup.has(Bridge::StaleCalls) {
-            did.sent.push(Message { msg_type, from, to, term, reject: true, ..Message::default() });
+            output.sent.push(Message { msg_type, from, to, term, reject: true, ..Message::default() });
         }
-        did
+        output
     }
 
-    fn take_candidacy(&mut self, mut call: Message) -> Did {
+    fn on_vote_request(&mut self, mut call: Message) -> Output {
         if self.setup.has(Bridge::KnownLeader) && !leads(&self.server) {
             self.server.raft.leader_id = INVALID_ID;
         }
@@ -107,14 +107,14 @@ impl Bridged {
         if self.setup.fault == Some(Fault::ComparesLengths) {
             call.log_term = self.server.raft.raft_log.last_term();
         }
-        let mut did = self.step(call);
+        let mut output = self.step(call);
         if self.setup.has(Bridge::Refusals) {
-            did.sent.retain(|answer| !answer.reject);
+            output.sent.retain(|answer| !answer.reject);
         }
-        did
+        output
     }
 
-    fn take_append(&mut self, mut call: Message) -> Did {
+    fn on_append(&mut self, mut call: Message) -> Output {
         let end = call.index + call.entries.len() as u64;
         if self.setup.has(Bridge::BelowCommit) {
             while call.index < self.server.raft.raft_log.committed.min(end) {
@@ -123,8 +123,8 @@ impl Bridged {
             }
         }
         let is_all_committed = end < self.server.raft.raft_log.committed;
-        let mut did = self.step(call);
-        for answer in &mut did.sent {
+        let mut output = self.step(call);
+        for answer in &mut output.sent {
             if answer.reject && self.setup.has(Bridge::TermSkipping) {
                 (answer.reject_hint, answer.log_term) = (self.server.raft.raft_log.last_index(), 0);
             }
@@ -132,10 +132,10 @@ impl Bridged {
                 answer.index = end;
             }
         }
-        did
+        output
     }
 
-    fn take_rejection(&mut self, mut answer: Message) -> Did {
+    fn on_rejection(&mut self, mut answer: Message) -> Output {
         if self.setup.has(Bridge::LateRejections) {
             let progress = self.server.raft.prs().get(answer.from).expect("a member");
             answer.reject_hint = answer.reject_hint.min(answer.index.saturating_sub(1));
@@ -147,37 +147,37 @@ impl Bridged {
         self.step(answer)
     }
 
-    fn take_success(&mut self, mut answer: Message) -> Did {
+    fn on_success(&mut self, mut answer: Message) -> Output {
         let from = answer.from;
-        let is_news = answer.index > self.server.raft.prs().get(from).expect("a member").matched;
-        if !is_news && self.asked.contains(&from) && self.setup.has(Bridge::HeartbeatAnswers) {
+        let advances = answer.index > self.server.raft.prs().get(from).expect("a member").matched;
+        if !advances && self.lagging.contains(&from) && self.setup.has(Bridge::HeartbeatAnswers) {
             answer.msg_type = MsgHeartbeatResponse;
         }
         if self.setup.has(Bridge::CommitBroadcast) {
             self.server.skip_bcast_commit(true);
-            // That option does nothing while an inherited entry might be a change of members.
+            // That option has no effect while an inherited entry might be a membership change.
             self.server.raft.pending_conf_index = 0;
         }
-        let mut did = self.step(answer);
-        if is_news && self.setup.has(Bridge::CatchingUp) {
-            did.sent.retain(|append| append.to != from || append.entries.is_empty());
+        let mut output = self.step(answer);
+        if advances && self.setup.has(Bridge::CatchingUp) {
+            output.sent.retain(|append| append.to != from || append.entries.is_empty());
         }
-        if !is_news && !did.sent.is_empty() {
-            self.asked.retain(|id| *id != from);
+        if !advances && !output.sent.is_empty() {
+            self.lagging.retain(|id| *id != from);
         }
-        did
+        output
     }
 
-    fn step(&mut self, message: Message) -> Did {
+    fn step(&mut self, message: Message) -> Output {
         self.server.step(message).expect("a message of a member");
         self.finish()
     }
 
-    /// Ends a step.
-    fn finish(&mut self) -> Did {
-        let mut did = server::write(&mut self.server);
+    /// Finishes a step, and returns its output.
+    fn finish(&mut self) -> Output {
+        let mut output = server::write(&mut self.server);
         if !leads(&self.server) {
-            self.asked.clear();
+            self.lagging.clear();
         }
         if self.setup.has(Bridge::Pipelining) {
             for (_, progress) in self.server.raft.mut_prs().iter_mut() {
@@ -189,14 +189,14 @@ impl Bridged {
         }
         if self.setup.has(Bridge::Heartbeats) {
             let raft = &self.server.raft;
-            for beat in did.sent.iter_mut().filter(|it| it.msg_type == MsgHeartbeat) {
+            for beat in output.sent.iter_mut().filter(|it| it.msg_type == MsgHeartbeat) {
                 (beat.msg_type, beat.commit) = (MsgAppend, raft.raft_log.committed);
                 beat.index = raft.prs().get(beat.to).expect("a member").next_idx - 1;
                 beat.log_term = raft.raft_log.term(beat.index).expect("a place in the log");
             }
         }
-        // The crate keeps its peers in a hash table, and a seed must give one run.
-        did.sent.sort_by_key(|message| message.to);
-        did
+        // The crate keeps its peers in a hash table. Sorting makes runs deterministic.
+        output.sent.sort_by_key(|message| message.to);
+        output
     }
 }

@@ -1,51 +1,57 @@
-//! Where the crate and the model differ, and the faults that the tests must notice.
+//! The differences between the crate and the model, and the injected bugs that the tests must
+//! detect.
 
-/// A difference that `bridged` makes up for. `README.md` says whose each one is.
+/// A difference that `bridged` compensates for. `README.md` explains where each comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bridge {
-    /// The crate says no to a candidate of its term, and the model says nothing. The no is lost.
+    /// The crate sends a vote refusal where the model sends nothing. The bridge drops the refusal.
     Refusals,
-    /// The crate's candidate counts a no, and takes no later yes from that voter. It is given no such no.
+    /// The crate's candidate ignores a vote that follows a refusal from the same voter. The bridge
+    /// drops the refusal.
     CountedRefusals,
-    /// The crate ignores a call of an older term. The bridge answers it as the model does.
+    /// The crate ignores a request from an older term. The bridge responds as the model does.
     StaleCalls,
-    /// The crate gives no new vote in a term whose leader it knows. It is made to forget the leader.
+    /// The crate grants no new vote in a term whose leader it knows. The bridge clears the leader.
     KnownLeader,
-    /// The crate's candidate tells voters what is committed. The bridge takes that out.
+    /// The crate's vote requests carry the commit index. The bridge removes it.
     CommitByVote,
-    /// The crate keeps its commit index on disk. A restart clears it.
+    /// The crate persists its commit index. The bridge clears it on restart.
     DurableCommit,
-    /// The crate's leader tells a new commit index at once. Its option `skip_bcast_commit` ends that.
+    /// The crate's leader broadcasts a new commit index at once. The bridge sets
+    /// `skip_bcast_commit`.
     CommitBroadcast,
-    /// The crate's leader sends an entry once, and waits for the answer to a probe. After each step it
-    /// is made to forget what is on its way.
+    /// The crate's leader sends each entry once, and waits for the response to a probe. After each
+    /// step, the bridge makes it forget what is in flight.
     Pipelining,
-    /// The crate's leader answers a success with the entries that the follower still lacks. They are lost.
+    /// After a successful append, the crate's leader sends the remaining entries. The bridge drops
+    /// them.
     CatchingUp,
-    /// The crate's heartbeat names no entry, and has no consistency check. It becomes an empty append.
+    /// The crate's heartbeat has no consistency check. The bridge turns it into an empty append.
     Heartbeats,
-    /// The crate's leader sends entries again only for the answer to a heartbeat, a message of its own.
-    /// The first success without news after a heartbeat becomes one.
+    /// The crate's leader resends entries only on a heartbeat response, a separate message type.
+    /// The bridge converts the first success after a heartbeat that reports no progress into one.
     HeartbeatAnswers,
-    /// The crate answers an append that begins below its commit index with that index, and takes no
-    /// entry of it. The bridge cuts off the committed entries, and lowers the answer to the append's end.
+    /// If an append starts below its commit index, the crate responds with that index and accepts
+    /// no entries. The bridge strips the committed entries, and caps the response at the append's
+    /// end.
     BelowCommit,
-    /// The crate goes back over whole terms after a rejection. It is given the model's hint.
+    /// After a rejection, the crate skips back over whole terms. The bridge gives it the model's
+    /// hint.
     TermSkipping,
-    /// The crate's rejection names its append, and the leader goes by that; the model's leader goes by
-    /// the hint. The bridge names the append for which the crate does the same.
+    /// The crate's leader uses the index of the rejected append, and the model's uses the hint. The
+    /// bridge sets the index for which the two behave the same.
     LateRejections,
-    /// The crate knows no clients. The bridge does not propose a command again that is committed.
+    /// The crate has no client sessions. The bridge does not propose a committed command again.
     Sessions,
 }
 
-/// A part of what is reported without a bridge; `None` where nothing is.
+/// A fragment of the report that appears when a bridge is removed, or `None` if the test passes.
 type Shows = Option<&'static str>;
 
 const LACKS_APPEND: Shows = Some(r#"nothing in the system, {"append""#);
 const LACKS_REJECTION: Shows = Some(r#"nothing in the system, {"rejected""#);
 
-/// Each bridge, with what a log and what a made test show without it.
+/// Each bridge, with what trace validation and the generated tests report without it.
 pub const BRIDGES: [(Bridge, Shows, Shows); 15] = [
     (Bridge::Refusals, Some(r#""send":{"vote":{"granted":false"#), Some(r#""granted":false"#)),
     (Bridge::CountedRefusals, None, Some("state.role")),
@@ -55,7 +61,7 @@ pub const BRIDGES: [(Bridge, Shows, Shows); 15] = [
     (Bridge::DurableCommit, Some("state.commit"), Some("state.commit")),
     (Bridge::CommitBroadcast, Some(r#""entries":[]"#), Some(r#""entries":[]"#)),
     (Bridge::Pipelining, Some("sends Append {"), Some("append.prev_index")),
-    (Bridge::CatchingUp, Some("sends and tells no more"), Some("nothing in the model")),
+    (Bridge::CatchingUp, Some("sends and emits nothing more"), Some("nothing in the model")),
     (Bridge::Heartbeats, Some("append.prev_index is 0"), Some("append.prev_index is 0")),
     (Bridge::HeartbeatAnswers, Some("sends Append {"), LACKS_APPEND),
     (Bridge::BelowCommit, Some("appended.matched"), Some("appended.matched")),
@@ -74,7 +80,7 @@ pub const TEXTBOOK: [Bridge; 6] = [
     Bridge::BelowCommit,
 ];
 
-/// A fault that is put into the crate. Each makes `voted_for` wrong.
+/// A bug that is injected into the crate. Each makes `voted_for` wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
     /// A restart loses the vote.
@@ -85,27 +91,27 @@ pub enum Fault {
 
 pub const FAULTS: [Fault; 2] = [Fault::ForgetsVote, Fault::ComparesLengths];
 
-/// How the crate is run.
+/// The bridges and the injected bug with which the crate runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup {
     bridged: bool,
-    but: Option<Bridge>,
-    /// Whether only the bridges stand that the model `raft_textbook` needs.
+    except: Option<Bridge>,
+    /// Whether to enable only the bridges that the model `raft_textbook` needs.
     textbook: bool,
     pub fault: Option<Fault>,
 }
 
 impl Setup {
-    /// The crate as it is published.
-    pub const BARE: Setup = Setup { bridged: false, but: None, textbook: false, fault: None };
-    /// The crate behind every bridge.
+    /// The crate without bridges.
+    pub const BARE: Setup = Setup { bridged: false, except: None, textbook: false, fault: None };
+    /// The crate with every bridge.
     pub const BRIDGED: Setup = Setup { bridged: true, ..Setup::BARE };
 
-    /// The crate behind the bridges of [`TEXTBOOK`].
+    /// The crate with the bridges in [`TEXTBOOK`].
     pub const TEXTBOOK: Setup = Setup { textbook: true, ..Setup::BRIDGED };
 
     pub fn without(self, bridge: Bridge) -> Setup {
-        Setup { but: Some(bridge), ..self }
+        Setup { except: Some(bridge), ..self }
     }
 
     pub fn with(self, fault: Fault) -> Setup {
@@ -113,17 +119,17 @@ impl Setup {
     }
 
     pub fn has(self, bridge: Bridge) -> bool {
-        self.bridged && self.but != Some(bridge) && (!self.textbook || TEXTBOOK.contains(&bridge))
+        self.bridged && self.except != Some(bridge) && (!self.textbook || TEXTBOOK.contains(&bridge))
     }
 }
 
 #[test]
-fn the_readme_has_a_row_for_each_bridge_that_says_where_it_shows() {
-    for (bridge, in_log, in_made_test) in BRIDGES {
-        let found_by = match (in_log, in_made_test) {
+fn the_readme_lists_each_bridge_and_the_tests_that_need_it() {
+    for (bridge, in_log, in_generated_test) in BRIDGES {
+        let found_by = match (in_log, in_generated_test) {
             (Some(_), Some(_)) => "| both |",
             (Some(_), None) => "| log |",
-            (None, Some(_)) => "| made test |",
+            (None, Some(_)) => "| generated test |",
             (None, None) => panic!("nothing needs {bridge:?}"),
         };
         let mut rows = include_str!("../../README.md").lines();

@@ -1,5 +1,5 @@
-//! The model must explain what the crate does: all of it behind the bridges, and its terms, votes and logs
-//! without them.
+//! Validates the crate's logs against the model: everything with bridges, and terms, votes and log
+//! positions without them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,23 +15,23 @@ use crate::run::{Step, run};
 
 pub const SEEDS: Range<u64> = 0..20;
 
-/// Follows a log with every cause, message, applied entry and state, so the search may guess nothing.
-fn follow_all(steps: &[Step]) -> Followed {
-    let lines = steps.iter().map(|(node, cause, did)| did.to_log(*node, cause, None));
+/// Checks a log that has every cause, message, applied entry and state, so nothing is inferred.
+fn check_full_log(steps: &[Step]) -> Followed {
+    let lines = steps.iter().map(|(node, cause, output)| output.to_log(*node, cause, None));
     let log = Log::new("log", lines.collect::<String>());
     model("storm", &[]).follow(&log.always("receive,timeout,input,send,event:applied"))
 }
 
-/// Follows a log with election timeouts, inputs, crashes, restarts and each change of state. It leaves
-/// out the commit index, and the role where it is `hidden`.
-fn follow_states(steps: &[Step], hidden: Option<&str>) -> Followed {
-    let (mut text, mut told) = (String::new(), BTreeMap::new());
-    for (node, cause, did) in steps {
-        let mut state = did.state.clone();
+/// Checks a log that has only election timeouts, inputs, crashes, restarts and state changes. It
+/// omits the commit index, and the role if that equals `hidden`.
+fn check_state_log(steps: &[Step], hidden: Option<&str>) -> Followed {
+    let (mut text, mut last_logged) = (String::new(), BTreeMap::new());
+    for (node, cause, output) in steps {
+        let mut state = output.state.clone();
         if let Some(Json::Object(fields)) = &mut state {
             fields.retain(|name, value| name != "commit" && hidden.is_none_or(|it| value != it));
         }
-        let changed = told.insert(node, state.clone()).as_ref() != Some(&state);
+        let changed = last_logged.insert(node, state.clone()).as_ref() != Some(&state);
         let is_guessed = matches!(cause, Stimulus::Receive { .. })
             || *cause == Stimulus::Timeout(json!(Timer::Heartbeat));
         if !is_guessed {
@@ -43,10 +43,10 @@ fn follow_states(steps: &[Step], hidden: Option<&str>) -> Followed {
     model("storm", &[]).follow(&Log::new("log", text).always("input").effort(500))
 }
 
-/// The crate's candidate follows once a majority has refused it, and the model's stands on.
+/// The crate's candidate steps down when a majority refuses it, and the model's does not.
 const HIDDEN_ROLE: Option<&str> = Some("Follower");
 
-/// Whether the search gets stuck at a line, and its report of that line has this part.
+/// Returns whether the search stops at a line whose report contains `part`.
 fn stops_at(followed: &Followed, part: &str) -> bool {
     followed.mismatch.as_ref().is_some_and(|mismatch| {
         let nearest = &mismatch.could[0];
@@ -55,9 +55,9 @@ fn stops_at(followed: &Followed, part: &str) -> bool {
     })
 }
 
-/// Whether the model rules out one of the logs, with a report that has this part.
+/// Returns whether the model refutes one of the logs, with a report that contains `part`.
 fn is_refuted(setup: Setup, part: &str) -> bool {
-    let mut all = SEEDS.map(|seed| follow_all(&run(setup, seed)));
+    let mut all = SEEDS.map(|seed| check_full_log(&run(setup, seed)));
     // A log that may show a crash between two writes of one step is inconclusive.
     let is_torn =
         |followed: &Followed| followed.untried.iter().any(|it| it.contains("part of a step"));
@@ -66,18 +66,18 @@ fn is_refuted(setup: Setup, part: &str) -> bool {
 }
 
 #[test]
-fn behind_the_bridges_every_line_fits() {
+fn logs_conform_with_all_bridges() {
     let (mut lines, mut all_steps) = (0, 0);
     for seed in SEEDS {
         let steps = run(Setup::BRIDGED, seed);
         let most = |field| {
-            steps.iter().filter_map(|(.., did)| did.state.as_ref()?.get(field)?.as_u64()).max()
+            steps.iter().filter_map(|(.., output)| output.state.as_ref()?.get(field)?.as_u64()).max()
         };
         assert!(most("term") >= Some(10), "seed {seed}");
         assert!(most("commit") >= Some(5), "seed {seed}");
         assert!(steps.iter().filter(|step| step.1 == Stimulus::Crash).count() >= 5, "seed {seed}");
 
-        let followed = follow_all(&steps);
+        let followed = check_full_log(&steps);
         followed.assert_fits();
         assert_eq!((&followed.guessed, &followed.notes), (&vec![], &vec![]), "{followed}");
         (lines, all_steps) = (lines + followed.explained, all_steps + followed.steps);
@@ -86,29 +86,29 @@ fn behind_the_bridges_every_line_fits() {
 }
 
 #[test]
-fn a_log_does_not_fit_without_a_bridge() {
+fn removing_a_bridge_is_detected() {
     for (bridge, shows, _) in BRIDGES {
         let setup = Setup::BRIDGED.without(bridge);
         match shows {
             Some(part) => assert!(is_refuted(setup, part), "{bridge:?} should show {part}"),
-            None => SEEDS.for_each(|seed| follow_all(&run(setup, seed)).assert_fits()),
+            None => SEEDS.for_each(|seed| check_full_log(&run(setup, seed)).assert_fits()),
         }
     }
 }
 
 #[test]
-fn a_log_does_not_fit_with_a_fault() {
+fn injected_bugs_are_detected() {
     for fault in FAULTS {
         assert!(is_refuted(Setup::BRIDGED.with(fault), "state.voted_for"), "{fault:?}");
     }
 }
 
-/// The search must guess every message here, and does not always find a run.
+/// The search must infer every message here, and does not always find a matching run.
 #[test]
-fn without_bridges_most_logs_of_states_fit_and_none_is_refuted() {
+fn without_bridges_most_state_logs_conform_and_none_is_refuted() {
     let (mut lines, mut undecided) = (0, Vec::new());
     for seed in SEEDS {
-        let followed = follow_states(&run(Setup::BARE, seed), HIDDEN_ROLE);
+        let followed = check_state_log(&run(Setup::BARE, seed), HIDDEN_ROLE);
         if matches!(followed.verdict, Verdict::Inconclusive { .. }) {
             undecided.push(seed);
             continue;
@@ -120,12 +120,12 @@ fn without_bridges_most_logs_of_states_fit_and_none_is_refuted() {
     assert_eq!((lines, undecided), (1_624, vec![12, 13, 14, 16, 17, 18, 19]));
 }
 
-/// These logs say too little to rule out every run, so the search only gets stuck.
+/// These logs have too little detail to be refuted, so the search only stops making progress.
 #[test]
 fn without_bridges_the_search_stops_at_a_forgotten_vote_and_at_a_candidate_that_gives_up() {
-    let forgetful = follow_states(&run(Setup::BARE.with(Fault::ForgetsVote), 0), HIDDEN_ROLE);
+    let forgetful = check_state_log(&run(Setup::BARE.with(Fault::ForgetsVote), 0), HIDDEN_ROLE);
     assert!(stops_at(&forgetful, "state.voted_for is null"), "{forgetful}");
-    let with_roles = follow_states(&run(Setup::BARE, 0), None);
+    let with_roles = check_state_log(&run(Setup::BARE, 0), None);
     let gives_up = r#"state.role is "Follower" in the system, "candidate" in the model"#;
     assert!(stops_at(&with_roles, gives_up), "{with_roles}");
 }

@@ -1,19 +1,19 @@
-//! TiKV's raft 0.7.0 and splitbrain's model of Raft, held to each other both ways.
+//! Checks TiKV's raft 0.7.0 and splitbrain's Raft model against each other, in both directions.
 //!
-//! - `server` runs a node of the crate, and `words` translates its messages;
-//! - `bridges` lists where the two differ, and `bridged` makes up for each difference;
-//! - `run` lets three nodes meet faults, and `logs` holds what they do to the model;
-//! - `textbook` holds it to the rules of Figure 2 alone, with its own way to send appends;
-//! - `made_tests` replays the model's tests on the crate.
+//! - `server` runs a node of the crate, and `convert` translates its messages.
+//! - `bridges` lists the differences, and `bridged` compensates for each.
+//! - `run` runs three nodes under faults, and `logs` validates their logs against the model.
+//! - `textbook` validates them against Figure 2 alone, keeping the crate's own appends.
+//! - `generated_tests` replays tests generated from the model on the crate.
 
 mod bridged;
 mod bridges;
 mod logs;
-mod made_tests;
+mod generated_tests;
 mod run;
 mod server;
 mod textbook;
-mod words;
+mod convert;
 
 use splitbrain::Scenario;
 use splitbrain::catalog::build;
@@ -22,7 +22,7 @@ use splitbrain_models::raft::{Raft, RaftModel};
 
 const SERVERS: usize = 3;
 
-/// A scenario of the model in which a new leader appends an empty entry, as the crate's does.
+/// Returns a scenario of the model in which a new leader appends an empty entry, like the crate's.
 fn model(scenario: &str, parameters: &[(&str, u64)]) -> Scenario<Raft<Total>> {
     let parameters = parameters.iter().map(|(name, value)| (name.to_string(), *value)).collect();
     let mut scenario = build(&RaftModel, scenario, None, &parameters).expect("it is listed");

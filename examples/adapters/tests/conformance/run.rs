@@ -1,4 +1,4 @@
-//! Three servers exchange the crate's own messages under faults that are drawn from a seed.
+//! Runs three servers that exchange the crate's own messages under seeded random faults.
 
 use raft::eraftpb::Message;
 use rand::rngs::Xoshiro256PlusPlus;
@@ -12,28 +12,28 @@ use splitbrain_models::raft::Input;
 use crate::SERVERS;
 use crate::bridged::Bridged;
 use crate::bridges::Setup;
-use crate::server::{Did, leads, response, timer};
-use crate::words::{in_words, node_of};
+use crate::server::{Output, leads, response, timer};
+use crate::convert::{to_model, node_of};
 
-/// How often a run draws what happens next.
-const DRAWS: usize = 1_000;
+/// The number of random choices of an action in one run.
+const ACTIONS: usize = 1_000;
 
-/// What reached a server, and what it did, in the model's words.
+/// A server's input and output in one step, in the model's format.
 pub type Step = (NodeId, Stimulus, Response);
 
-/// The steps of the run with that seed.
+/// Returns the steps of the run with this seed.
 pub fn run(setup: Setup, seed: u64) -> Vec<Step> {
     let mut run = Run {
         servers: Bridged::cluster(setup),
         down: [false; SERVERS],
         cut_off: None,
-        mail: Vec::new(),
+        in_flight: Vec::new(),
         serial: 0,
         random: Xoshiro256PlusPlus::seed_from_u64(seed),
         steps: Vec::new(),
     };
     (0..SERVERS).for_each(|at| run.step(at, Stimulus::Start, Bridged::start));
-    (0..DRAWS).for_each(|_| run.draw());
+    (0..ACTIONS).for_each(|_| run.random_action());
     run.steps
 }
 
@@ -42,7 +42,7 @@ struct Run {
     down: [bool; SERVERS],
     /// Messages to and from this server are lost.
     cut_off: Option<u64>,
-    mail: Vec<Message>,
+    in_flight: Vec<Message>,
     /// The serial number of the client's latest request.
     serial: u32,
     random: Xoshiro256PlusPlus,
@@ -50,7 +50,7 @@ struct Run {
 }
 
 impl Run {
-    fn draw(&mut self) {
+    fn random_action(&mut self) {
         let at = self.random.random_range(0..SERVERS);
         let server = &self.servers[at].server;
         match (self.random.random_range(0..100), self.down[at], leads(server)) {
@@ -71,7 +71,7 @@ impl Run {
         }
     }
 
-    /// A client asks a leader for a new command, or for the last one again.
+    /// Sends a leader a new command, or retries the last one.
     fn ask(&mut self, at: usize) {
         self.serial += u32::from(self.random.random_bool(0.8));
         let (serial, command) = (Serial(self.serial), Add { add: 1 });
@@ -80,28 +80,28 @@ impl Run {
         self.step(at, input, |server| server.propose(&request));
     }
 
-    /// Any message arrives, or is lost. Some stay on their way, and come again.
+    /// Delivers or drops a random message. Some stay in flight and are delivered again.
     fn deliver(&mut self) {
-        if self.mail.is_empty() {
+        if self.in_flight.is_empty() {
             return;
         }
-        let which = self.random.random_range(0..self.mail.len());
+        let which = self.random.random_range(0..self.in_flight.len());
         let message = match self.random.random_bool(0.2) {
-            true => self.mail[which].clone(),
-            false => self.mail.remove(which),
+            true => self.in_flight[which].clone(),
+            false => self.in_flight.remove(which),
         };
         let at = node_of(message.to).index();
         let is_cut = self.cut_off.is_some_and(|id| [message.from, message.to].contains(&id));
         if !is_cut && !self.down[at] && self.random.random_bool(0.9) {
             let from = node_of(message.from);
-            let arrival = Stimulus::Receive { from, message: in_words(&message) };
+            let arrival = Stimulus::Receive { from, message: to_model(&message) };
             self.step(at, arrival, |server| server.receive(message));
         }
     }
 
-    fn step(&mut self, at: usize, cause: Stimulus, act: impl FnOnce(&mut Bridged) -> Did) {
-        let did = act(&mut self.servers[at]);
-        self.steps.push((NodeId(at as u8), cause, response(&self.servers[at].server, &did)));
-        self.mail.extend(did.sent);
+    fn step(&mut self, at: usize, cause: Stimulus, act: impl FnOnce(&mut Bridged) -> Output) {
+        let output = act(&mut self.servers[at]);
+        self.steps.push((NodeId(at as u8), cause, response(&self.servers[at].server, &output)));
+        self.in_flight.extend(output.sent);
     }
 }

@@ -1,4 +1,4 @@
-//! A node of the crate with its disk, and what it does in the model's words.
+//! Runs a node of the crate with its disk, and reports its output in the model's format.
 
 use raft::eraftpb::{Entry, Message};
 use raft::storage::MemStorage;
@@ -7,13 +7,13 @@ use serde_json::json;
 use splitbrain::conformance::{Outgoing, Response};
 use splitbrain_models::raft::Timer;
 
-use crate::words::{entry_in_words, in_words, node_of};
+use crate::convert::{entry_to_model, to_model, node_of};
 
 pub type Server = RawNode<MemStorage>;
 
-/// What a server has done in one step.
+/// The output of a server in one step.
 #[derive(Default)]
-pub struct Did {
+pub struct Output {
     pub sent: Vec<Message>,
     pub applied: Vec<Entry>,
 }
@@ -22,40 +22,40 @@ pub fn leads(server: &Server) -> bool {
     server.raft.state == StateRole::Leader
 }
 
-/// The only timer that runs at a server.
+/// Returns the server's only active timer.
 pub fn timer(server: &Server) -> Timer {
     if leads(server) { Timer::Heartbeat } else { Timer::Election }
 }
 
-/// Writes what the server wants written, and returns what it wants sent and applied.
-pub fn write(server: &mut Server) -> Did {
-    let (disk, mut did) = (server.store().clone(), Did::default());
+/// Performs the server's pending writes, and returns the messages to send and entries to apply.
+pub fn write(server: &mut Server) -> Output {
+    let (disk, mut output) = (server.store().clone(), Output::default());
     while server.has_ready() {
         let mut ready = server.ready();
         disk.wl().append(ready.entries()).expect("entries that follow the log");
         if let Some(state) = ready.hs() {
             disk.wl().set_hardstate(state.clone());
         }
-        did.sent.extend(ready.take_messages());
-        did.sent.extend(ready.take_persisted_messages());
-        did.applied.extend(ready.take_committed_entries());
+        output.sent.extend(ready.take_messages());
+        output.sent.extend(ready.take_persisted_messages());
+        output.applied.extend(ready.take_committed_entries());
         let mut rest = server.advance(ready);
         if let Some(commit) = rest.commit_index() {
             disk.wl().mut_hard_state().commit = commit;
         }
-        did.sent.extend(rest.take_messages());
-        did.applied.extend(rest.take_committed_entries());
+        output.sent.extend(rest.take_messages());
+        output.applied.extend(rest.take_committed_entries());
         server.advance_apply();
     }
-    did
+    output
 }
 
-/// What a server has sent and applied, and every field of the model's summary.
-pub fn response(server: &Server, did: &Did) -> Response {
+/// Returns the server's messages and applied entries, and every field of the model's summary.
+pub fn response(server: &Server, output: &Output) -> Response {
     let (raft, log) = (&server.raft, &server.raft.raft_log);
-    let sent = |message: &Message| Outgoing { to: node_of(message.to), message: in_words(message) };
+    let sent = |message: &Message| Outgoing { to: node_of(message.to), message: to_model(message) };
     let applied =
-        |entry: &Entry| json!({"applied": {"index": entry.index, "entry": entry_in_words(entry)}});
+        |entry: &Entry| json!({"applied": {"index": entry.index, "entry": entry_to_model(entry)}});
     let state = json!({
         "role": format!("{:?}", raft.state),
         "term": raft.term,
@@ -65,8 +65,8 @@ pub fn response(server: &Server, did: &Did) -> Response {
         "commit": log.committed,
     });
     Response {
-        sends: Some(did.sent.iter().map(sent).collect()),
-        events: Some(did.applied.iter().map(applied).collect()),
+        sends: Some(output.sent.iter().map(sent).collect()),
+        events: Some(output.applied.iter().map(applied).collect()),
         state: Some(state),
         ..Response::default()
     }

@@ -1,5 +1,5 @@
-//! The model `raft_textbook` must explain the crate's leader as it is: with its pipelining, its probes and its
-//! way back after a rejection.
+//! Validates logs against the model `raft_textbook`, which must explain the crate's unmodified
+//! pipelining, probes and backtracking.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::bridges::{FAULTS, Setup, TEXTBOOK};
 use crate::logs::SEEDS;
 use crate::run::{Step, run};
 
-/// A message of the model `raft` with the number of its entries, and without its hint.
+/// Converts a message of the model `raft`: replaces its entries by their count, and drops its hint.
 fn plain(message: &Json) -> Json {
     let mut message = message.clone();
     if let Some(entries) = message.pointer_mut("/append/entries") {
@@ -24,8 +24,8 @@ fn plain(message: &Json) -> Json {
     message
 }
 
-/// The lines of a step, without their node.
-fn lines_of((_, cause, did): &Step, number: usize) -> Vec<Json> {
+/// Returns the log lines of a step, without the node.
+fn lines_of((_, cause, output): &Step, number: usize) -> Vec<Json> {
     let mut lines = Vec::from_iter(match cause {
         Stimulus::Receive { from, message } => {
             Some(json!({"receive": plain(message), "from": from}))
@@ -34,7 +34,7 @@ fn lines_of((_, cause, did): &Step, number: usize) -> Vec<Json> {
         Stimulus::Input(_) => Some(json!({"input": {"command": format!("x{number}")}})),
         life => Some(json!({"life": life})),
     });
-    for sent in did.sends.iter().flatten() {
+    for sent in output.sends.iter().flatten() {
         let message = plain(&sent.message);
         if let Some(call) = message.get("append") {
             let [prev, entries, commit] = ["prev_index", "entries", "commit"].map(|it| &call[it]);
@@ -42,7 +42,7 @@ fn lines_of((_, cause, did): &Step, number: usize) -> Vec<Json> {
         }
         lines.push(json!({"send": message, "to": sent.to}));
     }
-    lines.extend(did.state.iter().map(|state| json!({"state": state})));
+    lines.extend(output.state.iter().map(|state| json!({"state": state})));
     lines
 }
 
@@ -61,7 +61,7 @@ fn followed(setup: Setup, seed: u64) -> Followed {
 }
 
 #[test]
-fn every_line_fits_whatever_the_leader_sends() {
+fn logs_conform_with_the_crates_own_appends() {
     let mut lines = 0;
     for seed in SEEDS {
         let followed = followed(Setup::TEXTBOOK, seed);
@@ -73,14 +73,14 @@ fn every_line_fits_whatever_the_leader_sends() {
 }
 
 #[test]
-fn a_log_does_not_fit_without_one_of_its_bridges_or_with_a_fault() {
+fn removed_bridges_and_injected_bugs_are_detected() {
     let lacking = TEXTBOOK.map(|bridge| Setup::TEXTBOOK.without(bridge));
     for setup in lacking.into_iter().chain(FAULTS.map(|fault| Setup::TEXTBOOK.with(fault))) {
         // A log that may show a crash between two writes of one step is inconclusive.
         let is_torn = |it: &Followed| it.untried.iter().any(|it| it.contains("part of a step"));
         let found =
             SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds() && !is_torn(it));
-        let found = found.unwrap_or_else(|| panic!("all logs fit with {setup:?}"));
+        let found = found.unwrap_or_else(|| panic!("all logs conform with {setup:?}"));
         found.assert_does_not_fit();
     }
 }

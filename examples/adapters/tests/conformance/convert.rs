@@ -1,5 +1,5 @@
-//! The crate's messages in the model's words, and back. This changes names, and one value: the hint of
-//! a rejection.
+//! Converts messages between the crate and the model. The only value that changes is the hint of a
+//! rejection.
 
 use raft::eraftpb::{Entry, Message, MessageType};
 use serde_json::{Value as Json, json};
@@ -7,7 +7,7 @@ use splitbrain::NodeId;
 use splitbrain_models::parts::machine::{Add, Total};
 use splitbrain_models::raft::{self as model, Index, Payload, Term};
 
-/// The crate counts its nodes from 1.
+/// The crate numbers its nodes from 1.
 pub fn id_of(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
@@ -16,8 +16,8 @@ pub fn node_of(id: u64) -> NodeId {
     NodeId(id as u8 - 1)
 }
 
-/// An entry's data is a client's request as JSON. A new leader's entry has none.
-pub fn entry_in_words(entry: &Entry) -> model::Entry<Add> {
+/// Converts an entry. Its data is a client's request as JSON, or empty for a new leader's no-op.
+pub fn entry_to_model(entry: &Entry) -> model::Entry<Add> {
     let payload = match &entry.data[..] {
         [] => Payload::Noop,
         data => Payload::Command(serde_json::from_slice(data).expect("a request")),
@@ -25,17 +25,17 @@ pub fn entry_in_words(entry: &Entry) -> model::Entry<Add> {
     model::Entry { term: Term(entry.term as u32), payload }
 }
 
-fn entry_of_words((entry, index): (&model::Entry<Add>, u64)) -> Entry {
+fn entry_from_model((entry, index): (&model::Entry<Add>, u64)) -> Entry {
     let data = entry.payload.request().map(|request| json!(request).to_string());
     let data = data.unwrap_or_default().into_bytes().into();
     Entry { term: entry.term.0.into(), index, data, ..Entry::default() }
 }
 
-/// What the model calls a message of the crate.
-pub fn in_words(message: &Message) -> Json {
+/// Converts a message of the crate to the model's format.
+pub fn to_model(message: &Message) -> Json {
     let (term, log_term) = (Term(message.term as u32), Term(message.log_term as u32));
     let index = Index(message.index as u32);
-    let words: model::Message<Total> = match message.msg_type {
+    let converted: model::Message<Total> = match message.msg_type {
         MessageType::MsgRequestVote => {
             model::Message::RequestVote { term, last_index: index, last_term: log_term }
         }
@@ -46,10 +46,10 @@ pub fn in_words(message: &Message) -> Json {
             term,
             prev_index: index,
             prev_term: log_term,
-            entries: message.entries.iter().map(entry_in_words).collect(),
+            entries: message.entries.iter().map(entry_to_model).collect(),
             commit: Index(message.commit as u32),
         },
-        // The crate's hint may be the place that was rejected. Its leader then tries the one before.
+        // The crate's hint may be the rejected index. Its leader then tries the previous one.
         MessageType::MsgAppendResponse if message.reject => {
             let hint = Index(message.reject_hint as u32).min(index.before());
             model::Message::Rejected { term, hint }
@@ -59,14 +59,14 @@ pub fn in_words(message: &Message) -> Json {
         }
         other => unreachable!("nothing here makes the crate send {other:?}"),
     };
-    json!(words)
+    json!(converted)
 }
 
-/// The crate's message for one of the model.
-pub fn of_words(from: NodeId, to: NodeId, words: &model::Message<Total>) -> Message {
-    let term = words.term().0.into();
+/// Converts a message of the model to the crate's format.
+pub fn from_model(from: NodeId, to: NodeId, converted: &model::Message<Total>) -> Message {
+    let term = converted.term().0.into();
     let mut message = Message { from: id_of(from), to: id_of(to), term, ..Message::default() };
-    message.msg_type = match words {
+    message.msg_type = match converted {
         model::Message::RequestVote { last_index, last_term, .. } => {
             (message.index, message.log_term) = (last_index.0.into(), last_term.0.into());
             MessageType::MsgRequestVote
@@ -77,7 +77,7 @@ pub fn of_words(from: NodeId, to: NodeId, words: &model::Message<Total>) -> Mess
         }
         model::Message::Append { prev_index, prev_term, entries, commit, .. } => {
             (message.index, message.log_term) = (prev_index.0.into(), prev_term.0.into());
-            message.entries = entries.iter().zip(message.index + 1..).map(entry_of_words).collect();
+            message.entries = entries.iter().zip(message.index + 1..).map(entry_from_model).collect();
             message.commit = commit.0.into();
             MessageType::MsgAppend
         }

@@ -1,4 +1,4 @@
-//! The model makes tests, and the crate must answer each step as the model does.
+//! Generates tests from the model. The crate must respond to each step as the model does.
 
 use std::sync::LazyLock;
 
@@ -11,27 +11,27 @@ use crate::bridged::Bridged;
 use crate::bridges::{BRIDGES, FAULTS, Setup};
 use crate::model;
 use crate::server::{leads, response, timer};
-use crate::words::of_words;
+use crate::convert::from_model;
 
-/// So many states of each scenario are searched for cases.
+/// The number of states of each scenario that are searched for test cases.
 const STATES: usize = 2_000;
 
-static MADE: LazyLock<Covering> = LazyLock::new(|| {
+static GENERATED: LazyLock<Covering> = LazyLock::new(|| {
     let scenarios = [
         model("election", &[]),
         model("replication", &[("crashes", 1)]),
         model("takeover", &[]),
-        // Only a third election has a candidate whose log is as long as a voter's, and older.
+        // It takes three elections for a candidate's log to be as long as a voter's, but older.
         model("rivals", &[("turns", 121)]),
         model("any-retry", &[]),
     ];
-    let mut made = cover(&scenarios, STATES, &mut |_, _| None).expect("tests");
-    // Of the model's events, the crate tells only what it applies.
-    let steps = made.suite.tests.iter_mut().flat_map(|test| &mut test.steps);
+    let mut generated = cover(&scenarios, STATES, &mut |_, _| None).expect("tests");
+    // The crate reports only applied entries, so drop the model's other events.
+    let steps = generated.suite.tests.iter_mut().flat_map(|test| &mut test.steps);
     for events in steps.filter_map(|step| step.expect.events.as_mut()) {
         events.retain(|event| event.get("applied").is_some());
     }
-    made
+    generated
 });
 
 struct Cluster(Vec<Bridged>);
@@ -43,46 +43,46 @@ fn typed<T: DeserializeOwned>(value: &Json) -> T {
 impl System for Cluster {
     fn step(&mut self, step: &TestStep) -> Result<Response, String> {
         let node = &mut self.0[step.node.index()];
-        let did = match &step.feed {
+        let output = match &step.feed {
             Stimulus::Start | Stimulus::Restart => node.start(),
             Stimulus::Crash => return Ok(Response::default()),
             Stimulus::Receive { from, message } => {
-                node.receive(of_words(*from, step.node, &typed(message)))
+                node.receive(from_model(*from, step.node, &typed(message)))
             }
             Stimulus::Timeout(fired) if typed::<Timer>(fired) == timer(&node.server) => {
                 node.time_out()
             }
             Stimulus::Input(input) => match typed(input) {
                 Input::Command(request) if leads(&node.server) => node.propose(&request),
-                _ => return Err("only a leader is asked, and only for commands".into()),
+                _ => return Err("only commands to a leader are supported".into()),
             },
             Stimulus::Timeout(_) | Stimulus::Tick | Stimulus::Wipe => {
-                return Err("that cannot happen to the crate now".into());
+                return Err("the crate does not support this step here".into());
             }
         };
-        Ok(response(&node.server, &did))
+        Ok(response(&node.server, &output))
     }
 }
 
-/// The step and the differences of each test that fails.
+/// Returns the step and the differences of each failing test.
 fn failures(setup: Setup) -> Vec<String> {
-    let found = MADE.suite.replay(|_| Cluster(Bridged::cluster(setup)));
-    let told = found.into_iter().map(|mut divergence| {
+    let found = GENERATED.suite.replay(|_| Cluster(Bridged::cluster(setup)));
+    let reports = found.into_iter().map(|mut divergence| {
         divergence.before.clear();
         divergence.to_string()
     });
-    told.collect()
+    reports.collect()
 }
 
 #[test]
-fn the_crate_passes_every_test_to_its_end() {
-    MADE.suite.assert_passes(|_| Cluster(Bridged::cluster(Setup::BRIDGED)));
-    assert!(MADE.goals.iter().all(|(_, reached)| *reached), "{:?}", MADE.goals);
-    assert_eq!((MADE.suite.tests.len(), MADE.suite.steps()), (117, 3_738));
+fn the_crate_passes_every_generated_test() {
+    GENERATED.suite.assert_passes(|_| Cluster(Bridged::cluster(Setup::BRIDGED)));
+    assert!(GENERATED.goals.iter().all(|(_, reached)| *reached), "{:?}", GENERATED.goals);
+    assert_eq!((GENERATED.suite.tests.len(), GENERATED.suite.steps()), (117, 3_738));
 }
 
 #[test]
-fn they_fail_without_a_bridge() {
+fn removing_a_bridge_is_detected() {
     for (bridge, _, shows) in BRIDGES {
         let found = failures(Setup::BRIDGED.without(bridge));
         let as_listed = match shows {
@@ -94,7 +94,7 @@ fn they_fail_without_a_bridge() {
 }
 
 #[test]
-fn they_fail_with_a_fault() {
+fn injected_bugs_are_detected() {
     for fault in FAULTS {
         let found = failures(Setup::BRIDGED.with(fault));
         assert!(found.iter().any(|failure| failure.contains("state.voted_for")), "{fault:?}");
