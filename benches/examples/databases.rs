@@ -1,5 +1,5 @@
-//! Writes the pages and counterexamples of `models/databases/`, as `goldens` does for the other models. It is a
-//! program of its own, so that `bench` does not build those models.
+//! Generates the pages and counterexamples of `models/databases/`, as `goldens` does for the other
+//! models. It is a separate program, so that `bench` does not have to build those models.
 
 use std::error::Error;
 use std::{env, fs, io};
@@ -25,14 +25,18 @@ fn main() -> Result<(), Box<dyn Error>> {
         let (words, version) = (command.split(' ').chain(more), env!("CARGO_PKG_VERSION"));
         let (out, err) = (&mut io::stdout(), &mut io::stderr());
         if splitbrain_cli::answer("splitbrain", version, &catalog, words, out, err) != 0 {
-            return Err(format!("`{command}` fails").into());
+            return Err(format!("`{command}` failed").into());
         }
-        // A page names what writes it and what tests it, and those of the other models would do neither.
+        // The page names the commands that generate and test it, which differ for these models.
         let text = fs::read_to_string(page)?.replace(&format!("`{command}`"), WRITER);
         let text = text.replace("cargo test`", TESTS).replace("cargo test --release bugs`", TESTS);
-        fs::write(page, text.replace("](verdicts.md", "](../verdicts.md"))?;
+        fs::write(
+            page,
+            text.replace("](verdicts.md", "](../verdicts.md")
+                .replace("](liveness.md", "](../liveness.md"),
+        )?;
     }
-    // The pages of the models are one folder deeper than those of the other catalog.
+    // These model pages are one directory deeper than those of the main catalog.
     for page in fs::read_dir("docs/databases/models")? {
         let page = page?.path();
         let text = fs::read_to_string(&page)?;

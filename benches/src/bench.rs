@@ -1,4 +1,4 @@
-//! `bench`: engines side by side.
+//! The `bench` command, which compares engines.
 
 use serde_json::{Value, json};
 use splitbrain_cli::inside::{Bench, Page, Problem, Session, exit};
@@ -9,34 +9,38 @@ use crate::print;
 use crate::rows::{self, Row};
 use crate::works::{self, WORKS, Work};
 
-/// Measures every engine at every work asked for.
-pub(crate) fn bench(session: &mut Session<'_>, asked: &Bench) -> Result<u8, Problem> {
-    if let Some([work, engine]) = asked.row.as_deref() {
+/// Measures every engine on each selected workload.
+pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, Problem> {
+    if let Some([work, engine]) = options.row.as_deref() {
         let row = rows::here(works::work(work).map_err(Problem)?, engine).map_err(Problem)?;
         session.say(&format!("{}\n", serde_json::to_string(&row)?))?;
         return Ok(exit::HOLDS);
     }
-    let chosen = works::chosen(&asked.works, asked.short, asked.long).map_err(Problem)?;
-    if asked.list {
-        return list(session, if asked.works.is_empty() { WORKS.iter().collect() } else { chosen });
+    let chosen = works::chosen(&options.works, options.short, options.long).map_err(Problem)?;
+    if options.list {
+        return list(
+            session,
+            if options.works.is_empty() { WORKS.iter().collect() } else { chosen },
+        );
     }
     if chosen.is_empty() {
-        let sentence = "what you name runs with --long only; name its size, too: see --list";
-        return Err(Problem(sentence.to_string()));
+        let message =
+            "no size of this workload is selected; pass --long, or name a size from --list";
+        return Err(Problem(message.to_string()));
     }
-    table(session, asked, &chosen, |work, engine| rows::apart(work, engine, asked.repeat))
+    table(session, options, &chosen, |work, engine| rows::apart(work, engine, options.repeat))
 }
 
-/// Measures every row and prints the table; the exit code says whether the counts agree.
+/// Measures every row and prints the table. The exit code reports whether the counts agree.
 fn table(
     session: &mut Session<'_>,
-    asked: &Bench,
+    options: &Bench,
     chosen: &[&Work],
     measure: impl Fn(&Work, Engine) -> Row,
 ) -> Result<u8, Problem> {
     let mut done = Vec::new();
     for work in chosen {
-        let rows = rows_of(session, asked, work, &measure);
+        let rows = rows_of(session, options, work, &measure);
         let differences = rows::differences(work, &rows);
         if !session.json {
             let mut page = Page::new(session.colour);
@@ -62,25 +66,25 @@ fn table(
     Ok(code)
 }
 
-/// The rows of one work, told as they are begun.
+/// Measures the rows of one workload, and reports progress as each starts.
 fn rows_of(
     session: &mut Session<'_>,
-    asked: &Bench,
+    options: &Bench,
     work: &Work,
     measure: impl Fn(&Work, Engine) -> Row,
 ) -> Vec<Row> {
-    let engines = work.engines(asked.long, asked.only_ours);
+    let engines = work.engines(options.long, options.only_ours);
     let mut rows = Vec::new();
     for engine in engines {
         if session.progress {
-            session.remark(&format!("{}: {} is at it", work.name, engine.name()));
+            session.remark(&format!("{}: running {}", work.name, engine.name()));
         }
         rows.push(measure(work, engine));
     }
     rows
 }
 
-/// Counts that differ are a violation; a row that failed leaves the table unfinished.
+/// Returns the exit code: violated if counts differ, inconclusive if a row failed.
 fn code_of(rows: &[Row], differences: &[String]) -> u8 {
     let failed = rows.iter().any(|row| matches!(row.outcome, Outcome::Failed { .. }));
     match (differences.is_empty(), failed) {
@@ -124,7 +128,7 @@ mod tests {
     use crate::measure::Counts;
 
     #[test]
-    fn a_difference_fails_the_command_and_a_failed_row_leaves_it_unfinished() {
+    fn differing_counts_are_a_violation_and_a_failed_row_is_inconclusive() {
         let why = || "no".to_string();
         let row = |outcome| Row { engine: Engine::Spin, outcome };
         let unavailable = [row(Outcome::Unavailable { why: why() })];
@@ -134,9 +138,9 @@ mod tests {
         assert_eq!(code_of(&failed, &[why()]), exit::VIOLATED);
     }
 
-    /// What the command says of a work and ends with, its engines at it in this process.
-    fn told(work: &Work, json: bool) -> (String, u8) {
-        let asked = Bench {
+    /// Runs the command on a workload in this process, and returns its output and exit code.
+    fn run_bench(work: &Work, json: bool) -> (String, u8) {
+        let options = Bench {
             works: Vec::new(),
             short: true,
             long: false,
@@ -150,27 +154,27 @@ mod tests {
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let mut session = Session::new("splitbrain", "0", &catalog, &common, &mut out, &mut err);
         let measure = |work: &Work, engine| Row { engine, outcome: search(work.subject, engine) };
-        let code = table(&mut session, &asked, &[work], measure).expect("a table");
+        let code = table(&mut session, &options, &[work], measure).expect("a table");
         (String::from_utf8(out).expect("text"), code)
     }
 
     #[test]
-    fn the_command_ends_with_a_violation_where_engines_count_what_they_should_not() {
+    fn counts_that_differ_from_the_published_ones_fail_the_command() {
         let right = works::work("register-whole-2x2").expect("a work").clone();
         let counts = right.counts.expect("they are known");
-        let (text, code) = told(&right, false);
+        let (text, code) = run_bench(&right, false);
         assert_eq!(code, exit::HOLDS, "{text}");
-        assert!(!text.contains("searches something else"), "{text}");
+        assert!(!text.contains("state spaces differ"), "{text}");
         for wrong in [
             Counts { states: counts.states + 1, ..counts },
             Counts { transitions: counts.transitions - 1, ..counts },
             Counts { depth: Some(3), ..counts },
         ] {
             let work = Work { counts: Some(wrong), ..right.clone() };
-            let (text, code) = told(&work, false);
+            let (text, code) = run_bench(&work, false);
             assert_eq!(code, exit::VIOLATED, "{text}");
             assert!(text.contains("splitbrain counts 544 states, 874 transitions"), "{text}");
-            let (json, code) = told(&work, true);
+            let (json, code) = run_bench(&work, true);
             assert_eq!(code, exit::VIOLATED, "{json}");
             assert!(json.contains("\"exit_code\": 1"), "{json}");
         }

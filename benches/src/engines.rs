@@ -1,4 +1,4 @@
-//! The engines, and one of them at one work.
+//! The engines under comparison, and how to run one on a workload.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
@@ -14,35 +14,35 @@ use super::rivals::{self, Order};
 use super::work::{paxos, register, two_phase};
 use super::works::Subject;
 
-/// Who searches.
+/// A model checker and its configuration.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Engine {
-    /// This project's explorer, on one thread.
+    /// splitbrain's explorer, on one thread.
     Splitbrain,
-    /// The same, with nodes interchangeable that are.
+    /// The explorer with symmetry reduction.
     Symmetry,
-    /// The same as the first on two threads.
+    /// The explorer on two threads.
     #[serde(rename = "splitbrain-2")]
     TwoThreads,
-    /// This project's plain search, which the explorer is held to.
+    /// splitbrain's reference search, against which the explorer is tested.
     Plain,
-    /// Stateright on a model written for it, breadth first.
+    /// Stateright on a native model, breadth first.
     StaterightBfs,
-    /// The same, depth first.
+    /// Stateright on a native model, depth first.
     StaterightDfs,
     /// Stateright on a model in the style of its book, breadth first: see [`rivals::paxos`].
     StaterightStyle,
-    /// Stateright on our own scenario, through the adapter, breadth first.
+    /// Stateright on a splitbrain scenario, through the adapter, breadth first.
     AdapterBfs,
-    /// The same, depth first.
+    /// Stateright through the adapter, depth first.
     AdapterDfs,
-    /// Spin on a model written for it: exact, depth first, without reductions.
+    /// Spin on a native model: exact, depth first, without reductions.
     Spin,
 }
 
 impl Engine {
-    /// All of them, in the order of the table.
+    /// All engines, in table order.
     pub const ALL: [Engine; 10] = [
         Engine::Splitbrain,
         Engine::Symmetry,
@@ -56,7 +56,7 @@ impl Engine {
         Engine::Spin,
     ];
 
-    /// Its name in the table.
+    /// Returns the name shown in the table.
     pub fn name(self) -> &'static str {
         match self {
             Engine::Splitbrain => "splitbrain",
@@ -72,7 +72,7 @@ impl Engine {
         }
     }
 
-    /// Its name in JSON and between processes.
+    /// Returns the name used in JSON and on the command line.
     pub fn id(self) -> &'static str {
         match self {
             Engine::Splitbrain => "splitbrain",
@@ -88,12 +88,12 @@ impl Engine {
         }
     }
 
-    /// Whether it is this project's own.
+    /// Returns whether the engine is part of splitbrain.
     pub fn is_ours(self) -> bool {
         matches!(self, Engine::Splitbrain | Engine::Symmetry | Engine::TwoThreads | Engine::Plain)
     }
 
-    /// On how many threads it searches.
+    /// Returns the number of threads that the engine uses.
     pub fn threads(self) -> usize {
         match self {
             Engine::TwoThreads => 2,
@@ -110,7 +110,7 @@ impl Engine {
     }
 }
 
-/// Lets an engine search a work in this process.
+/// Runs an engine on a workload in this process.
 pub fn search(subject: Subject, engine: Engine) -> Outcome {
     match subject {
         Subject::TwoPhase { resources } => match engine {
@@ -169,55 +169,55 @@ fn of_catalog<M: Model>(
     let given = settings.iter().map(|(name, value)| (name.to_string(), *value)).collect();
     match build(model, scenario, None, &given) {
         Ok(mut scenario) => {
-            // What is measured is the search, and not the questions behind it.
-            scenario.invariants.retain(|asked| {
-                !matches!(asked.kind(), InvariantKind::Converges | InvariantKind::Recovers)
+            // Measure only the search, without the liveness checks that follow it.
+            scenario.invariants.retain(|invariant| {
+                !matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
             });
             ours(engine, scenario)
         }
-        Err(misfit) => Outcome::Failed { why: misfit.to_string() },
+        Err(error) => Outcome::Failed { why: error.to_string() },
     }
 }
 
-/// A search of one of our own scenarios.
+/// Measures a search of a splitbrain scenario.
 fn ours<P: Protocol>(engine: Engine, scenario: Scenario<P>) -> Outcome {
     measured(|| match engine {
         Engine::Splitbrain | Engine::Symmetry | Engine::TwoThreads => {
             counts_of(&explore(&scenario, engine)?)
         }
-        Engine::Plain => counts_of(&explore_plainly(&scenario)?),
+        Engine::Plain => counts_of(&explore_reference(&scenario)?),
         Engine::AdapterBfs => rivals::count(Oracle::new(scenario)?, Order::BreadthFirst),
         Engine::AdapterDfs => rivals::count(Oracle::new(scenario)?, Order::DepthFirst),
         Engine::StaterightBfs | Engine::StaterightDfs | Engine::StaterightStyle | Engine::Spin => {
-            Err(format!("nobody has written this work for {}", engine.name()))
+            Err(format!("this workload has no model for {}", engine.name()))
         }
     })
 }
 
-/// A search of a model written for Stateright.
+/// Measures a search of a native Stateright model.
 fn rival<M: rivals::Searched>(engine: Engine, model: M) -> Outcome {
     let depth_first = engine == Engine::StaterightDfs;
     let order = if depth_first { Order::DepthFirst } else { Order::BreadthFirst };
     measured(|| rivals::count(model, order))
 }
 
-// The only two calls of this project's own searches.
+// All calls to splitbrain's searches go through the next two functions.
 
-/// The full space, as the rivals search it: mail that is dead is kept, and so are states that differ only in the names
-/// of nodes, unless the engine is to store them once.
+/// Explores the same state space as the other checkers. Obsolete messages are kept, and only
+/// [`Engine::Symmetry`] uses symmetry reduction.
 fn explore<P: Protocol>(scenario: &Scenario<P>, engine: Engine) -> Result<Exploration<P>, String> {
     let by_name = (engine != Engine::Symmetry).then_some(usize::MAX);
     let limits = Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() };
     splitbrain::explore::explore(scenario, &limits, &mut Undisturbed)
 }
 
-fn explore_plainly<P: Protocol>(scenario: &Scenario<P>) -> Result<Exploration<P>, String> {
+fn explore_reference<P: Protocol>(scenario: &Scenario<P>) -> Result<Exploration<P>, String> {
     splitbrain::explore::reference::explore(scenario, &Limits::default(), &mut Undisturbed)
 }
 
 fn counts_of<P: Protocol>(explored: &Exploration<P>) -> Result<Counts, String> {
     if explored.verdict.exit_code() != 0 {
-        return Err(format!("the exploration says {:?}", explored.verdict));
+        return Err(format!("the exploration's verdict is {:?}", explored.verdict));
     }
     Ok(Counts {
         states: explored.states as u64,

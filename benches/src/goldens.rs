@@ -1,4 +1,4 @@
-//! `goldens`: what programs write and the repository keeps, and how it is written anew.
+//! The `goldens` command, which regenerates the golden files and generated pages in the repository.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -6,16 +6,16 @@ use std::process::{Command, Stdio};
 use clap::builder::PossibleValuesParser;
 use splitbrain_cli::inside::{Problem, Session, exit};
 
-/// Files that are written together.
+/// A group of files that are generated together.
 struct Golden {
     name: &'static str,
     files: &'static str,
-    /// The command lines that write them, of splitbrain or cargo. Tests are those of the whole
-    /// workspace, so that all are compiled once.
+    /// The splitbrain or cargo commands that generate the files. Tests use `--workspace`, so that
+    /// all groups share one build.
     commands: &'static [&'static str],
 }
 
-/// All of them. Pictures are drawn of counterexamples, which come first.
+/// All groups. Counterexamples come first, because pictures and console blocks depend on them.
 const GOLDENS: &[Golden] = &[
     Golden {
         name: "bugs",
@@ -56,7 +56,7 @@ const GOLDENS: &[Golden] = &[
         name: "charts",
         files: "docs/charts/",
         commands: &[
-            "cargo test --workspace --test units drawn",
+            "cargo test --workspace --test units plan::figures",
             "cargo test --workspace --test all charts",
         ],
     },
@@ -78,24 +78,29 @@ const GOLDENS: &[Golden] = &[
         files: "cli/tests/goldens/, benches/tests/goldens/",
         commands: &["cargo test --workspace --test all --test bench golden"],
     },
+    Golden {
+        name: "console",
+        files: "the console blocks in README.md and docs/",
+        commands: &["cargo test --workspace --test all docs::console_blocks"],
+    },
 ];
 
-/// The names that may be given.
+/// Returns the parser for group names.
 pub(crate) fn names() -> PossibleValuesParser {
     PossibleValuesParser::new(GOLDENS.iter().map(|golden| golden.name))
 }
 
-/// Writes those named anew, or all of them, and stops at the first that fails.
+/// Regenerates the named groups, or all of them. Stops at the first failure.
 pub(crate) fn write(session: &mut Session<'_>, names: &[String]) -> Result<u8, Problem> {
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     std::env::set_current_dir(&repository)
-        .map_err(|error| Problem(format!("{} is gone: {error}", repository.display())))?;
+        .map_err(|error| Problem(format!("cannot enter {}: {error}", repository.display())))?;
     let named = |golden: &&Golden| names.is_empty() || names.iter().any(|name| name == golden.name);
     for golden in GOLDENS.iter().filter(named) {
         for command in golden.commands {
             session.remark(command);
             perform(session, command)
-                .map_err(|why| Problem(format!("`{command}` fails, and ends this: {why}")))?;
+                .map_err(|why| Problem(format!("`{command}` failed: {why}")))?;
         }
         session.say(&format!("{}: wrote {}\n", golden.name, golden.files))?;
     }
@@ -117,9 +122,11 @@ fn perform(session: &Session<'_>, command: &str) -> Result<(), String> {
     let ran = Command::new(splitbrain_cli::workshop::cargo())
         .args(words.skip(1))
         .env("GOLDENS", "write")
+        // Some of the tests that write files are compiled only in thorough mode.
+        .env("THOROUGH", "1")
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| format!("cargo cannot be started: {error}"))?;
+        .map_err(|error| format!("cannot start cargo: {error}"))?;
     match ran.status.success() {
         true => Ok(()),
         false => Err(String::from_utf8_lossy(&[ran.stderr, ran.stdout].concat()).into_owned()),

@@ -1,16 +1,17 @@
-//! What splitbrain is built with, and nobody needs who uses it.
+//! Development tools for splitbrain. Users of the library do not need this crate.
 //!
-//! `bench` measures exploration side by side with others, on works that others publish counts of:
+//! `bench` compares exploration with other model checkers, on workloads with published state
+//! counts:
 //!
-//! - `work` holds the works as scenarios of this project, `rivals` the same for other checkers;
-//! - `works` lists them, in which sizes, and what they are known to count;
-//! - `engines` runs one of them with one engine, `measure` says what that took;
-//! - `rows` runs each in a process of its own, and holds the counts of all to each other;
-//! - `bench` is the command, `print` its table.
+//! - `work` has the workloads as splitbrain scenarios, and `rivals` has them for other checkers.
+//! - `works` lists their sizes and known counts.
+//! - `engines` runs one engine on one workload, and `measure` records its time and memory.
+//! - `rows` runs each measurement in its own process, and compares the counts.
+//! - `bench` is the command, and `print` formats its table.
 //!
-//! Ratios within one table are what counts: absolute figures drift with the machine.
+//! Compare ratios within one table, because absolute figures vary with the machine.
 //!
-//! `speed` measures the simulator, and `goldens` writes every golden and generated page anew.
+//! `speed` measures the simulator, and `goldens` regenerates golden files and generated pages.
 
 #![warn(missing_docs)]
 
@@ -31,7 +32,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use splitbrain_cli::inside::{Bench, Common, Session, exit};
 
-/// Measure splitbrain, and write its goldens and generated pages anew.
+/// Benchmark splitbrain, and regenerate its golden files and generated pages.
 #[derive(Parser, Debug)]
 #[command(name = "splitbrain-workshop", term_width = 100)]
 pub struct CommandLine {
@@ -43,37 +44,37 @@ pub struct CommandLine {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Measure exploration side by side with other checkers
+    /// Compare exploration with other model checkers
     Bench(Bench),
-    /// Measure how fast the simulator is
+    /// Measure the simulator's throughput
     Speed {
-        /// The works whose names begin so: R2; all of them if none is named
+        /// Run only workloads whose names start with this, such as R2 [default: all]
         #[arg(value_name = "WORK")]
         named: Vec<String>,
-        /// Do each work once and measure no time, for a tool that counts instructions
+        /// Run each workload once without timing it, for tools that count instructions
         #[arg(long)]
         once: bool,
     },
-    /// Write every golden and generated page anew
+    /// Regenerate the golden files and generated pages
     Goldens {
-        /// Only these
+        /// Regenerate only these groups
         #[arg(value_name = "NAME", value_parser = goldens::names())]
         names: Vec<String>,
     },
 }
 
-/// Answers the arguments of this process.
+/// Runs the command line of this process.
 pub fn run() -> ExitCode {
     ExitCode::from(answer(&CommandLine::parse(), &mut io::stdout(), &mut io::stderr()))
 }
 
-/// Answers a command line and returns its exit code, which means what it means for `splitbrain`.
+/// Runs a command line and returns its exit code, which has the same meaning as for `splitbrain`.
 pub fn answer(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
     let catalog = splitbrain_models::catalog();
     let version = env!("CARGO_PKG_VERSION");
     let mut session = Session::new("splitbrain", version, &catalog, &line.common, out, err);
     session.carry_out(line.common.verbose, |session| match &line.command {
-        Command::Bench(asked) => bench::bench(session, asked),
+        Command::Bench(options) => bench::bench(session, options),
         Command::Speed { named, once } => {
             session.say(&if *once { speed::once(named) } else { speed::table(named, 5) })?;
             Ok(exit::HOLDS)

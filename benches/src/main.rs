@@ -1,4 +1,4 @@
-//! `cargo run --release -p splitbrain-workshop -- --help` says what there is.
+//! Run `cargo run --release -p splitbrain-workshop -- --help` for the list of commands.
 
 use std::process::ExitCode;
 

@@ -1,73 +1,71 @@
-//! What a search took: its processor time and its memory, as the system tells them in `/proc`.
+//! Measures the CPU time and memory of a search, using `/proc`.
 //!
-//! Processor time is told in ticks of 10 ms. A search that takes less than a second is given the
-//! seconds of the clock instead, which on one thread are nearly the same and finer. Several threads
-//! spend more processor time than one and still end sooner: for them the clock is what counts, so
-//! it is measured as well ([`Row::seconds`](super::rows::Row::seconds) chooses). Memory is the
-//! most that the process ever had resident, less what it had before the search. Where there is no
-//! `/proc`, memory is not measured and the clock's seconds are all there is.
+//! CPU time has a resolution of 10 ms, so searches shorter than a second use wall-clock time, which
+//! is nearly the same on one thread. Multithreaded searches also use wall-clock time (see
+//! [`Row::seconds`](super::rows::Row::seconds)). Memory is the peak resident size minus the
+//! resident size before the search. Without `/proc`, only wall-clock time is measured.
 
 use serde::{Deserialize, Serialize};
 use splitbrain_cli::inside::Stopwatch;
 
-/// What an engine counted.
+/// The size of a state space, as counted by an engine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Counts {
-    /// Different states.
+    /// The number of distinct states.
     pub states: u64,
-    /// Steps from them, to new states and known ones.
+    /// The number of transitions, including those to known states.
     pub transitions: u64,
-    /// The most steps that a shortest path to a state has, where the engine knows.
+    /// The length of the longest shortest path, if the engine reports it.
     pub depth: Option<u32>,
 }
 
-/// What a search counted, and what it took.
+/// The counts and the cost of a search.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Measured {
-    /// What it counted.
+    /// The size of the state space.
     #[serde(flatten)]
     pub counts: Counts,
-    /// Its processor time in seconds; those of the clock where they are too few to be told finely.
+    /// CPU time in seconds, or wall-clock time if the search was too short to measure that.
     pub seconds: f64,
-    /// The seconds of the clock.
+    /// Wall-clock time in seconds.
     pub clock: f64,
-    /// Its memory in bytes, where it can be measured.
+    /// Memory in bytes, if it can be measured.
     pub bytes: Option<u64>,
 }
 
-/// What became of a row.
+/// The outcome of one measurement.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 pub enum Outcome {
-    /// The search ran to its end.
+    /// The search completed.
     Measured(Measured),
-    /// The engine is not there; how to get it.
+    /// The engine is not installed.
     Unavailable {
-        /// A sentence.
+        /// A message that explains how to install it.
         why: String,
     },
-    /// The search did not run to its end, or says that something does not hold.
+    /// The search did not complete, or reported a violation.
     Failed {
-        /// A sentence.
+        /// The error message.
         why: String,
     },
 }
 
-/// Whose processor time.
+/// The processes whose CPU time is measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Whose {
-    /// This process's own.
+    /// This process.
     Own,
-    /// That of the processes it has started and waited for.
+    /// The child processes that this process has waited for.
     Children,
 }
 
-/// Ticks in a second, as Linux tells processor time on every common machine.
+/// CPU time ticks per second, on all common Linux systems.
 const TICKS: f64 = 100.0;
-/// From here on processor time is told finely enough: one tick is a hundredth.
-const FINE: f64 = 1.0;
+/// The shortest CPU time that is precise enough, in seconds. One tick is then 1%.
+const MIN_CPU_SECONDS: f64 = 1.0;
 
-/// A measurement under way.
+/// A measurement in progress.
 pub(super) struct Meter {
     clock: Stopwatch,
     whose: Whose,
@@ -81,15 +79,15 @@ impl Meter {
         Meter { clock: Stopwatch::start(), whose, processor: processor(whose), resident }
     }
 
-    /// The seconds since it was started: of the processor, if they are enough to be told finely,
-    /// and of the clock.
+    /// Returns the CPU seconds and the wall-clock seconds since the start. Wall-clock time replaces
+    /// a CPU time below [`MIN_CPU_SECONDS`].
     pub(super) fn seconds(&self) -> (f64, f64) {
         let clock = self.clock.seconds();
         let spent = processor(self.whose).zip(self.processor).map(|(now, then)| now - then);
-        (spent.filter(|spent| *spent >= FINE).unwrap_or(clock), clock)
+        (spent.filter(|spent| *spent >= MIN_CPU_SECONDS).unwrap_or(clock), clock)
     }
 
-    /// The most memory this process had since it was started, beyond what it had then.
+    /// Returns the peak resident size, minus the resident size at the start.
     pub(super) fn bytes(&self) -> Option<u64> {
         Some(memory("VmHWM:")?.saturating_sub(self.resident?))
     }
@@ -107,26 +105,26 @@ pub(super) fn measured(search: impl FnOnce() -> Result<Counts, String>) -> Outco
     }
 }
 
-/// Processor time so far, in seconds, where the system tells it.
+/// Returns the CPU time so far in seconds, if the system reports it.
 fn processor(whose: Whose) -> Option<f64> {
     let text = std::fs::read_to_string("/proc/self/stat").ok()?;
     processor_in(&text, whose)
 }
 
-/// The processor time in a line of `/proc/self/stat`: user and system, own or of children.
+/// Parses the user plus system CPU time from a line of `/proc/self/stat`.
 fn processor_in(text: &str, whose: Whose) -> Option<f64> {
-    // The second field is the program's name in parentheses, and may hold spaces of its own.
-    let (_, behind_name) = text.rsplit_once(')')?;
+    // The second field is the program's name in parentheses, which may contain spaces.
+    let (_, after_name) = text.rsplit_once(')')?;
     let first = match whose {
         Whose::Own => 11,
         Whose::Children => 13,
     };
-    let ticks = behind_name.split_whitespace().skip(first).take(2);
+    let ticks = after_name.split_whitespace().skip(first).take(2);
     let ticks: Vec<f64> = ticks.filter_map(|field| field.parse().ok()).collect();
     (ticks.len() == 2).then(|| ticks.iter().sum::<f64>() / TICKS)
 }
 
-/// A line of `/proc/self/status` that is told in kilobytes, in bytes.
+/// Reads a size from `/proc/self/status`, and converts it from kilobytes to bytes.
 fn memory(label: &str) -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix(label))?;
@@ -139,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn processor_time_is_found_behind_any_name() {
+    fn processor_time_is_parsed_after_any_program_name() {
         let fields = "S 1 2 3 4 5 6 7 8 9 10 250 50 700 7 20 0";
         for name in ["bench", "a b", "x) y"] {
             let text = format!("42 ({name}) {fields}");

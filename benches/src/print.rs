@@ -1,4 +1,4 @@
-//! Engines side by side.
+//! Prints the results of `bench`.
 
 use splitbrain_cli::inside::{Mood, Page, count};
 
@@ -6,8 +6,8 @@ use crate::measure::{Measured, Outcome};
 use crate::rows::{Row, in_words, slower};
 use crate::works::{Size, Work};
 
-/// Prints the rows of one work: what each counted, its rates, its memory for each state, and how many
-/// times as long as splitbrain's own explorer it took; and where their counts differ.
+/// Prints the table of one workload: each engine's counts, rates, memory per state and time
+/// relative to splitbrain's explorer. Any differences in the counts follow.
 pub(crate) fn work(page: &mut Page, work: &Work, rows: &[Row], differences: &[String]) {
     page.gap();
     page.headline(Mood::Plain, &format!("{}: {}", work.name, work.about));
@@ -53,22 +53,22 @@ fn figures(row: &Row, measured: &Measured, rows: &[Row]) -> String {
     ])
 }
 
-/// Says what the columns tell: which seconds, and what is compared with what.
+/// Prints the legend of the table.
 pub(crate) fn legend(page: &mut Page) {
     page.row(
         "seconds",
-        "of the processor, from one second on; of the clock below that, and always where several \
-         threads search",
+        "CPU time; wall-clock time for searches that are shorter than one second or use several \
+         threads",
     );
-    page.row("B/state", "the most memory the process had, less what it began with");
+    page.row("B/state", "peak memory minus initial memory, per state");
     page.row(
         "time",
-        "how many times splitbrain's on one thread: by the seconds shown; with several threads, \
-         the clock's of both",
+        "relative to splitbrain on one thread; for a row with several threads, both times are \
+         wall-clock times",
     );
 }
 
-/// A ratio with as many places as it needs.
+/// Formats a ratio, with two decimals if it is small.
 fn times(ratio: f64) -> String {
     match ratio {
         ..0.95 => format!("{ratio:.2}×"),
@@ -84,22 +84,22 @@ fn columns(cells: [&str; 8]) -> String {
     )
 }
 
-/// Prints which works there are, with the counts that are published.
+/// Prints the list of workloads, with their published counts.
 pub(crate) fn list(page: &mut Page, works: &[&Work]) {
     for work in works {
         page.gap();
         page.headline(Mood::Plain, work.name);
         page.row("about", work.about);
         let counts = work.counts.map(in_words);
-        page.row("must count", counts.as_deref().unwrap_or("the same for every engine"));
+        page.row("expected", counts.as_deref().unwrap_or("the same for every engine"));
         let engines = work.engines(true, false).into_iter();
-        let names = engines.map(|engine| match work.patient.contains(&engine) {
+        let names = engines.map(|engine| match work.slow_engines.contains(&engine) {
             true => format!("{} (with --long)", engine.name()),
             false => engine.name().to_string(),
         });
         page.list("engines", &names.collect::<Vec<_>>(), " · ");
         page.row(
-            "taken",
+            "selected",
             match work.size {
                 Size::Short => "with --short",
                 Size::Full => "",

@@ -1,5 +1,5 @@
-//! The rows of the table: each measured in a process of its own, so that its memory and its
-//! processor time are its own, and their counts held to each other.
+//! Measures the rows of the table and compares their counts. Each row runs in its own process, so
+//! that its memory and CPU time are isolated.
 
 use std::process::{Command, Stdio};
 
@@ -10,18 +10,18 @@ use super::engines::{Engine, search};
 use super::measure::{Counts, Measured, Outcome};
 use super::works::Work;
 
-/// One engine at one work.
+/// The result of one engine on one workload.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Row {
     /// The engine.
     pub engine: Engine,
-    /// What became of it.
+    /// The outcome.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
 
 impl Row {
-    /// What was measured, if anything was.
+    /// Returns the measurement, if the search completed.
     pub fn measured(&self) -> Option<&Measured> {
         match &self.outcome {
             Outcome::Measured(measured) => Some(measured),
@@ -29,9 +29,8 @@ impl Row {
         }
     }
 
-    /// What it took, in the seconds that count for it: one thread's are those of the processor,
-    /// which others on the machine disturb least; several threads' are those of the clock, for what
-    /// they are there for is to end sooner.
+    /// Returns the time to report. That is CPU time for one thread, because other processes affect
+    /// it least, and wall-clock time for several threads.
     pub fn seconds(&self) -> Option<f64> {
         let measured = self.measured()?;
         Some(if self.engine.threads() > 1 { measured.clock } else { measured.seconds })
@@ -41,7 +40,7 @@ impl Row {
 /// Measures a row in this process.
 ///
 /// # Errors
-/// There is no such engine; the sentence names those there are.
+/// If the engine is unknown. The message lists the valid names.
 pub fn here(work: &Work, engine: &str) -> Result<Row, String> {
     let found = Engine::ALL.into_iter().find(|one| one.id() == engine);
     let engine = found.ok_or_else(|| {
@@ -51,7 +50,7 @@ pub fn here(work: &Work, engine: &str) -> Result<Row, String> {
     Ok(Row { engine, outcome: search(work.subject, engine) })
 }
 
-/// Measures a row in a process of its own, so many times; the fastest counts.
+/// Measures a row `times` times, each in a new process, and returns the fastest.
 pub fn apart(work: &Work, engine: Engine, times: u16) -> Row {
     let mut best: Option<Measured> = None;
     for _ in 0..times {
@@ -59,7 +58,7 @@ pub fn apart(work: &Work, engine: Engine, times: u16) -> Row {
         let Outcome::Measured(measured) = outcome else { return Row { engine, outcome } };
         if let Some(before) = best.filter(|before| before.counts != measured.counts) {
             let (one, other) = (in_words(before.counts), in_words(measured.counts));
-            let why = format!("it counts {one} the one time, {other} the other");
+            let why = format!("one run counted {one}, and another {other}");
             return Row { engine, outcome: Outcome::Failed { why } };
         }
         let faster = |best: Measured| match engine.threads() {
@@ -70,37 +69,35 @@ pub fn apart(work: &Work, engine: Engine, times: u16) -> Row {
             best = Some(measured);
         }
     }
-    let outcome = best.map_or_else(
-        || Outcome::Failed { why: "it was not run at all".to_string() },
-        Outcome::Measured,
-    );
+    let outcome = best
+        .map_or_else(|| Outcome::Failed { why: "it was not run".to_string() }, Outcome::Measured);
     Row { engine, outcome }
 }
 
 fn once(work: &Work, engine: Engine) -> Result<Outcome, String> {
     let program = std::env::current_exe()
-        .map_err(|error| format!("this program cannot be started again: {error}"))?;
+        .map_err(|error| format!("cannot start the benchmark process: {error}"))?;
     let ran = Command::new(program)
         .args(["bench", "--row", work.name, engine.id()])
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| format!("this program cannot be started again: {error}"))?;
-    let said = String::from_utf8_lossy(&ran.stdout);
-    match serde_json::from_str::<Row>(said.trim()) {
+        .map_err(|error| format!("cannot start the benchmark process: {error}"))?;
+    let stdout = String::from_utf8_lossy(&ran.stdout);
+    match serde_json::from_str::<Row>(stdout.trim()) {
         Ok(row) => Ok(row.outcome),
         Err(_) => {
-            let complaint = String::from_utf8_lossy(&ran.stderr);
-            let last = complaint.lines().last().unwrap_or("it said nothing");
+            let stderr = String::from_utf8_lossy(&ran.stderr);
+            let last = stderr.lines().last().unwrap_or("it stdout nothing");
             Err(format!("its process ended with {}: {last}", ran.status))
         }
     }
 }
 
-/// Where counts of a work differ that should be the same, a sentence each. Without published counts
-/// the first engine that ran is the measure.
+/// Returns a message for each row whose counts differ from the published ones. If none are
+/// published, the first engine that completed is the reference.
 pub fn differences(work: &Work, rows: &[Row]) -> Vec<String> {
     let measured = || rows.iter().filter_map(|row| Some((row.engine, row.measured()?.counts)));
-    let published = work.counts.map(|counts| (counts, "what is published".to_string()));
+    let published = work.counts.map(|counts| (counts, "the published count".to_string()));
     let first = measured().next().map(|(engine, counts)| (counts, engine.name().to_string()));
     let Some((right, whose)) = published.or(first) else { return Vec::new() };
     let differs = |counts: &Counts| {
@@ -112,7 +109,7 @@ pub fn differences(work: &Work, rows: &[Row]) -> Vec<String> {
         .filter(|(_, counts)| differs(counts))
         .map(|(engine, counts)| {
             format!(
-                "{}: {} counts {}, but {whose} is {}: one of them searches something else",
+                "{}: {} counts {}, but expected {} (from {whose}): the state spaces differ",
                 work.name,
                 engine.name(),
                 in_words(counts),
@@ -122,14 +119,14 @@ pub fn differences(work: &Work, rows: &[Row]) -> Vec<String> {
         .collect()
 }
 
-/// Counts in words.
+/// Formats counts for a message.
 pub(crate) fn in_words(counts: Counts) -> String {
     let depth = counts.depth.map(|depth| format!(", depth {depth}")).unwrap_or_default();
     format!("{} states, {} transitions{depth}", count(counts.states), count(counts.transitions))
 }
 
-/// How many times as long a row took as this project's explorer took for the same work on one
-/// thread. Like is compared with like: with several threads, the clock's seconds of both.
+/// Returns a row's time relative to splitbrain's explorer on one thread. For a row with several
+/// threads, both times are wall-clock times.
 pub fn slower(row: &Row, rows: &[Row]) -> Option<f64> {
     let ours = rows.iter().find(|row| row.engine == Engine::Splitbrain)?.measured()?;
     let ours = if row.engine.threads() > 1 { ours.clock } else { ours.seconds };
@@ -148,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_that_differs_from_what_is_published_is_a_difference() {
+    fn a_count_that_differs_from_the_published_one_is_reported() {
         let paxos = work("paxos-2").expect("a work");
         let right = row(Engine::Splitbrain, 16_668, Some(20));
         let blind = row(Engine::StaterightDfs, 16_668, None);
@@ -164,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_published_engines_are_held_to_each_other() {
+    fn engines_are_compared_with_each_other_without_published_counts() {
         let raft = work("raft-crash").expect("a work");
         let rows = |other| [row(Engine::Splitbrain, 5, None), row(Engine::AdapterBfs, other, None)];
         assert_eq!(differences(raft, &rows(5)), [""; 0]);
@@ -173,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_is_read_as_it_was_written() {
+    fn a_row_survives_a_json_round_trip() {
         let unavailable = Outcome::Unavailable { why: "no".to_string() };
         for row in
             [row(Engine::Plain, 7, Some(3)), Row { engine: Engine::Spin, outcome: unavailable }]
@@ -191,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn several_threads_are_compared_by_the_clock() {
+    fn several_threads_are_compared_by_wall_clock_time() {
         let (one, mut two) = (row(Engine::Splitbrain, 1, None), row(Engine::TwoThreads, 1, None));
         let Outcome::Measured(measured) = &mut two.outcome else { unreachable!("it is one") };
         (measured.seconds, measured.clock) = (2.4, 1.5);
@@ -200,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn every_engine_is_called_in_json_as_between_processes() {
+    fn engine_ids_match_their_json_names() {
         for engine in Engine::ALL {
             assert_eq!(serde_json::json!(engine), serde_json::json!(engine.id()));
         }

@@ -1,36 +1,36 @@
-//! The works there are, in which sizes, and what they are known to count.
+//! The workloads, their sizes and their known counts.
 
 use super::engines::Engine;
 use super::measure::Counts;
 use super::work::served::History;
 
-/// What is searched.
+/// The system that a workload explores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Subject {
     /// Two-phase commit.
     TwoPhase {
-        /// How many resource managers.
+        /// The number of resource managers.
         resources: u8,
     },
     /// Single-decree Paxos on three servers.
     Paxos {
-        /// How many clients.
+        /// The number of clients.
         clients: u8,
-        /// How much of the past is part of a state.
+        /// How much history each state stores.
         history: History,
     },
     /// The register of Attiya, Bar-Noy and Dolev.
     Register {
-        /// How many clients.
+        /// The number of clients.
         clients: u8,
-        /// How many servers.
+        /// The number of servers.
         servers: u8,
-        /// How much of the past is part of a state.
+        /// How much history each state stores.
         history: History,
     },
     /// A scenario of the catalog's Raft.
     Raft(&'static str),
-    /// The same with parameters of its own.
+    /// A scenario of the catalog's Raft, with some parameters overridden.
     RaftWith {
         /// The scenario.
         scenario: &'static str,
@@ -41,39 +41,39 @@ pub enum Subject {
     Lock(&'static str),
 }
 
-/// When a work is taken.
+/// The flags that select a workload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Size {
-    /// With `--short`.
+    /// Selected with `--short`.
     Short,
-    /// Without it.
+    /// Selected without `--short`.
     Full,
-    /// With `--long` only.
+    /// Selected only with `--long`.
     Long,
 }
 
-/// A work, and who is measured on it.
+/// A workload, and the engines that are measured on it.
 #[derive(Clone, Debug)]
 pub struct Work {
-    /// Its name: `paxos-3`.
+    /// The name, such as `paxos-3`.
     pub name: &'static str,
-    /// Its kind, which has other sizes: `paxos`.
+    /// The name that all sizes of this workload share, such as `paxos`.
     pub kind: &'static str,
-    /// What it is, in a few words.
+    /// A short description.
     pub about: &'static str,
-    /// What is searched.
+    /// The system to explore.
     pub subject: Subject,
-    /// When it is taken.
+    /// The flags that select the workload.
     pub size: Size,
-    /// What everybody must count; where nobody has published it, rows are held to each other.
+    /// The expected counts. If there are none, the engines are compared with each other.
     pub counts: Option<Counts>,
-    /// Who searches.
+    /// The engines that always run.
     pub engines: &'static [Engine],
-    /// Who searches with `--long` only.
-    pub patient: &'static [Engine],
+    /// The engines that run only with `--long`.
+    pub slow_engines: &'static [Engine],
 }
 
-/// Counts that are known.
+/// Returns known counts.
 const fn known(states: u64, transitions: u64, depth: u32) -> Option<Counts> {
     Some(Counts { states, transitions, depth: Some(depth) })
 }
@@ -116,7 +116,7 @@ const ADAPTED_LARGE: &[Engine] =
 const ADAPTED: &[Engine] = &[Engine::Splitbrain, Engine::Plain, Engine::AdapterBfs];
 const DEPTH_FIRST: &[Engine] = &[Engine::StaterightDfs];
 
-/// Every work, in the order of the table.
+/// Every workload, in table order.
 pub const WORKS: &[Work] = &[
     Work {
         name: "paxos-2",
@@ -126,7 +126,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: known(16_668, 32_970, 20),
         engines: PAXOS,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "paxos-3",
@@ -136,7 +136,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: known(1_194_428, 2_420_476, 27),
         engines: PAXOS_LARGE,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "paxos-4",
@@ -146,7 +146,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Long,
         counts: known(2_372_188, 4_807_982, 27),
         engines: OURS,
-        patient: DEPTH_FIRST,
+        slow_engines: DEPTH_FIRST,
     },
     Work {
         name: "paxos-7",
@@ -156,27 +156,27 @@ pub const WORKS: &[Work] = &[
         size: Size::Long,
         counts: known(14_003_481, 28_393_991, 27),
         engines: OURS,
-        patient: DEPTH_FIRST,
+        slow_engines: DEPTH_FIRST,
     },
     Work {
         name: "paxos-canonical-2",
         kind: "paxos-canonical",
-        about: "Paxos with 2 clients and 3 servers, what matters of the history in each state",
+        about: "Paxos with 2 clients and 3 servers, the canonical history in each state",
         subject: Subject::Paxos { clients: 2, history: History::Canonical },
         size: Size::Short,
         counts: known(16_668, 32_970, 20),
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "paxos-canonical-3",
         kind: "paxos-canonical",
-        about: "Paxos with 3 clients and 3 servers, what matters of the history in each state",
+        about: "Paxos with 3 clients and 3 servers, the canonical history in each state",
         subject: Subject::Paxos { clients: 3, history: History::Canonical },
         size: Size::Full,
         counts: known(1_194_428, 2_420_476, 27),
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "two-phase-5",
@@ -186,7 +186,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: known(8_832, 58_145, 16),
         engines: NATIVE_AND_SPIN,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "two-phase-7",
@@ -196,7 +196,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: known(296_448, 2_744_705, 22),
         engines: NATIVE_AND_SPIN,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "two-phase-8",
@@ -206,7 +206,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: known(1_745_408, 18_507_777, 25),
         engines: LARGE_AND_SPIN,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "two-phase-9",
@@ -216,27 +216,27 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: known(10_340_352, 123_558_401, 28),
         engines: &[Engine::Splitbrain, Engine::TwoThreads, Engine::StaterightDfs, Engine::Spin],
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "register-2x2",
         kind: "register",
-        about: "a register of 2 clients and 2 servers, what matters of the history in each state",
+        about: "a register of 2 clients and 2 servers, the canonical history in each state",
         subject: Subject::Register { clients: 2, servers: 2, history: History::Canonical },
         size: Size::Short,
         counts: known(465, 808, 24),
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "register-2x3",
         kind: "register",
-        about: "a register of 2 clients and 3 servers, what matters of the history in each state",
+        about: "a register of 2 clients and 3 servers, the canonical history in each state",
         subject: Subject::Register { clients: 2, servers: 3, history: History::Canonical },
         size: Size::Full,
         counts: Some(Counts { states: 28_677_944, transitions: 143_644_424, depth: None }),
         engines: OURS,
-        patient: &[Engine::AdapterDfs],
+        slow_engines: &[Engine::AdapterDfs],
     },
     Work {
         name: "register-whole-2x2",
@@ -246,7 +246,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: known(544, 874, 24),
         engines: NATIVE,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "register-whole-2x3",
@@ -256,7 +256,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Long,
         counts: Some(Counts { states: 41_138_199, transitions: 194_646_242, depth: None }),
         engines: OURS,
-        patient: DEPTH_FIRST,
+        slow_engines: DEPTH_FIRST,
     },
     Work {
         name: "raft-election",
@@ -266,7 +266,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: None,
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "raft-crash",
@@ -276,7 +276,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: None,
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "raft-deep",
@@ -286,7 +286,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: None,
         engines: ADAPTED_LARGE,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "raft-once",
@@ -296,7 +296,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: known(8_921_492, 49_283_538, 27),
         engines: OURS,
-        patient: &[Engine::AdapterBfs],
+        slow_engines: &[Engine::AdapterBfs],
     },
     Work {
         name: "raft-large",
@@ -309,7 +309,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Long,
         counts: known(173_128_596, 986_276_520, 35),
         engines: OURS,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "lock-crash",
@@ -319,7 +319,7 @@ pub const WORKS: &[Work] = &[
         size: Size::Short,
         counts: None,
         engines: ADAPTED,
-        patient: &[],
+        slow_engines: &[],
     },
     Work {
         name: "lock-deep",
@@ -329,23 +329,23 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: None,
         engines: ADAPTED_LARGE,
-        patient: &[],
+        slow_engines: &[],
     },
 ];
 
-/// The work of that name.
+/// Returns the workload with this name.
 ///
 /// # Errors
-/// There is none; the sentence names those there are.
+/// If there is none. The message lists the valid names.
 pub fn work(name: &str) -> Result<&'static Work, String> {
     WORKS.iter().find(|work| work.name == name).ok_or_else(|| unknown(name))
 }
 
-/// The works asked for, by name or by kind, in the order of the table; all if nothing is named. A
-/// name takes its work whatever its size is.
+/// Returns the workloads with the given names or kinds, in table order, or all workloads if `words`
+/// is empty. The size flags apply except to a workload that is given by name.
 ///
 /// # Errors
-/// A word is neither a name nor a kind; the sentence says which there are.
+/// If a word is neither a name nor a kind. The message lists the valid ones.
 pub fn chosen(words: &[String], short: bool, long: bool) -> Result<Vec<&'static Work>, String> {
     if let Some(word) = words.iter().find(|word| !WORKS.iter().any(|work| work.is(word))) {
         return Err(unknown(word));
@@ -357,23 +357,23 @@ pub fn chosen(words: &[String], short: bool, long: bool) -> Result<Vec<&'static 
         Size::Long => long,
     };
     let meant = |work: &Work| words.is_empty() || words.iter().any(|word| work.kind == *word);
-    let taken = WORKS.iter().filter(|work| named(work) || sized(work) && meant(work));
-    Ok(taken.collect())
+    let selected = WORKS.iter().filter(|work| named(work) || sized(work) && meant(work));
+    Ok(selected.collect())
 }
 
 impl Work {
-    /// Whether it is called so, or is of that kind.
+    /// Returns whether `word` is the workload's name or kind.
     fn is(&self, word: &str) -> bool {
         self.name == word || self.kind == word
     }
 
-    /// Who searches it now, in the order of the table.
+    /// Returns the engines to run with these flags, in table order.
     pub fn engines(&self, long: bool, only_ours: bool) -> Vec<Engine> {
-        let taken = |engine: &Engine| {
-            (self.engines.contains(engine) || long && self.patient.contains(engine))
+        let selected = |engine: &Engine| {
+            (self.engines.contains(engine) || long && self.slow_engines.contains(engine))
                 && (engine.is_ours() || !only_ours)
         };
-        Engine::ALL.into_iter().filter(taken).collect()
+        Engine::ALL.into_iter().filter(selected).collect()
     }
 }
 
@@ -382,7 +382,7 @@ fn unknown(word: &str) -> String {
     kinds.dedup();
     let names: Vec<&str> = WORKS.iter().map(|work| work.name).collect();
     format!(
-        "there is no work `{word}`; choose a kind ({}) or one of: {}",
+        "there is no workload `{word}`; choose a kind ({}) or one of: {}",
         kinds.join(", "),
         names.join(", ")
     )
@@ -393,7 +393,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn works_are_chosen_by_name_by_kind_and_by_size() {
+    fn workloads_are_chosen_by_name_by_kind_and_by_size() {
         for (words, short, long, expected) in [
             ("paxos", false, false, "paxos-3"),
             ("paxos", true, false, "paxos-2"),
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn every_name_is_one_works_and_no_kind_is_a_name() {
+    fn names_are_unique_and_differ_from_kinds() {
         for (at, work) in WORKS.iter().enumerate() {
             assert!(WORKS[..at].iter().all(|other| other.name != work.name), "{}", work.name);
             assert!(WORKS.iter().all(|other| other.kind != work.name), "{}", work.name);

@@ -331,7 +331,10 @@ fn many_values() {
     assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.sentence());
     assert_feedback(lesson_5::exercise::<TheLongerLog>(), "that was committed");
     assert_feedback(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
-    assert_feedback(lesson_5::exercise::<CommitsNothing>(), "this never happens: An entry is committed");
+    assert_feedback(
+        lesson_5::exercise::<CommitsNothing>(),
+        "this never happens: An entry is committed",
+    );
     assert_feedback(lesson_5::exercise::<WaitsForAll>(), "that one server lacks");
 }
 
@@ -373,8 +376,14 @@ fn members() {
     assert_feedback(lesson_6::exercise::<WhatMeets>(), "Correct");
     assert_feedback(lesson_6::exercise::<DoesNotWait>(), "can, and so can");
     assert_feedback(lesson_6::exercise::<AnyOnceHeard>(), "can, and so can");
-    assert_feedback(lesson_6::exercise::<NoChange>(), "this never happens: Three members become five.");
-    assert_feedback(lesson_6::exercise::<OnlyMore>(), "this never happens: Three members become two.");
+    assert_feedback(
+        lesson_6::exercise::<NoChange>(),
+        "this never happens: Three members become five.",
+    );
+    assert_feedback(
+        lesson_6::exercise::<OnlyMore>(),
+        "this never happens: Three members become two.",
+    );
 }
 
 /// Increments the replica's own count.
@@ -429,10 +438,19 @@ answers! { Counter:
 fn counters() {
     assert_feedback(lesson_7::exercise::<OneNumberEach>(), "Correct");
     assert_feedback(lesson_7::exercise::<InAnotherOrder>(), "Correct");
-    assert_feedback(lesson_7::exercise::<AddsCopies>(), "No replica counts more likes than there were.");
-    assert_feedback(lesson_7::exercise::<TakesTheLarger>(), "every replica has the right total. But");
+    assert_feedback(
+        lesson_7::exercise::<AddsCopies>(),
+        "No replica counts more likes than there were.",
+    );
+    assert_feedback(
+        lesson_7::exercise::<TakesTheLarger>(),
+        "every replica has the right total. But",
+    );
     assert_feedback(lesson_7::exercise::<LeavesOneOut>(), "every replica has the right total. But");
-    assert_feedback(lesson_7::exercise::<CountsNothing>(), "every replica has the right total. But");
+    assert_feedback(
+        lesson_7::exercise::<CountsNothing>(),
+        "every replica has the right total. But",
+    );
 }
 
 answers! { Rules:

@@ -1,4 +1,4 @@
-//! The works of `bench` have the counts that others publish, and so have the rivals.
+//! Checks that splitbrain and the other checkers reproduce the published counts of the workloads.
 
 #[path = "../../tests/golden.rs"]
 mod golden;
@@ -17,29 +17,30 @@ use splitbrain_workshop::work::{paxos, register, two_phase};
 use splitbrain_workshop::works::{Size, Subject, WORKS};
 use splitbrain_workshop::{CommandLine, answer};
 
-/// States, transitions and depth of a scenario that must hold and reach its goals.
+/// Returns the states, transitions and depth of a scenario, which must hold and reach its goals.
 fn explored<P: Protocol>(scenario: &Scenario<P>) -> (usize, u64, u32) {
     let found: Exploration<P> =
-        explore(scenario, &Limits::default(), &mut Undisturbed).expect("it makes sense");
+        explore(scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert_eq!(found.verdict.exit_code(), 0, "{:?}", found.verdict);
     (found.states, found.transitions, found.depth())
 }
 
 #[test]
 fn two_phase_commit_has_the_counts_of_its_specification() {
-    // TLC says 1,146 and depth 11: it counts the first state as generated, and as a level.
+    // TLC reports 1,146 and depth 11, because it counts the initial state in both.
     assert_eq!(explored(&two_phase::scenario(3)), (288, 1_145, 10));
     assert_eq!(explored(&two_phase::scenario(5)), (8_832, 58_145, 16));
 }
 
-/// States and transitions of two-phase commit, by counting where each resource manager can be: in 4
-/// places before the decision, 2 behind a commit, 6 behind an abort.
-fn by_hand(resources: u32) -> (u64, u64) {
+/// Computes the states and transitions of two-phase commit. Each resource manager has 4 possible
+/// states before the decision, 2 after a commit, and 6 after an abort.
+fn by_formula(resources: u32) -> (u64, u64) {
     let n = u64::from(resources);
     let (before, committed, aborted) =
         (4_u64.pow(resources), 2_u64.pow(resources), 6_u64.pow(resources));
-    // Before: abort anywhere, commit in one place, and of the 4 places one has two steps, two have
-    // one, one has none. Behind: all hear the decision again and again; who works may still choose.
+    // Before the decision, abort is enabled in every state and commit in one. Of a resource
+    // manager's 4 states, one has two steps, two have one, and one has none. After the decision,
+    // each can receive it repeatedly, and one that is still working can prepare or abort.
     let transitions = before + 1 + n * before + n * committed + n * aborted + 2 * n * (aborted / 6);
     (before + committed + aborted, transitions)
 }
@@ -49,7 +50,7 @@ fn two_phase_commit_has_the_counts_that_a_formula_gives() {
     for work in WORKS {
         if let Subject::TwoPhase { resources } = work.subject {
             let counts = work.counts.expect("they are published");
-            let (states, transitions) = by_hand(u32::from(resources));
+            let (states, transitions) = by_formula(u32::from(resources));
             assert_eq!((counts.states, counts.transitions), (states, transitions), "{}", work.name);
         }
     }
@@ -58,7 +59,7 @@ fn two_phase_commit_has_the_counts_that_a_formula_gives() {
 #[test]
 fn paxos_has_the_counts_of_stateright() {
     assert_eq!(explored(&paxos::scenario(2, History::Whole)), (16_668, 32_970, 20));
-    // Nothing of the past that the canonical monitor forgets is told apart with two clients.
+    // With two clients, the canonical history distinguishes the same states as the whole one.
     assert_eq!(explored(&paxos::scenario(2, History::Canonical)), (16_668, 32_970, 20));
 }
 
@@ -71,7 +72,7 @@ fn the_register_has_the_counts_of_stateright() {
 #[test]
 fn every_engine_counts_the_same_in_the_small_sizes() {
     for work in WORKS.iter().filter(|work| work.size == Size::Short) {
-        // The debug build is slow; the larger of these are the benchmark's own business.
+        // These are too slow in a debug build, and `bench` checks them itself.
         if matches!(work.subject, Subject::Raft(_) | Subject::TwoPhase { resources: 7 }) {
             continue;
         }
@@ -79,7 +80,7 @@ fn every_engine_counts_the_same_in_the_small_sizes() {
             .engines(true, false)
             .into_iter()
             .filter(|engine| !matches!(engine, Engine::Spin | Engine::TwoThreads));
-        // On two threads the table has the large ones only; the count is a matter of any size.
+        // The table uses two threads only on large workloads, but the counts must agree on all.
         let engines = others.chain([Engine::TwoThreads]);
         let rows: Vec<Row> =
             engines.map(|engine| Row { engine, outcome: search(work.subject, engine) }).collect();
@@ -103,7 +104,7 @@ fn spin_counts_the_same_where_it_is_installed() {
 }
 
 #[test]
-fn the_command_measures_each_row_in_a_process_of_its_own() {
+fn the_command_measures_each_row_in_its_own_process() {
     let bench = |arguments: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain-workshop"));
         command.args(arguments.split(' ')).env_remove("RUST_LOG").output().expect("it runs")
@@ -129,11 +130,11 @@ fn the_command_measures_each_row_in_a_process_of_its_own() {
     let text = String::from_utf8_lossy(&ran.stdout);
     assert_eq!((ran.status.code(), ran.stderr.len()), (Some(0), 0), "{text}");
     assert!(text.contains("Stateright BFS, adapter"), "{text}");
-    assert!(text.contains("of the clock below that"), "{text}");
+    assert!(text.contains("CPU time; wall-clock time"), "{text}");
 }
 
-/// What a command line prints, what it complains of, and its exit code.
-fn answered(arguments: &str) -> (String, String, u8) {
+/// Runs a command line, and returns its standard output, standard error and exit code.
+fn run_command(arguments: &str) -> (String, String, u8) {
     let words = ["workshop"].into_iter().chain(arguments.split(' '));
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let code = answer(&CommandLine::parse_from(words), &mut out, &mut err);
@@ -142,21 +143,21 @@ fn answered(arguments: &str) -> (String, String, u8) {
 }
 
 #[test]
-fn the_list_is_what_its_golden_says() {
-    let (out, _, code) = answered("bench --list");
+fn the_list_matches_its_golden() {
+    let (out, _, code) = run_command("bench --list");
     assert_eq!(code, 0);
     golden("benches/tests/goldens/bench-list.txt", &out);
 }
 
 #[test]
-fn requests_that_make_no_sense_are_refused_in_one_line() {
+fn invalid_requests_get_a_one_line_error() {
     let table: [(&str, &[&str]); 3] = [
-        ("bench paxo", &["no work `paxo`", "paxos, paxos-canonical", "paxos-2, paxos-3"]),
-        ("bench register-whole", &["--long only", "--list"]),
+        ("bench paxo", &["no workload `paxo`", "paxos, paxos-canonical", "paxos-2, paxos-3"]),
+        ("bench register-whole", &["pass --long", "--list"]),
         ("bench --row paxos-2 none", &["no engine `none`", "splitbrain-2, plain"]),
     ];
     for (arguments, words) in table {
-        let (out, err, code) = answered(arguments);
+        let (out, err, code) = run_command(arguments);
         assert_eq!((out.as_str(), code, err.lines().count()), ("", 2, 1), "{arguments}: {err}");
         for word in words {
             assert!(err.contains(word), "{arguments}: no `{word}` in {err}");

@@ -1,13 +1,17 @@
-//! The same works for other checkers, as somebody would write them who uses those every day.
+//! The workloads, written idiomatically for other model checkers.
 //!
-//! Stateright 0.31 gets its own actor framework, its own clients, its unordered network without
-//! copies and its own linearizability tester for the registers, and a plain model for two-phase
-//! commit, as its book and its examples do. Two things are chosen in its favour. Sets in states are
-//! `BTreeSet`s, which are cheaper to copy and to hash here; its `HashableHashSet` hashes each entry
-//! apart and sorts the hashes, and hashes no length, so that states could be lost. And the registers
-//! have no property that must be *sometimes* true: Stateright asks for such a property in every
-//! state, even when it has long been seen. `paxos` has the other choice of both, too. Spin gets a specification in
-//! Promela, without processes, whose states it stores as a few bytes.
+//! The Stateright 0.31 registers use its actor framework, clients, unordered non-duplicating
+//! network and linearizability tester. Two-phase commit is a plain model, as in its book and
+//! examples. Two choices favour Stateright:
+//!
+//! - States use `BTreeSet`, which is cheaper to clone and hash here. Its `HashableHashSet` hashes
+//!   each entry separately and sorts the hashes. It also omits the length, so distinct states could
+//!   collide.
+//! - The registers have no *sometimes* property, because Stateright evaluates one in every state,
+//!   even after it has been satisfied.
+//!
+//! `paxos` also has a variant without these two choices. Spin gets a Promela specification with a
+//! single process, whose states take only a few bytes.
 
 pub mod paxos;
 pub mod register;
@@ -25,12 +29,12 @@ use stateright::{Checker, Expectation, Model};
 
 use super::measure::Counts;
 
-/// In which order Stateright goes through the states.
+/// Stateright's search order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Order {
-    /// Shortest paths first; it keeps a parent of each state.
+    /// Breadth first, which stores the parent of each state.
     BreadthFirst,
-    /// Along each path first; it keeps fingerprints only.
+    /// Depth first, which stores only fingerprints.
     DepthFirst,
 }
 
@@ -55,10 +59,10 @@ impl<M> Searched for M where
 {
 }
 
-/// Lets Stateright search a whole model on one thread.
+/// Explores a whole model with Stateright on one thread.
 ///
 /// # Errors
-/// A sentence when a property does not hold.
+/// If a property is violated.
 pub fn count<M: Searched>(model: M, order: Order) -> Result<Counts, String> {
     let builder = model.checker().threads(1);
     match order {
@@ -67,7 +71,7 @@ pub fn count<M: Searched>(model: M, order: Order) -> Result<Counts, String> {
     }
 }
 
-/// What a checker that has ended counted. A path counts its states there, its steps here.
+/// Returns the counts of a finished checker. Stateright counts depth in states, and we count steps.
 fn counted<M: Searched>(checker: &impl Checker<M>, shortest: bool) -> Result<Counts, String> {
     let broken = checker.model().properties().into_iter().find(|property| {
         property.expectation == Expectation::Always && checker.discovery(property.name).is_some()
@@ -77,19 +81,19 @@ fn counted<M: Searched>(checker: &impl Checker<M>, shortest: bool) -> Result<Cou
     }
     Ok(Counts {
         states: checker.unique_state_count() as u64,
-        // It counts the first state as generated, too.
+        // Stateright counts the initial state as generated.
         transitions: checker.state_count() as u64 - 1,
         depth: shortest.then(|| checker.max_depth() as u32 - 1),
     })
 }
 
-/// The whole history of a register, as Stateright keeps it.
+/// The whole history of a register, as Stateright stores it.
 pub type Tester = LinearizabilityTester<Id, Register<char>>;
 
-/// Servers with clients that put one value each and get what is held.
+/// A model of servers, and of clients that each put one value and then get the current one.
 pub type Served<A> = ActorModel<RegisterActor<A>, (), Tester>;
 
-/// A model of such servers on an unordered network without copies.
+/// Builds a [`Served`] model on an unordered, non-duplicating network.
 pub fn served<A, M>(servers: impl IntoIterator<Item = A>, clients: usize) -> Served<A>
 where
     A: Actor<Msg = RegisterMsg<u64, char, M>>,

@@ -1,9 +1,8 @@
-//! Single-decree Paxos as actors of Stateright 0.31: the work of
-//! [`work::paxos`](crate::work::paxos).
+//! The workload [`work::paxos`](crate::work::paxos), as Stateright 0.31 actors.
 //!
-//! There are two of them. [`model`] is as lean as actors can be written; [`in_its_own_style`] is
-//! built as Stateright's own examples are, with hashed collections in the servers' states and a
-//! property that must be seen. They have the same states and do the same in each.
+//! There are two variants with the same states and transitions. [`model`] is optimised for speed.
+//! [`in_its_own_style`] follows Stateright's examples, with hashed collections and a *sometimes*
+//! property.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,14 +17,14 @@ use stateright::util::{HashableHashMap, HashableHashSet};
 
 use super::Served;
 
-/// A ballot: its number, and who leads it.
+/// A ballot: its number and its leader.
 type Ballot = (u32, Id);
-/// The request, who asked, and the value.
+/// A proposal: the request ID, the client and the value.
 type Proposal = (u64, Id, char);
 /// A proposal and the ballot it was accepted in.
 type Accepted = (Ballot, Proposal);
 
-/// What servers say to each other.
+/// A message between servers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
     /// Phase 1a.
@@ -40,28 +39,28 @@ pub enum Message {
     Decided(Ballot, Proposal),
 }
 
-/// What a leader notes of the others, in one kind of collection or another.
+/// A leader's record of the responses to its ballot, generic over the collection type.
 pub trait Notes: Clone + Debug + Default + PartialEq + Hash + Send + Sync + 'static {
-    /// Somebody promised, and has accepted this last.
+    /// Records a promise, with the sender's last accepted proposal.
     fn promised(&mut self, by: Id, last: Option<Accepted>);
-    /// How many have promised.
+    /// Returns the number of promises.
     fn promises(&self) -> usize;
-    /// What was accepted in the highest ballot by those who promised.
+    /// Returns the reported proposal with the highest ballot.
     fn newest(&self) -> Option<Accepted>;
-    /// Somebody accepted.
+    /// Records an acceptance.
     fn accepted(&mut self, by: Id);
-    /// How many have accepted.
+    /// Returns the number of acceptances.
     fn acceptances(&self) -> usize;
 }
 
-/// In ordered collections of the standard library: what is fastest in such small states.
+/// [`Notes`] in the standard ordered collections, which are fastest for such small states.
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
 pub struct Ordered {
     prepared: BTreeMap<Id, Option<Accepted>>,
     accepted_by: BTreeSet<Id>,
 }
 
-/// In the hashed collections that Stateright offers for states.
+/// [`Notes`] in Stateright's hashable collections.
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
 pub struct Hashed {
     prepared: HashableHashMap<Id, Option<Accepted>>,
@@ -112,7 +111,7 @@ impl Notes for Hashed {
     }
 }
 
-/// What a server remembers.
+/// The state of a server.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub struct State<N> {
     ballot: Ballot,
@@ -138,13 +137,13 @@ impl<N: Notes> Server<N> {
         out.broadcast(&self.peers, &RegisterMsg::Internal(message));
     }
 
-    fn is_promised(&self, id: Id, state: &mut State<N>, out: &mut Out<Self>) {
+    fn on_promise(&self, id: Id, state: &mut State<N>, out: &mut Out<Self>) {
         if state.notes.promises() != self.majority() {
             return;
         }
         let proposal = match state.notes.newest() {
             Some((_, proposal)) => proposal,
-            None => state.proposal.expect("who leads a ballot was asked to"),
+            None => state.proposal.expect("a leader has a proposal"),
         };
         state.proposal = Some(proposal);
         state.accepted = Some((state.ballot, proposal));
@@ -152,12 +151,12 @@ impl<N: Notes> Server<N> {
         self.broadcast(Message::Accept(state.ballot, proposal), out);
     }
 
-    fn is_accepted(&self, state: &mut State<N>, out: &mut Out<Self>) {
+    fn on_acceptance(&self, state: &mut State<N>, out: &mut Out<Self>) {
         if state.notes.acceptances() != self.majority() {
             return;
         }
         state.decided = true;
-        let proposal = state.proposal.expect("who leads a ballot was asked to");
+        let proposal = state.proposal.expect("a leader has a proposal");
         self.broadcast(Message::Decided(state.ballot, proposal), out);
         let (request, client, _) = proposal;
         out.send(client, RegisterMsg::PutOk(request));
@@ -212,7 +211,7 @@ impl<N: Notes> Actor for Server<N> {
             RegisterMsg::Internal(Message::Prepared(ballot, last)) if state.ballot == ballot => {
                 let state = state.to_mut();
                 state.notes.promised(from, last);
-                self.is_promised(id, state, out);
+                self.on_promise(id, state, out);
             }
             RegisterMsg::Internal(Message::Accept(ballot, proposal)) if state.ballot <= ballot => {
                 let state = state.to_mut();
@@ -223,7 +222,7 @@ impl<N: Notes> Actor for Server<N> {
             RegisterMsg::Internal(Message::Accepted(ballot)) if state.ballot == ballot => {
                 let state = state.to_mut();
                 state.notes.accepted(from);
-                self.is_accepted(state, out);
+                self.on_acceptance(state, out);
             }
             RegisterMsg::Internal(Message::Decided(ballot, proposal)) => {
                 let state = state.to_mut();
@@ -231,7 +230,7 @@ impl<N: Notes> Actor for Server<N> {
                 state.accepted = Some((ballot, proposal));
                 state.decided = true;
             }
-            // Whoever changes nothing and says nothing takes no step, in Stateright.
+            // In Stateright, a delivery that changes and sends nothing is not a step.
             RegisterMsg::Internal(_)
             | RegisterMsg::Put(..)
             | RegisterMsg::Get(_)
@@ -241,13 +240,13 @@ impl<N: Notes> Actor for Server<N> {
     }
 }
 
-/// So many clients of three servers, as lean as it can be written.
+/// Returns the optimised model, with three servers and `clients` clients.
 pub fn model(clients: u8) -> Served<Server<Ordered>> {
     served(clients)
 }
 
-/// The same as Stateright's book and its examples would have it: with the hashed collections that it
-/// offers for states, and with a property that must be seen, lest nothing was searched at all.
+/// Returns the model in the style of Stateright's book and examples: with its hashable collections,
+/// and a *sometimes* property that guards against a vacuous pass.
 pub fn in_its_own_style(clients: u8) -> Served<Server<Hashed>> {
     served(clients).property(Expectation::Sometimes, "value read", |_, state| {
         let is_value = |message: &RegisterMsg<u64, char, Message>| {

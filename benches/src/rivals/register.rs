@@ -1,5 +1,4 @@
-//! The register of Attiya, Bar-Noy and Dolev as actors of Stateright 0.31: the work of
-//! [`work::register`](crate::work::register).
+//! The workload [`work::register`](crate::work::register), as Stateright 0.31 actors.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,30 +8,30 @@ use stateright::actor::{Actor, Id, Out, majority, model_peers};
 
 use super::Served;
 
-/// A place in the order of writes.
+/// A timestamp that orders writes.
 type Label = (u64, Id);
 
-/// What servers say to each other.
+/// A message between servers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
-    /// What is your newest value?
+    /// Requests the receiver's newest value.
     Query(u64),
-    /// This is.
+    /// The response to `Query`.
     Newest(u64, Label, char),
-    /// Record this value, unless you have a newer one.
+    /// Asks the receiver to store a value, unless it has a newer one.
     Record(u64, Label, char),
-    /// Recorded.
+    /// The response to `Record`.
     Recorded(u64),
 }
 
-/// What a server coordinates.
+/// The progress of the request that a server coordinates.
 #[derive(Clone, Debug, PartialEq, Hash)]
 enum Phase {
     Queries { request: u64, client: Id, write: Option<char>, newest: BTreeMap<Id, (Label, char)> },
     Records { request: u64, client: Id, read: Option<char>, recorded: BTreeSet<Id> },
 }
 
-/// What a server remembers.
+/// The state of a server.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub struct State {
     label: Label,
@@ -59,7 +58,7 @@ impl Server {
         majority(self.peers.len() + 1)
     }
 
-    fn begins(
+    fn start_query_phase(
         &self,
         id: Id,
         state: &mut State,
@@ -71,7 +70,7 @@ impl Server {
         out.broadcast(&self.peers, &RegisterMsg::Internal(Message::Query(request)));
     }
 
-    fn goes_on_to_record(&self, id: Id, state: &mut State, out: &mut Out<Self>) {
+    fn try_start_record_phase(&self, id: Id, state: &mut State, out: &mut Out<Self>) {
         let Some(Phase::Queries { request, client, write, newest }) = &state.phase else { return };
         if newest.len() != self.majority() {
             return;
@@ -89,7 +88,7 @@ impl Server {
         out.broadcast(&self.peers, &RegisterMsg::Internal(record));
     }
 
-    fn answers(&self, state: &mut State, out: &mut Out<Self>) {
+    fn try_respond(&self, state: &mut State, out: &mut Out<Self>) {
         let Some(Phase::Records { request, client, read, recorded }) = &state.phase else { return };
         if recorded.len() != self.majority() {
             return;
@@ -124,10 +123,10 @@ impl Actor for Server {
     ) {
         match (message, &state.phase) {
             (RegisterMsg::Put(request, value), None) => {
-                self.begins(id, state.to_mut(), (from, request, Some(value)), out);
+                self.start_query_phase(id, state.to_mut(), (from, request, Some(value)), out);
             }
             (RegisterMsg::Get(request), None) => {
-                self.begins(id, state.to_mut(), (from, request, None), out);
+                self.start_query_phase(id, state.to_mut(), (from, request, None), out);
             }
             (RegisterMsg::Internal(Message::Query(request)), _) => {
                 let newest = Message::Newest(request, state.label, state.value);
@@ -147,7 +146,7 @@ impl Actor for Server {
                 if let Some(Phase::Queries { newest, .. }) = &mut state.phase {
                     newest.insert(from, (label, value));
                 }
-                self.goes_on_to_record(id, state, out);
+                self.try_start_record_phase(id, state, out);
             }
             (
                 RegisterMsg::Internal(Message::Recorded(about)),
@@ -157,9 +156,9 @@ impl Actor for Server {
                 if let Some(Phase::Records { recorded, .. }) = &mut state.phase {
                     recorded.insert(from);
                 }
-                self.answers(state, out);
+                self.try_respond(state, out);
             }
-            // Whoever changes nothing and says nothing takes no step, in Stateright.
+            // In Stateright, a delivery that changes and sends nothing is not a step.
             (
                 RegisterMsg::Internal(Message::Newest(..) | Message::Recorded(_))
                 | RegisterMsg::Put(..)
@@ -172,7 +171,7 @@ impl Actor for Server {
     }
 }
 
-/// So many clients of so many servers.
+/// Returns the model with the given numbers of clients and servers.
 pub fn model(clients: u8, servers: u8) -> Served<Server> {
     let count = usize::from(servers);
     let servers = (0..count).map(|at| Server { peers: model_peers(at, count) });

@@ -1,7 +1,7 @@
-//! Spin on two-phase commit: exact, depth first, without reductions.
+//! Runs Spin on two-phase commit: exact, depth first, without reductions.
 //!
-//! Spin writes a C program for the model, which is compiled and run. Only its run is measured; its
-//! memory is what it says itself.
+//! Spin generates a C program from the model. Only the run of that program is timed, and its memory
+//! is taken from its own report.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -11,13 +11,13 @@ use crate::measure::{Counts, Measured, Meter, Outcome, Whose};
 /// The model, in Promela.
 const MODEL: &str = include_str!("two_phase.pml");
 
-/// The most memory that the search may take, in megabytes.
+/// The memory limit of the search, in megabytes.
 const MEMORY: u32 = 16_384;
 
-/// Lets Spin search two-phase commit with so many resource managers.
+/// Explores two-phase commit with `resources` resource managers.
 pub fn search(resources: u8) -> Outcome {
     for (program, version, package) in [("spin", "-V", "spin"), ("cc", "--version", "gcc")] {
-        if !is_there(program, version) {
+        if !is_installed(program, version) {
             let why = format!("{program} is not installed (Debian: apt-get install {package})");
             return Outcome::Unavailable { why };
         }
@@ -25,15 +25,17 @@ pub fn search(resources: u8) -> Outcome {
     searched(resources).map_or_else(|why| Outcome::Failed { why }, Outcome::Measured)
 }
 
-fn is_there(program: &str, version: &str) -> bool {
+fn is_installed(program: &str, version: &str) -> bool {
     let asked = Command::new(program).arg(version).stdin(Stdio::null()).output();
     asked.is_ok_and(|answer| answer.status.success())
 }
 
 fn searched(resources: u8) -> Result<Measured, String> {
-    let folder = tempfile::tempdir().map_err(|error| format!("no folder for Spin: {error}"))?;
+    let folder = tempfile::tempdir()
+        .map_err(|error| format!("cannot create a directory for Spin: {error}"))?;
     let model = folder.path().join("two_phase.pml");
-    std::fs::write(&model, MODEL).map_err(|error| format!("no file for Spin: {error}"))?;
+    std::fs::write(&model, MODEL)
+        .map_err(|error| format!("cannot write the model for Spin: {error}"))?;
     run(folder.path(), "spin", &[&format!("-DN={resources}"), "-a", "two_phase.pml"])?;
     whole_numbers(&folder.path().join("pan.c"))?;
     let memory = format!("-DMEMLIM={MEMORY}");
@@ -41,20 +43,20 @@ fn searched(resources: u8) -> Result<Measured, String> {
     run(folder.path(), "cc", &flags)?;
     let program = folder.path().join("pan");
     let meter = Meter::start(Whose::Children);
-    let said = run(folder.path(), &program.display().to_string(), &[&slots(resources)])?;
+    let report = run(folder.path(), &program.display().to_string(), &[&slots(resources)])?;
     let seconds = meter.seconds();
-    read(&said, seconds)
+    read(&report, seconds)
 }
 
-/// Spin's program prints eight digits of a count; more than a hundred million take nine.
+/// Patches Spin's program to print counts in full. By default it prints only eight digits.
 fn whole_numbers(program: &Path) -> Result<(), String> {
-    let told = |error| format!("Spin's program cannot be changed: {error}");
-    let text = std::fs::read_to_string(program).map_err(told)?;
-    std::fs::write(program, text.replace("%9.8g", "%9.0f")).map_err(told)
+    let describe = |error| format!("cannot patch Spin's program: {error}");
+    let text = std::fs::read_to_string(program).map_err(describe)?;
+    std::fs::write(program, text.replace("%9.8g", "%9.0f")).map_err(describe)
 }
 
-/// The size of its hash table: about a slot for each state, so that neither time nor memory is
-/// lost. A resource manager more multiplies the states by about six.
+/// Returns the flag that sizes the hash table to about one slot per state, which wastes neither
+/// time nor memory. Each extra resource manager multiplies the states by about six.
 fn slots(resources: u8) -> String {
     let states = 8_832.0 * 5.85_f64.powi(i32::from(resources) - 5);
     format!("-w{}", states.log2().ceil().max(10.0))
@@ -62,30 +64,30 @@ fn slots(resources: u8) -> String {
 
 fn run(folder: &Path, program: &str, arguments: &[&str]) -> Result<String, String> {
     let ran = Command::new(program).args(arguments).current_dir(folder).output();
-    let output = ran.map_err(|error| format!("{program} does not run: {error}"))?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    let output = ran.map_err(|error| format!("cannot run {program}: {error}"))?;
+    let report = String::from_utf8_lossy(&output.stdout).into_owned();
     match output.status.success() {
-        true => Ok(said),
+        true => Ok(report),
         false => {
-            let complaint = String::from_utf8_lossy(&output.stderr);
-            Err(format!("{program} ends with {}: {said}{complaint}", output.status))
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            Err(format!("{program} ended with {}: {report}{stderr}", output.status))
         }
     }
 }
 
-/// What Spin's search reports.
-fn read(said: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
-    let number = |behind: &str| {
-        let line = said.lines().find(|line| line.contains(behind))?;
+/// Parses Spin's report.
+fn read(report: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
+    let number = |label: &str| {
+        let line = report.lines().find(|line| line.contains(label))?;
         line.split_whitespace().next()?.parse::<f64>().ok()
     };
-    let whole = said.contains("errors: 0") && !said.contains("error:");
+    let whole = report.contains("errors: 0") && !report.contains("error:");
     let (true, Some(states), Some(transitions)) =
         (whole, number("states, stored"), number("transitions (="))
     else {
-        return Err(format!("Spin did not search to its end: {said}"));
+        return Err(format!("Spin did not complete its search: {report}"));
     };
-    // It counts the first state as a transition, too, and its depth is that of its own path.
+    // Spin counts the initial state as a transition, and its depth is not that of a shortest path.
     let counts = Counts { states: states as u64, transitions: transitions as u64 - 1, depth: None };
     let megabytes = number("total actual memory usage");
     let bytes = megabytes.map(|megabytes| (megabytes * 1_048_576.0) as u64);
@@ -96,20 +98,20 @@ fn read(said: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
 mod tests {
     use super::*;
 
-    const SAID: &str = "State-vector 28 byte, depth reached 10, errors: 0\n      288 states, stored\n\
+    const REPORT: &str = "State-vector 28 byte, depth reached 10, errors: 0\n      288 states, stored\n\
                         \x20     858 states, matched\n     1146 transitions (= stored+matched)\n\
                         \x20  32.653\ttotal actual memory usage\n";
 
     #[test]
-    fn a_report_of_spin_is_read_and_an_error_in_it_is_not_passed_over() {
-        let measured = read(SAID, (1.0, 1.0)).expect("a whole report");
+    fn reports_are_parsed_and_errors_are_detected() {
+        let measured = read(REPORT, (1.0, 1.0)).expect("a whole report");
         let counts = Counts { states: 288, transitions: 1_145, depth: None };
         assert_eq!(measured.counts, counts);
         assert_eq!(measured.bytes.map(|bytes| bytes / 1_048_576), Some(32));
         for wrong in [
-            SAID.replace("errors: 0", "errors: 1"),
-            format!("error: max search depth too small\n{SAID}"),
-            SAID.replace("states, stored", ""),
+            REPORT.replace("errors: 0", "errors: 1"),
+            format!("error: max search depth too small\n{REPORT}"),
+            REPORT.replace("states, stored", ""),
         ] {
             assert!(read(&wrong, (1.0, 1.0)).is_err(), "{wrong}");
         }

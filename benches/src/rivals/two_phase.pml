@@ -1,17 +1,18 @@
-/* Two-phase commit: Gray and Lamport, Consensus on Transaction Commit (2006), as TwoPhase.tla.
+/* Two-phase commit, following TwoPhase.tla from Gray and Lamport, Consensus on Transaction Commit
+ * (2006).
  *
- * N, at most 9, is set when this is compiled. A set of resource managers is a number with a bit for
- * each; what is said is never taken back, so that hearing it again is a step, too. Every option is
- * one step of the specification. There is one process, so that Spin stores little besides these
- * numbers, and what follows from others is not stored: a resource manager is working if it is in
- * none of the three sets, and the transaction manager has decided once it has said what. */
+ * N, at most 9, is defined at compile time. A set of resource managers is a bit mask. Messages are
+ * never removed, so receiving one again is also a step. Each option is one step of the
+ * specification. To keep states small, there is a single process and nothing derived is stored: a
+ * resource manager is working if it is in none of the three sets, and the transaction manager has
+ * decided once it has sent its decision. */
 
 #define ALL ((1 << N) - 1)
 
-short prepared, committed, aborted;  /* how far resource managers are */
-short said;                          /* those who have said that they are prepared */
-short known;                         /* those of whom the transaction manager knows it */
-bit commit, abort;                   /* what the transaction manager has said */
+short prepared, committed, aborted;  /* the phases of the resource managers */
+short said;                          /* those that have sent Prepared */
+short known;                         /* those whose Prepared was received */
+bit commit, abort;                   /* the decision that was sent */
 
 #define WORKING(r) (((prepared | committed | aborted) & (1 << r)) == 0)
 #define IN(set, r) ((set & (1 << r)) != 0)

@@ -1,17 +1,16 @@
-//! Two-phase commit as a plain model of Stateright 0.31: the work of
-//! [`work::two_phase`](crate::work::two_phase).
+//! The workload [`work::two_phase`](crate::work::two_phase), as a plain Stateright 0.31 model.
 
 use std::collections::BTreeSet;
 
 use stateright::{Model, Property};
 
-/// So many resource managers.
+/// The model, with its number of resource managers.
 #[derive(Clone, Debug)]
 pub struct TwoPhase {
     resources: u8,
 }
 
-/// How far a resource manager is.
+/// The state of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Stance {
     Working,
@@ -20,7 +19,7 @@ enum Stance {
     Aborted,
 }
 
-/// What is said, for all to read at any time.
+/// A message. Once sent, any node can read it at any time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Message {
     Prepared(u8),
@@ -28,7 +27,7 @@ enum Message {
     Abort,
 }
 
-/// What all of them remember, and what was said.
+/// The state of all nodes, and the messages sent so far.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
     resources: Vec<Stance>,
@@ -39,18 +38,18 @@ pub struct State {
     messages: BTreeSet<Message>,
 }
 
-/// What can happen.
+/// An action of the specification.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// A resource manager is prepared.
+    /// A resource manager prepares.
     Prepare(u8),
-    /// A resource manager aborts of its own accord.
+    /// A resource manager aborts spontaneously.
     ChooseToAbort(u8),
-    /// The transaction manager hears that a resource manager is prepared.
+    /// The transaction manager learns that a resource manager is prepared.
     HearPrepared(u8),
-    /// A resource manager is told to commit.
+    /// A resource manager receives the decision to commit.
     HearCommit(u8),
-    /// A resource manager is told to abort.
+    /// A resource manager receives the decision to abort.
     HearAbort(u8),
     /// The transaction manager commits.
     Commit,
@@ -79,13 +78,13 @@ impl Model for TwoPhase {
                 actions.push(Action::Commit);
             }
         }
-        let said = |message| state.messages.contains(&message);
-        let (commit, abort) = (said(Message::Commit), said(Message::Abort));
+        let was_sent = |message| state.messages.contains(&message);
+        let (commit, abort) = (was_sent(Message::Commit), was_sent(Message::Abort));
         for resource in 0..self.resources {
             if state.resources[usize::from(resource)] == Stance::Working {
                 actions.extend([Action::Prepare(resource), Action::ChooseToAbort(resource)]);
             }
-            if !state.decided && said(Message::Prepared(resource)) {
+            if !state.decided && was_sent(Message::Prepared(resource)) {
                 actions.push(Action::HearPrepared(resource));
             }
             if commit {
@@ -138,7 +137,7 @@ impl Model for TwoPhase {
     }
 }
 
-/// So many resource managers and their transaction manager.
+/// Returns the model with `resources` resource managers and a transaction manager.
 pub fn model(resources: u8) -> TwoPhase {
     TwoPhase { resources }
 }

@@ -1,4 +1,4 @@
-//! Larger groups that gossip, with every invariant of their models on.
+//! Gossip workloads on larger clusters, with all invariants of their models enabled.
 
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{ClientId, Scenario, To};
@@ -6,11 +6,11 @@ use splitbrain_models::crdt_store::{self, Gossip, Key, Replica, Update};
 use splitbrain_models::parts::crdt::{Change, Kind};
 use splitbrain_models::swim::{self, Swim};
 
-/// How many updates each client makes: a minute's worth, where it makes ten a second.
+/// The number of updates per client: one minute at ten per second.
 const UPDATES: u32 = 600;
 
-/// A store of counters under that many keys, at that many replicas, by push-pull. Each client counts
-/// under one key after another, each time at a replica that is drawn.
+/// Returns a replicated store of `keys` counters with push-pull gossip. Each client cycles through
+/// the keys, and sends each update to a random replica.
 pub fn counters(replicas: usize, keys: usize) -> Scenario<Replica> {
     let protocol = Replica {
         kinds: vec![Kind::PnCounter; keys],
@@ -27,7 +27,7 @@ pub fn counters(replicas: usize, keys: usize) -> Scenario<Replica> {
     )
 }
 
-/// A client's k-th update: up twice, then down once.
+/// Returns a client's `k`-th update. Two increments alternate with one decrement.
 fn count(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)> {
     let keys = protocol.kinds.len() as u32;
     let key = Key(((u32::from(client.0) * 7 + k) % keys) as u8);
@@ -35,7 +35,7 @@ fn count(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)> {
     (k < UPDATES).then_some((To::Any, Update(key, change)))
 }
 
-/// A group of that many members.
+/// Returns a SWIM group with `nodes` members.
 pub fn members(nodes: usize) -> Scenario<Swim> {
     let protocol = Swim { tells: 4, suspicion: 3, outside: 0, cut: false, bug: None };
     let scenario = Scenario::new("members", protocol, nodes);

@@ -1,9 +1,9 @@
-//! How fast the simulator is: messages delivered in a second of processor time, every invariant on,
-//! on one core.
+//! Measures the simulator's throughput: messages delivered per CPU second on one core, with all
+//! invariants enabled.
 //!
-//! - `toys` are protocols that do next to nothing, `rafts` are clusters of the catalog's Raft, and
-//!   `gossips` larger groups that gossip: its store of counters, and SWIM;
-//! - `rows` is the table: each work, and what another simulator does in it.
+//! - `toys` has minimal protocols, `rafts` has clusters of the catalog's Raft, and `gossips` has
+//!   the counter store and SWIM.
+//! - `rows` lists the workloads, each with the throughput of another simulator.
 
 mod gossips;
 mod rafts;

@@ -1,27 +1,27 @@
-//! Raft as others simulate it, with every invariant of the model on.
+//! Raft workloads that match those of other simulators, with all invariants of the model enabled.
 
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{ClientId, Invariant, Scenario, Span, To};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{self, Event, Input, Options, Raft, Timing};
 
-/// A cluster with that timing, and clients that add one again and again.
+/// Returns a cluster with the given timing, whose clients repeatedly add one.
 pub fn cluster(name: &str, nodes: usize, timing: Timing) -> Scenario<Raft<Total>> {
     let options = Options { timing, ..Options::default() };
     let scenario = Scenario::new(name, Raft { options, ..Raft::new(Total(0)) }, nodes);
     invariants().into_iter().fold(scenario, Scenario::invariant).storm(
         Storm::default()
             .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-            .clients(16, |_, client, asked| Some((To::Any, add(client, asked))))
+            .clients(16, |_, client, serial| Some((To::Any, add(client, serial))))
             .answered(Event::answers),
     )
 }
 
-fn add(client: ClientId, asked: u32) -> Input<Add> {
-    Input::Command(Request { client, serial: Serial(asked), command: Add { add: 1 } })
+fn add(client: ClientId, serial: u32) -> Input<Add> {
+    Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } })
 }
 
-/// All that the model holds its storms to.
+/// Returns the invariants that the model checks in simulation.
 fn invariants() -> Vec<Invariant<Raft<Total>>> {
     vec![
         raft::election_safety(),
@@ -34,7 +34,7 @@ fn invariants() -> Vec<Invariant<Raft<Total>>> {
     ]
 }
 
-/// Elections after such a silence, and beats that often.
+/// Returns a timing with the given range of election timeouts and heartbeat interval.
 pub fn timing(least: Span, most: Span, heartbeat: Span) -> Timing {
     Timing { election_least: least, election_most: most, heartbeat }
 }

@@ -1,4 +1,4 @@
-//! The table of works, and what each of them takes.
+//! The simulator's workloads, and the code that times them.
 
 use std::fmt::Write;
 
@@ -8,22 +8,22 @@ use splitbrain_cli::inside::processor;
 
 use super::{gossips, rafts, toys};
 
-/// A work of the table.
+/// A workload.
 pub struct Row {
-    /// Its name: `R1`.
+    /// The name, such as `R1`.
     pub name: &'static str,
-    /// What it is, in a few words.
+    /// A short description.
     pub about: &'static str,
-    /// What is counted: messages or runs.
+    /// The unit that is counted: messages or runs.
     pub unit: &'static str,
-    /// How many of them happy-simulator 0.2.5 does in a second (for `W2`, madsim 0.2.34), measured on one
-    /// core of a quiet machine.
+    /// The units per second of happy-simulator 0.2.5 (for `W2`, madsim 0.2.34), measured on one
+    /// core of an idle machine.
     pub other: f64,
-    /// Does it once, and says how many were done.
+    /// Runs the workload once with a seed, and returns the number of units.
     work: fn(u64) -> u64,
 }
 
-/// Every work.
+/// Every workload.
 const ROWS: &[Row] = &[
     Row {
         name: "P1",
@@ -31,7 +31,7 @@ const ROWS: &[Row] = &[
         unit: "messages",
         other: 63e3,
         work: |seed| {
-            let plan = calm(Span::seconds(1_000), Latency::Constant(Span::millis(1)));
+            let plan = fault_free(Span::seconds(1_000), Latency::Constant(Span::millis(1)));
             messages(&toys::ping_pong(), &plan, seed)
         },
     },
@@ -53,7 +53,7 @@ const ROWS: &[Row] = &[
         other: 30.2e3,
         work: |seed| {
             let timing = rafts::timing(Span::millis(150), Span::millis(300), Span::millis(50));
-            let plan = calm(Span::seconds(300), LINKS);
+            let plan = fault_free(Span::seconds(300), LINKS);
             messages(&rafts::cluster("r2", 5, timing), &plan, seed)
         },
     },
@@ -99,25 +99,25 @@ const ROWS: &[Row] = &[
         about: "SWIM, 50 members, probes every 400-500 ms, 300 s",
         unit: "messages",
         other: 9.2e3,
-        work: |seed| messages(&gossips::members(50), &calm(Span::seconds(300), LINKS), seed),
+        work: |seed| messages(&gossips::members(50), &fault_free(Span::seconds(300), LINKS), seed),
     },
     Row {
         name: "W2",
-        about: "a leader beats 4 followers every 50 ms, they answer, 300 s",
+        about: "a leader sends heartbeats to 4 followers every 50 ms, they respond, 300 s",
         unit: "messages",
         other: 520e3,
         work: |seed| {
             let latency = Latency::Uniform { least: Span::millis(1), most: Span::millis(5) };
-            messages(&toys::beats(), &calm(Span::seconds(300), latency), seed)
+            messages(&toys::beats(), &fault_free(Span::seconds(300), latency), seed)
         },
     },
 ];
 
-/// The links of the rows' clusters.
+/// The default link latency.
 const LINKS: Latency = Latency::Constant(Span::micros(600));
 
-/// A plan without faults and clients.
-fn calm(lasts: Span, latency: Latency) -> Plan {
+/// Returns a plan without faults or clients.
+fn fault_free(lasts: Span, latency: Latency) -> Plan {
     Plan {
         stormy: lasts,
         latency,
@@ -135,15 +135,16 @@ fn calm(lasts: Span, latency: Latency) -> Plan {
     }
 }
 
-/// A plan with that many clients, each of which asks anew so long after an answer, on average.
+/// Returns a plan with `clients` clients, which wait `think` on average between requests.
 fn commands(lasts: Span, clients: u8, think: Span) -> Plan {
     Plan {
         workload: Workload { clients, think, gives_up: 0, ..Workload::default() },
-        ..calm(lasts, LINKS)
+        ..fault_free(lasts, LINKS)
     }
 }
 
-/// One of three servers is cut off every 1.5 s, in turns that the number decides, for 2 s.
+/// Returns a plan that isolates one of three servers for 2 s, every 1.5 s. `number` picks the
+/// order.
 fn partitions(lasts: Span, number: u64) -> Plan {
     let (every, cut) = (Span::millis(1_500), Span::seconds(2));
     let begun = lasts.as_micros() / every.as_micros();
@@ -155,25 +156,24 @@ fn partitions(lasts: Span, number: u64) -> Plan {
     let workload =
         Workload { clients: 3, think: Span::millis(150), gives_up: 0, ..Workload::default() };
     let latency = Latency::Constant(Span::millis(100));
-    Plan { workload, faults: faults.collect(), ..calm(lasts, latency) }
+    Plan { workload, faults: faults.collect(), ..fault_free(lasts, latency) }
 }
 
-/// Makes a run, and says how many messages it delivered.
+/// Simulates one run, and returns the number of messages delivered.
 fn messages<P: Protocol>(scenario: &Scenario<P>, plan: &Plan, seed: u64) -> u64 {
     let Outcome { violation, tally, .. } = run(scenario, plan, seed);
     assert_eq!(violation, None, "{} holds", scenario.name);
     tally.delivered
 }
 
-/// A sample takes at least so many seconds of processor time, so that a short work is done several
-/// times.
-const LEAST: f64 = 0.25;
+/// The minimum CPU seconds per sample. A short workload is repeated until it reaches this.
+const MIN_SAMPLE_SECONDS: f64 = 0.25;
 
-/// Does every work whose name begins like one of these, or all if there are none: once to warm up and
-/// then `times` times. The figures are medians.
+/// Measures the workloads whose names start with one of `named`, or all if it is empty. Each figure
+/// is the median of `times` samples, after one warm-up run.
 pub fn table(named: &[String], times: usize) -> String {
     let mut page = String::from(
-        "| work | what | done per second | the other | times as many |\n\
+        "| workload | description | per second | other simulator | ratio |\n\
          |---|---|---|---|---|\n",
     );
     for row in chosen(named) {
@@ -184,7 +184,7 @@ pub fn table(named: &[String], times: usize) -> String {
                 for seed in (sample as u64..).step_by(times) {
                     done += (row.work)(seed);
                     took = processor() - before;
-                    if took >= LEAST {
+                    if took >= MIN_SAMPLE_SECONDS {
                         break;
                     }
                 }
@@ -201,7 +201,7 @@ pub fn table(named: &[String], times: usize) -> String {
     page
 }
 
-/// Does the same works once each, so that every call executes the same instructions.
+/// Runs each selected workload once, so that every call executes the same instructions.
 pub fn once(named: &[String]) -> String {
     chosen(named).map(|row| format!("{}: {} {}\n", row.name, (row.work)(0), row.unit)).collect()
 }

@@ -1,9 +1,9 @@
-//! The smallest protocols that keep a simulator busy: what they cost is what the engine costs.
+//! Minimal protocols, which measure the overhead of the simulator itself.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken};
 
-/// Two nodes that throw a ball back and forth, and count.
+/// Two nodes that send one message back and forth, and count its deliveries.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct PingPong;
 
@@ -27,7 +27,7 @@ impl Protocol for PingPong {
     }
 }
 
-/// The ball goes back and forth.
+/// Returns the ping-pong scenario.
 pub fn ping_pong() -> Scenario<PingPong> {
     Scenario::new("ping-pong", PingPong, 2).invariant(Invariant::nodes(
         "in-turns",
@@ -39,30 +39,30 @@ pub fn ping_pong() -> Scenario<PingPong> {
     ))
 }
 
-/// A leader that beats, and followers that answer and wait for the next beat.
+/// A leader that sends heartbeats, and followers that acknowledge them.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Beats;
 
-/// What is said there.
+/// A message of [`Beats`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Beat {
-    /// The leader is there.
+    /// The leader's heartbeat.
     Beat,
-    /// A follower heard it.
+    /// A follower's acknowledgement.
     Answer,
 }
 
-/// What is waited for there.
+/// A timer of [`Beats`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Wait {
-    /// For the next beat to send.
+    /// The leader's heartbeat interval.
     Next,
-    /// For the leader's next.
+    /// A follower's timeout.
     Leader,
 }
 
 impl Protocol for Beats {
-    /// How many beats or answers were heard, and whether the leader is missed.
+    /// The number of messages received, and whether the node has timed out.
     type State = (u64, bool);
     type Message = Beat;
     type Timer = Wait;
@@ -102,7 +102,7 @@ impl Protocol for Beats {
     }
 }
 
-/// Four followers never miss their leader.
+/// Returns a scenario with four followers, none of which may time out.
 pub fn beats() -> Scenario<Beats> {
     Scenario::new("beats", Beats, 5).invariant(Invariant::nodes(
         "never-missed",

@@ -1,36 +1,36 @@
-//! The history of a register, kept whole: what was asked and answered, and what came before what.
+//! The whole history of a register: its invocations, responses and their real-time order.
 //!
-//! This is how much of the past Stateright's `LinearizabilityTester` (0.31) keeps in a state, and
-//! two of these are equal exactly where two of those are. It tells apart far more states than
-//! linearizability needs: [`Linearizable`](splitbrain::invariants::Linearizable) forgets what can
-//! no longer matter. It is here so that both can be measured on one state space.
+//! It stores the same information as Stateright 0.31's `LinearizabilityTester`, so two histories
+//! are equal exactly when the testers are. That distinguishes far more states than necessary:
+//! [`Linearizable`](splitbrain::invariants::Linearizable) discards what can no longer matter. This
+//! type exists so that both checkers can be measured on the same state space.
 
 use splitbrain::invariants::{Register, RegisterOperation, RegisterOutput, Specification};
 use splitbrain::{Held, NodeId, broken};
 
 use super::served::Value;
 
-/// An operation that was asked for.
+/// An invoked operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Invoked {
-    /// For each other client that had finished anything by then: the place of its last operation.
+    /// The index of each other client's last completed operation at the time of the invocation.
     after: Vec<(NodeId, u8)>,
     operation: RegisterOperation<Value>,
 }
 
-/// An operation that was asked for and answered.
+/// A completed operation.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Finished {
     invoked: Invoked,
     output: RegisterOutput<Value>,
 }
 
-/// What one client has asked, in its order.
+/// The operations of one client, in order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-struct Asked {
+struct ClientHistory {
     client: NodeId,
     finished: Vec<Finished>,
-    /// What it waits for.
+    /// The pending operation.
     waiting: Option<Invoked>,
 }
 
@@ -38,14 +38,14 @@ struct Asked {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct WholeHistory {
     /// The clients, in order.
-    clients: Vec<Asked>,
+    clients: Vec<ClientHistory>,
 }
 
 impl WholeHistory {
-    /// A client asks for an operation.
+    /// Records the invocation of an operation.
     ///
     /// # Panics
-    /// When it still waits for another.
+    /// If the client already has a pending operation.
     pub fn invoke(&mut self, client: NodeId, operation: RegisterOperation<Value>) {
         let others = self.clients.iter().filter(|other| other.client != client);
         let after = others
@@ -53,25 +53,25 @@ impl WholeHistory {
             .collect();
         let at = self.clients.partition_point(|other| other.client < client);
         if self.clients.get(at).is_none_or(|found| found.client != client) {
-            self.clients.insert(at, Asked { client, finished: Vec::new(), waiting: None });
+            self.clients.insert(at, ClientHistory { client, finished: Vec::new(), waiting: None });
         }
         let waiting = &mut self.clients[at].waiting;
-        assert!(waiting.is_none(), "{client} asks for one thing at a time");
+        assert!(waiting.is_none(), "{client} already has a pending operation");
         *waiting = Some(Invoked { after, operation });
     }
 
-    /// A client's operation ends with this output.
+    /// Records the response to a client's pending operation.
     ///
     /// # Errors
-    /// No order of the operations explains the outputs.
+    /// If the history is no longer linearizable.
     ///
     /// # Panics
-    /// When the client waits for nothing.
+    /// If the client has no pending operation.
     pub fn respond(&mut self, client: NodeId, output: RegisterOutput<Value>) -> Held {
-        let at = self.clients.iter().position(|asked| asked.client == client);
-        let asked = &mut self.clients[at.expect("only who asked is answered")];
-        let invoked = asked.waiting.take().expect("only who waits is answered");
-        asked.finished.push(Finished { invoked, output });
+        let at = self.clients.iter().position(|history| history.client == client);
+        let history = &mut self.clients[at.expect("a known client")];
+        let invoked = history.waiting.take().expect("a pending operation");
+        history.finished.push(Finished { invoked, output });
         let mut placed = vec![0; self.clients.len()];
         match self.explained(&Register::new(Value::NOTHING), &mut placed) {
             true => Ok(()),
@@ -79,20 +79,21 @@ impl WholeHistory {
         }
     }
 
-    /// Whether the operations that are not placed yet can be placed behind those that are: every
-    /// finished one with its output, and those still waited for as they fit. `placed` says how many
-    /// of each client's are.
+    /// Returns whether a partial linearization can be completed. Completed operations must produce
+    /// their outputs, and pending ones are optional. `placed` counts each client's placed
+    /// operations.
     fn explained(&self, register: &Register<Value>, placed: &mut Vec<usize>) -> bool {
-        let unfinished = |(asked, placed): (&Asked, &usize)| asked.finished.len() > *placed;
+        let unfinished =
+            |(history, placed): (&ClientHistory, &usize)| history.finished.len() > *placed;
         if !self.clients.iter().zip(&*placed).any(unfinished) {
             return true;
         }
         (0..self.clients.len()).any(|client| {
-            let asked = &self.clients[client];
-            let finished = asked.finished.get(placed[client]);
+            let history = &self.clients[client];
+            let finished = history.finished.get(placed[client]);
             let next = match finished {
                 Some(finished) => Some(&finished.invoked),
-                None if placed[client] == asked.finished.len() => asked.waiting.as_ref(),
+                None if placed[client] == history.finished.len() => history.waiting.as_ref(),
                 None => None,
             };
             let Some(invoked) = next else { return false };
@@ -111,11 +112,11 @@ impl WholeHistory {
         })
     }
 
-    /// Whether everything that had finished when the operation was asked for is placed.
+    /// Returns whether all operations that completed before this invocation are placed.
     fn may_come_next(&self, invoked: &Invoked, placed: &[usize]) -> bool {
         invoked.after.iter().all(|(client, last)| {
-            let at = self.clients.iter().position(|asked| asked.client == *client);
-            placed[at.expect("who has finished something has asked")] > usize::from(*last)
+            let at = self.clients.iter().position(|history| history.client == *client);
+            placed[at.expect("a known client")] > usize::from(*last)
         })
     }
 }
@@ -130,7 +131,7 @@ mod tests {
     const B: NodeId = NodeId(2);
 
     #[test]
-    fn a_write_under_way_may_be_read_or_not_until_somebody_has_read_it() {
+    fn a_pending_write_is_optional_until_it_is_read() {
         let mut history = WholeHistory::default();
         history.invoke(A, Write(Value(1)));
         history.invoke(B, Read);
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_has_ended_is_read() {
+    fn a_completed_write_must_be_visible() {
         let mut history = WholeHistory::default();
         history.invoke(A, Write(Value(1)));
         assert!(history.respond(A, Written).is_ok());
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_before_what_is_part_of_the_history() {
+    fn real_time_order_is_part_of_the_history() {
         let write = |history: &mut WholeHistory, client, value| {
             history.invoke(client, Write(Value(value)));
         };

@@ -1,8 +1,8 @@
-//! The works that engines are measured on, as scenarios of this project's own engines.
+//! The workloads, as splitbrain scenarios.
 //!
-//! Each is a protocol that others publish counts of, so that a row of the table can be held to
-//! more than our own word. Two conventions differ: others count the first state as generated, so
-//! that their transitions are one more than ours, and as depth 1, where we count steps from 0.
+//! Each protocol has published counts, which provide an independent check of the results. Other
+//! checkers count the initial state as generated and as depth 1, so their transitions and depths
+//! are one higher than ours.
 
 pub mod history;
 pub mod paxos;

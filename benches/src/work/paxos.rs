@@ -1,14 +1,14 @@
-//! Single-decree Paxos as a register that can be put once.
+//! Single-decree Paxos as a write-once register.
 //!
-//! The protocol is that of Lamport's *Paxos Made Simple* (2001), §2.2, in the shape that
-//! Stateright 0.31's example `paxos` gives it, so that the counts are the same: a server that is
-//! asked to put a value leads a ballot of its own at once; it promises and accepts for itself
-//! without a message; it tells the client when a majority has accepted. A server that has decided
-//! answers gets and is deaf to everything else. 2 clients and 3 servers have 16,668 states and
-//! 32,970 transitions (Stateright says 32,971, with the first state), 3 clients 1,194,428 and
-//! 2,420,476.
+//! The protocol is from Lamport's *Paxos Made Simple* (2001), §2.2. It has the same structure as
+//! Stateright 0.31's example `paxos`, so that the counts match. A server that receives a put starts
+//! its own ballot, promises and accepts locally without a message, and responds when a majority has
+//! accepted. A server that has decided responds to gets and ignores everything else.
 //!
-//! Not modelled: a second ballot of the same server, since each is asked to put once only.
+//! With 3 servers, 2 clients give 16,668 states and 32,970 transitions (Stateright reports 32,971,
+//! including the initial state). 3 clients give 1,194,428 and 2,420,476.
+//!
+//! Not modelled: retries. Each server starts at most one ballot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,7 @@ pub struct Paxos;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ballot(u8, NodeId);
 
-/// A value that is proposed, and for whom.
+/// A proposed value, and the request that it came from.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Proposal {
     request: RequestId,
@@ -35,35 +35,35 @@ pub struct Proposal {
 /// A proposal and the ballot it was accepted in.
 type Accepted = (Ballot, Proposal);
 
-/// What servers say to each other.
+/// A message between servers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Message {
-    /// Phase 1a: promise to take part in no lower ballot.
+    /// Phase 1a: requests a promise to reject lower ballots.
     Prepare(Ballot),
-    /// Phase 1b: promised; this is what I have accepted last.
+    /// Phase 1b: the promise, with the last accepted proposal.
     Prepared(Ballot, Option<Accepted>),
-    /// Phase 2a: accept this proposal.
+    /// Phase 2a: requests acceptance of a proposal.
     Accept(Ballot, Proposal),
-    /// Phase 2b: accepted.
+    /// Phase 2b: the acceptance.
     Accepted(Ballot),
-    /// A majority has accepted it.
+    /// Announces that a majority has accepted a proposal.
     Decided(Ballot, Proposal),
 }
 
-/// What a server remembers.
+/// The state of a server.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct State {
-    /// The highest ballot it takes part in.
+    /// The highest ballot promised.
     ballot: Ballot,
-    /// What it proposes as a leader.
+    /// The server's proposal as a leader.
     proposal: Option<Proposal>,
-    /// What those who promised had accepted.
+    /// The promises received, each with its sender's last accepted proposal.
     prepared: BTreeMap<NodeId, Option<Accepted>>,
-    /// Those who accepted its proposal.
+    /// The servers that accepted this server's proposal.
     accepted_by: BTreeSet<NodeId>,
-    /// What it has accepted last.
+    /// The last accepted proposal.
     accepted: Option<Accepted>,
-    /// Whether it knows that what it accepted is decided.
+    /// Whether the accepted proposal is known to be decided.
     decided: bool,
 }
 
@@ -123,7 +123,7 @@ impl Server for Paxos {
                 post.send(from, Message::Prepared(ballot, state.accepted));
             }
             Message::Prepared(ballot, accepted) if ballot == state.ballot => {
-                state.is_promised(from, accepted, post);
+                state.on_promise(from, accepted, post);
             }
             Message::Accept(ballot, proposal) if state.ballot <= ballot => {
                 state.ballot = ballot;
@@ -131,14 +131,14 @@ impl Server for Paxos {
                 post.send(from, Message::Accepted(ballot));
             }
             Message::Accepted(ballot) if ballot == state.ballot => {
-                state.is_accepted(from, post);
+                state.on_acceptance(from, post);
             }
             Message::Decided(ballot, proposal) => {
                 state.ballot = ballot;
                 state.accepted = Some((ballot, proposal));
                 state.decided = true;
             }
-            // Of a ballot that is over, or that it has left.
+            // The message belongs to an obsolete ballot.
             Message::Prepare(_)
             | Message::Prepared(..)
             | Message::Accept(..)
@@ -149,15 +149,15 @@ impl Server for Paxos {
 }
 
 impl State {
-    /// A promise for its own ballot has come. With a majority it proposes what was accepted in the
-    /// highest ballot, since that may be decided already; its client's value only if nothing was.
-    fn is_promised(&mut self, by: NodeId, accepted: Option<Accepted>, post: &mut Post<'_, Paxos>) {
+    /// Handles a promise. With a majority, proposes the value accepted in the highest ballot, which
+    /// may already be decided, or else the client's value.
+    fn on_promise(&mut self, by: NodeId, accepted: Option<Accepted>, post: &mut Post<'_, Paxos>) {
         self.prepared.insert(by, accepted);
         if self.prepared.len() != post.majority() {
             return;
         }
         let newest = self.prepared.values().max().copied().flatten();
-        let own = self.proposal.expect("who leads a ballot was asked to");
+        let own = self.proposal.expect("a leader has a proposal");
         let proposal = newest.map_or(own, |(_, proposal)| proposal);
         self.proposal = Some(proposal);
         self.accepted = Some((self.ballot, proposal));
@@ -165,20 +165,20 @@ impl State {
         post.broadcast(Message::Accept(self.ballot, proposal));
     }
 
-    /// Its proposal was accepted by another. With a majority it is decided.
-    fn is_accepted(&mut self, by: NodeId, post: &mut Post<'_, Paxos>) {
+    /// Handles an acceptance. With a majority, the proposal is decided.
+    fn on_acceptance(&mut self, by: NodeId, post: &mut Post<'_, Paxos>) {
         self.accepted_by.insert(by);
         if self.accepted_by.len() != post.majority() {
             return;
         }
         self.decided = true;
-        let proposal = self.proposal.expect("who leads a ballot was asked to");
+        let proposal = self.proposal.expect("a leader has a proposal");
         post.broadcast(Message::Decided(self.ballot, proposal));
         post.answer(proposal.client, Answer::PutOk(proposal.request));
     }
 }
 
-/// So many clients of three servers.
+/// Returns the scenario with three servers and `clients` clients.
 pub fn scenario(clients: u8, history: History) -> Scenario<Served<Paxos>> {
     served::scenario(Paxos, clients, 3, history)
 }

@@ -1,14 +1,15 @@
-//! The register of Attiya, Bar-Noy and Dolev: linearizable, and available while a majority is.
+//! The ABD register, which is linearizable and available while a majority is up.
 //!
-//! Attiya, Bar-Noy and Dolev, *Sharing Memory Robustly in Message-Passing Systems* (1995), with
-//! several writers (Lynch and Shvartsman, 1997), in the shape that Stateright 0.31's example
-//! `linearizable-register` gives it, so that the counts are the same: any server coordinates what
-//! it is asked, one request at a time; it asks a majority for the newest value, itself included
-//! without a message, and lets a majority record the newest, or the new one, before it answers.
-//! 2 clients and 2 servers have 544 states, 2 clients and 3 servers 41,138,199 states and
-//! 194,646,242 transitions, with the whole history (Stateright says one transition more in both).
+//! The protocol is from Attiya, Bar-Noy and Dolev, *Sharing Memory Robustly in Message-Passing
+//! Systems* (1995), with multiple writers (Lynch and Shvartsman, 1997). It has the same structure
+//! as Stateright 0.31's example `linearizable-register`, so that the counts match. Any server
+//! coordinates one request at a time. It queries a majority, including itself without a message,
+//! then stores the newest or the written value on a majority, and then responds.
 //!
-//! Not modelled: servers that crash.
+//! With the whole history and 2 clients, 2 servers give 544 states. 3 servers give 41,138,199
+//! states and 194,646,242 transitions (Stateright reports one more transition).
+//!
+//! Not modelled: crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,45 +21,45 @@ use super::served::{self, Answer, Heed, History, Post, RequestId, Served, Server
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SharedMemory;
 
-/// A place in the order of writes: a number, and the server that gave it.
+/// A timestamp that orders writes: a number, and the server that assigned it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Label(u8, NodeId);
 
-/// What servers say to each other.
+/// A message between servers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Message {
-    /// What is your newest value?
+    /// Requests the receiver's newest value.
     Query(RequestId),
-    /// This is.
+    /// The response to `Query`.
     Newest(RequestId, Label, Value),
-    /// Record this value, unless you have a newer one.
+    /// Asks the receiver to store a value, unless it has a newer one.
     Record(RequestId, Label, Value),
-    /// Recorded.
+    /// The response to `Record`.
     Recorded(RequestId),
 }
 
-/// What a server coordinates.
+/// The progress of the request that a server coordinates.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Phase {
-    /// It asks for the newest value.
+    /// Querying a majority for the newest value.
     Queries {
         request: RequestId,
         client: NodeId,
-        /// What is to be written; nothing for a read.
+        /// The value to write, or `None` for a read.
         write: Option<Value>,
         newest: BTreeMap<NodeId, (Label, Value)>,
     },
-    /// It lets a value be recorded.
+    /// Storing a value on a majority.
     Records {
         request: RequestId,
         client: NodeId,
-        /// What was read; nothing for a write.
+        /// The value that was read, or `None` for a write.
         read: Option<Value>,
         recorded: BTreeSet<NodeId>,
     },
 }
 
-/// What a server remembers.
+/// The state of a server.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct State {
     label: Label,
@@ -115,10 +116,10 @@ impl Server for SharedMemory {
             Message::Newest(id, label, value) => match &mut state.phase {
                 Some(Phase::Queries { request, newest, .. }) if *request == id => {
                     newest.insert(from, (label, value));
-                    state.goes_on_to_record(post);
+                    state.try_start_record_phase(post);
                     Heed::Acted
                 }
-                // Of a request that is further on, or over.
+                // The query phase of that request has ended.
                 Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Heed::Ignored,
             },
             Message::Recorded(id) => match &mut state.phase {
@@ -126,10 +127,10 @@ impl Server for SharedMemory {
                     if *request == id && !recorded.contains(&from) =>
                 {
                     recorded.insert(from);
-                    state.answers(post);
+                    state.try_respond(post);
                     Heed::Acted
                 }
-                // Of a request that is over.
+                // That request has completed, or this is a duplicate.
                 Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Heed::Ignored,
             },
         }
@@ -143,8 +144,9 @@ impl State {
         }
     }
 
-    /// Once a majority has said what is newest, that is recorded; behind it, what is written.
-    fn goes_on_to_record(&mut self, post: &mut Post<'_, SharedMemory>) {
+    /// Once a majority has responded, stores the newest value, or the written one with a higher
+    /// label.
+    fn try_start_record_phase(&mut self, post: &mut Post<'_, SharedMemory>) {
         let Some(Phase::Queries { request, client, write, newest }) = &self.phase else { return };
         if newest.len() != post.majority() {
             return;
@@ -162,8 +164,8 @@ impl State {
         post.broadcast(Message::Record(request, label, value));
     }
 
-    /// Once a majority has recorded it, the client is told.
-    fn answers(&mut self, post: &mut Post<'_, SharedMemory>) {
+    /// Responds to the client once a majority has stored the value.
+    fn try_respond(&mut self, post: &mut Post<'_, SharedMemory>) {
         let Some(Phase::Records { request, client, read, recorded }) = &self.phase else { return };
         if recorded.len() != post.majority() {
             return;
@@ -177,7 +179,7 @@ impl State {
     }
 }
 
-/// So many clients of so many servers.
+/// Returns the scenario with the given numbers of clients and servers.
 pub fn scenario(clients: u8, servers: u8, history: History) -> Scenario<Served<SharedMemory>> {
     served::scenario(SharedMemory, clients, servers, history)
 }

@@ -1,14 +1,14 @@
-//! A register that servers keep for clients: everything but the servers' own protocol.
+//! The clients and invariants of a replicated register, generic over the servers' protocol.
 //!
-//! The clients and the links are those of Stateright 0.31's `RegisterActor` and its unordered
-//! network without copies, so that counts can be compared: each client puts one value at a server,
-//! and when it is told so gets the value from the next server. A message that its receiver would
-//! ignore is *not delivered*: Stateright takes such a delivery for no step at all and leaves the
-//! message where it is. Here its handler answers [`Heed::Ignored`], the node becomes
-//! [`State::Unheeded`], and the scenario's boundary ends there: worlds past it are neither counted
-//! nor stored, and the message stays in those that are.
+//! The clients and links match Stateright 0.31's `RegisterActor` and its unordered, non-duplicating
+//! network, so that counts can be compared. Each client puts one value at a server, waits for the
+//! response, and then gets the value from the next server.
 //!
-//! Not modelled: loss, which unordered links have by never delivering; clients that give up.
+//! Stateright does not deliver a message that its receiver would ignore, and leaves it in flight.
+//! Here the handler returns [`Heed::Ignored`], the node becomes [`State::Unheeded`], and a state
+//! constraint excludes the resulting state from the search and its counts.
+//!
+//! Not modelled: clients that give up. Loss is covered by messages that are never delivered.
 
 use splitbrain::invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
 use splitbrain::{
@@ -17,38 +17,38 @@ use splitbrain::{
 
 use super::history::WholeHistory;
 
-/// What the register holds: the number of the client that put it, from 1.
+/// A value of the register: the number of the client that put it, starting at 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Value(pub u8);
 
 impl Value {
-    /// What it holds before the first put.
+    /// The initial value.
     pub const NOTHING: Value = Value(0);
 }
 
-/// The name of a request: the client's place among the nodes, times how many it has made.
+/// A request ID: the client's node index times its number of requests.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u16);
 
-/// What a client asks of a server.
+/// A request from a client to a server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Request {
-    /// Hold this value.
+    /// Writes a value.
     Put(RequestId, Value),
-    /// Which value is held?
+    /// Reads the value.
     Get(RequestId),
 }
 
-/// What a server answers.
+/// A response from a server to a client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Answer {
-    /// The value is held.
+    /// The write is complete.
     PutOk(RequestId),
-    /// This value is held.
+    /// The value that was read.
     GetOk(RequestId, Value),
 }
 
-/// Everything that is sent.
+/// Any message of the system.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Message<M> {
     /// From a client.
@@ -59,37 +59,37 @@ pub enum Message<M> {
     Between(M),
 }
 
-/// What the clients tell the outside.
+/// An event that a client emits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Event {
-    /// A client begins an operation.
+    /// The client invokes an operation.
     Invokes(RegisterOperation<Value>),
-    /// Its operation ends.
+    /// The operation completes.
     Responds(RegisterOutput<Value>),
 }
 
-/// What became of a message.
+/// Whether a node handled a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Heed {
-    /// It was acted upon, if only by noting again what is known.
+    /// The node handled it, even if its state did not change.
     Acted,
-    /// It means nothing to the node as it is now.
+    /// The node ignores it in its current state.
     Ignored,
 }
 
 /// The servers' protocol.
 pub trait Server: Data {
-    /// Its name, and that of its scenarios.
+    /// The name of the protocol and its scenarios.
     const NAME: &'static str;
-    /// What one server remembers.
+    /// The state of one server.
     type State: Data;
-    /// What servers say to each other.
+    /// A message between servers.
     type Message: Data;
 
-    /// The first state of a server.
+    /// Returns the initial state of a server.
     fn start(&self, me: NodeId) -> Self::State;
 
-    /// A client asks something.
+    /// Handles a request from a client.
     fn on_request(
         &self,
         state: &mut Self::State,
@@ -98,7 +98,7 @@ pub trait Server: Data {
         post: &mut Post<'_, Self>,
     ) -> Heed;
 
-    /// Another server says something.
+    /// Handles a message from another server.
     fn on_message(
         &self,
         state: &mut Self::State,
@@ -108,19 +108,19 @@ pub trait Server: Data {
     ) -> Heed;
 }
 
-/// What a server speaks through.
+/// A server's outbox.
 pub struct Post<'a, S: Server> {
     servers: u8,
     out: &'a mut Outbox<Served<S>>,
 }
 
 impl<S: Server> Post<'_, S> {
-    /// The server that speaks.
+    /// Returns the ID of this server.
     pub fn me(&self) -> NodeId {
         self.out.me()
     }
 
-    /// How many servers are more than half of them.
+    /// Returns the size of a majority of the servers.
     pub fn majority(&self) -> usize {
         usize::from(self.servers) / 2 + 1
     }
@@ -138,36 +138,36 @@ impl<S: Server> Post<'_, S> {
         }
     }
 
-    /// Answers a client.
+    /// Responds to a client.
     pub fn answer(&mut self, client: NodeId, answer: Answer) {
         self.out.send(client, Message::Answers(answer));
     }
 }
 
-/// Servers and, behind them in the cluster, their clients.
+/// The whole system. The servers have the lowest node IDs, and the clients record_canonical.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Served<S> {
     server: S,
     servers: u8,
 }
 
-/// What a client remembers.
+/// The state of a client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Client {
-    /// The request it waits for.
+    /// The pending request.
     awaits: Option<RequestId>,
-    /// How many requests it has made, with one more when the last was answered.
+    /// The number of requests sent, plus one once the last has completed.
     requests: u8,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum State<S> {
     /// A server.
     Server(S),
     /// A client.
     Client(Client),
-    /// A node that was delivered what it ignores; the scenario's boundary ends here.
+    /// A node that received a message that it ignores. The state constraint excludes this state.
     Unheeded,
 }
 
@@ -206,7 +206,7 @@ impl<S: Server> Protocol for Served<S> {
                 self.server.on_message(server, from, message, &mut post)
             }
             (State::Client(client), Message::Answers(answer)) => {
-                client.is_answered(self.servers, answer, out)
+                client.on_answer(self.servers, answer, out)
             }
             (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
         };
@@ -217,8 +217,8 @@ impl<S: Server> Protocol for Served<S> {
 }
 
 impl Client {
-    /// Takes the answer it waits for, and asks for the value when its own is put.
-    fn is_answered<S: Server>(
+    /// Handles the response to the pending request. After the put, sends the get.
+    fn on_answer<S: Server>(
         &mut self,
         servers: u8,
         answer: Answer,
@@ -245,16 +245,16 @@ impl Client {
     }
 }
 
-/// How much of the past is part of a state.
+/// How much history each state stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum History {
-    /// All of it, as Stateright's tester keeps it.
+    /// The whole history, as in Stateright's tester.
     Whole,
-    /// What linearizability still depends on.
+    /// Only the part that can still affect linearizability.
     Canonical,
 }
 
-/// So many clients of so many servers, whose register must be linearizable.
+/// Returns a scenario in which the register must be linearizable.
 pub fn scenario<S: Server>(
     server: S,
     clients: u8,
@@ -281,18 +281,19 @@ fn value_is_read<S: Server>(_: &Served<S>, observed: &Observed<'_, Served<S>>) -
 
 fn linearizable<S: Server>(history: History) -> Invariant<Served<S>> {
     const NAME: &str = "linearizable";
-    const SENTENCE: &str = "Every operation takes effect at one instant while it is under way.";
+    const SENTENCE: &str =
+        "Every operation takes effect at one instant between its request and response.";
     match history {
         History::Whole => Invariant::history(NAME, SENTENCE, WholeHistory::default(), record),
         History::Canonical => {
             let register = Register::new(Value::NOTHING);
-            Invariant::history(NAME, SENTENCE, Linearizable::new(register), follow)
+            Invariant::history(NAME, SENTENCE, Linearizable::new(register), record_canonical)
         }
     }
 }
 
 fn record<S: Server>(history: &mut WholeHistory, observed: &Observed<'_, Served<S>>) -> Held {
-    match told(observed) {
+    match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
             history.invoke(client, operation);
             Ok(())
@@ -302,11 +303,11 @@ fn record<S: Server>(history: &mut WholeHistory, observed: &Observed<'_, Served<
     }
 }
 
-fn follow<S: Server>(
+fn record_canonical<S: Server>(
     register: &mut Linearizable<Register<Value>, NodeId>,
     observed: &Observed<'_, Served<S>>,
 ) -> Held {
-    match told(observed) {
+    match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
             register.invoke(client, operation);
             Ok(())
@@ -316,8 +317,8 @@ fn follow<S: Server>(
     }
 }
 
-/// What a client told, if it did. No input is ever given and no node crashes.
-fn told<S: Server>(observed: &Observed<'_, Served<S>>) -> Option<(NodeId, Event)> {
+/// Returns the client and its event, if there is one. These scenarios have no inputs or crashes.
+fn client_event<S: Server>(observed: &Observed<'_, Served<S>>) -> Option<(NodeId, Event)> {
     match observed {
         Observed::Event { node, event, .. } => Some((*node, **event)),
         Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => None,

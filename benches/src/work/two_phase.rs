@@ -1,27 +1,28 @@
-//! Two-phase commit, as specified beside the paper.
+//! Two-phase commit, following `TwoPhase.tla`.
 //!
-//! Gray and Lamport, *Consensus on Transaction Commit* (2006), and their specification
-//! `TwoPhase.tla`: resource managers are prepared or abort of their own accord; the transaction
-//! manager commits when it knows that all are prepared, or aborts when it likes. Messages are one
-//! set that everybody reads and nobody takes from, so that receiving one again is a step, too.
+//! The specification accompanies Gray and Lamport, *Consensus on Transaction Commit* (2006).
+//! Resource managers prepare or abort spontaneously. The transaction manager commits when it knows
+//! that all are prepared, and may abort at any time before. Messages form a set that only grows, so
+//! receiving a message again is also a step.
 //!
-//! The states are those of the specification, and so are the steps from each, one for one:
+//! The states and transitions correspond one to one with those of the specification:
 //!
 //! | `TwoPhase.tla` | here |
 //! |---|---|
 //! | `RMPrepare(r)`, `RMChooseToAbort(r)` | timers of r, set while it is working |
 //! | `TMCommit`, `TMAbort` | timers of the manager, set while each is enabled |
-//! | `RMRcvCommitMsg(r)`, `RMRcvAbortMsg(r)` | deliveries on set links: again and again |
-//! | `TMRcvPrepared(r)`, the first time | an input of r's lane, offered once r has said so |
-//! | `TMRcvPrepared(r)`, any time after | a timer of the manager, set until it decides |
+//! | `RMRcvCommitMsg(r)`, `RMRcvAbortMsg(r)` | repeatable deliveries on set links |
+//! | `TMRcvPrepared(r)`, the first time | a client input, enabled once r has prepared |
+//! | `TMRcvPrepared(r)`, later | a timer of the manager, set until it decides |
 //!
-//! `TMRcvPrepared` is no delivery, because the specification disables it when the manager has
-//! decided, and a message on set links can always be delivered. So whether a resource manager has
-//! said that it is prepared is kept beside its state; the manager's input reads it there.
-//! 3 resource managers have 288 states and 1,145 transitions (TLC says 1,146, with the first
-//! state), 8 have 1,745,408 and 18,507,777, 9 have 10,340,352 and 123,558,401.
+//! `TMRcvPrepared` is not a delivery, because the specification disables it after the decision,
+//! whereas a message on set links can always be delivered. Instead, each resource manager records
+//! that it has prepared, and the input's guard reads that flag.
 //!
-//! Not modelled: loss, which a set of messages has by never receiving; crashes.
+//! 3 resource managers give 288 states and 1,145 transitions (TLC reports 1,146, including the
+//! initial state). 8 give 1,745,408 and 18,507,777, and 9 give 10,340,352 and 123,558,401.
+//!
+//! Not modelled: crashes. Loss is covered by messages that are never received.
 
 use std::collections::BTreeSet;
 
@@ -37,29 +38,29 @@ pub struct TwoPhase;
 /// The transaction manager.
 pub const MANAGER: NodeId = NodeId(0);
 
-/// What a transaction manager remembers.
+/// The state of the transaction manager.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Manager {
-    /// What it has decided, once it has.
+    /// The decision, once it is made.
     decided: Option<Decision>,
     /// The resource managers it knows to be prepared.
     prepared: BTreeSet<NodeId>,
 }
 
-/// What a resource manager remembers.
+/// The state of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Resource {
     stance: Stance,
-    /// Whether it has said that it is prepared.
+    /// Whether it has announced that it is prepared.
     said: bool,
 }
 
-/// How far a resource manager is.
+/// The phase of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Stance {
-    /// It may still do either.
+    /// It can still prepare or abort.
     Working,
-    /// It has promised to do as it is told.
+    /// It has promised to follow the decision.
     Prepared,
     /// It has committed.
     Committed,
@@ -67,7 +68,7 @@ pub enum Stance {
     Aborted,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum State {
     /// The transaction manager.
@@ -76,7 +77,7 @@ pub enum State {
     Resource(Resource),
 }
 
-/// What the transaction manager decides, and says to all.
+/// The decision that the transaction manager broadcasts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Decision {
     /// All commit.
@@ -85,24 +86,24 @@ pub enum Decision {
     Abort,
 }
 
-/// What nodes do of their own accord: set exactly while it can be done.
+/// A spontaneous action. Its timer is set exactly while the action is enabled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Timer {
-    /// A resource manager is prepared.
+    /// A resource manager prepares.
     Prepare,
     /// A resource manager aborts.
     ChooseToAbort,
     /// The transaction manager decides.
     Decide(Decision),
-    /// The transaction manager hears once more what it knows.
+    /// The transaction manager receives a resource manager's announcement again.
     HearAgain(NodeId),
 }
 
-/// The transaction manager hears that this resource manager is prepared.
+/// The input by which the transaction manager learns that a resource manager is prepared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Prepared(NodeId);
 
-/// The timers run for no particular time: exploration asks only which are set.
+/// An arbitrary delay. Exploration depends only on which timers are set.
 const SOME_TIME: Span = Span::millis(1);
 
 impl Protocol for TwoPhase {
@@ -122,7 +123,7 @@ impl Protocol for TwoPhase {
         State::Resource(Resource { stance: Stance::Working, said: false })
     }
 
-    /// A resource manager does as it is told, whatever it has done.
+    /// A resource manager follows the decision, whatever its current phase.
     fn on_message(
         &self,
         state: &mut State,
@@ -157,7 +158,7 @@ impl Protocol for TwoPhase {
 
     fn on_input(&self, state: &mut State, Prepared(by): Prepared, out: &mut Outbox<Self>) {
         let State::Manager(manager) = state else {
-            unreachable!("only the manager is offered what others say")
+            unreachable!("only the manager receives inputs")
         };
         manager.prepared.insert(by);
         out.set_timer(Timer::HearAgain(by), SOME_TIME);
@@ -172,7 +173,7 @@ impl Protocol for TwoPhase {
 }
 
 impl Resource {
-    /// Only while it is working does it do anything of its own accord.
+    /// Enters a phase and cancels the timers, since only a working resource manager acts alone.
     fn becomes(&mut self, stance: Stance, out: &mut Outbox<TwoPhase>) {
         match stance {
             _ if self.stance == stance => {}
@@ -198,11 +199,11 @@ impl Manager {
     }
 }
 
-/// So many resource managers and their transaction manager.
+/// Returns the scenario with `resources` resource managers and a transaction manager.
 pub fn scenario(resources: u8) -> Scenario<TwoPhase> {
     let mut scenario = Scenario::new("two-phase", TwoPhase, usize::from(resources) + 1)
         .links(Links::Set)
-        .input_guard_about(|Prepared(by)| *by, has_said)
+        .input_guard_about(|Prepared(by)| *by, has_announced)
         .invariant(Invariant::history(
             "consistent",
             "No resource manager aborts while another commits.",
@@ -224,7 +225,7 @@ pub fn scenario(resources: u8) -> Scenario<TwoPhase> {
     scenario
 }
 
-/// A resource manager's word is heard once it is given.
-fn has_said(_: &Prepared, resource: &Node<TwoPhase>) -> bool {
+/// Returns whether the resource manager has announced that it is prepared.
+fn has_announced(_: &Prepared, resource: &Node<TwoPhase>) -> bool {
     matches!(resource.state, State::Resource(Resource { said: true, .. }))
 }

@@ -14,8 +14,8 @@ use splitbrain_models::parts::machine::{Add, Request};
 
 use crate::SERVERS;
 use crate::bridges::{Bridge, Fault, Setup};
-use crate::server::{self, Output, Server, leads};
 use crate::convert::id_of;
+use crate::server::{self, Output, Server, leads};
 
 pub struct Bridged {
     pub server: Server,
@@ -92,7 +92,14 @@ impl Bridged {
         let (from, to, term) = (call.to, call.from, self.server.raft.term);
         let mut output = self.step(call);
         if self.setup.has(Bridge::StaleCalls) {
-            output.sent.push(Message { msg_type, from, to, term, reject: true, ..Message::default() });
+            output.sent.push(Message {
+                msg_type,
+                from,
+                to,
+                term,
+                reject: true,
+                ..Message::default()
+            });
         }
         output
     }

@@ -119,7 +119,9 @@ impl Setup {
     }
 
     pub fn has(self, bridge: Bridge) -> bool {
-        self.bridged && self.except != Some(bridge) && (!self.textbook || TEXTBOOK.contains(&bridge))
+        self.bridged
+            && self.except != Some(bridge)
+            && (!self.textbook || TEXTBOOK.contains(&bridge))
     }
 }
 

@@ -77,7 +77,8 @@ pub fn from_model(from: NodeId, to: NodeId, converted: &model::Message<Total>) -
         }
         model::Message::Append { prev_index, prev_term, entries, commit, .. } => {
             (message.index, message.log_term) = (prev_index.0.into(), prev_term.0.into());
-            message.entries = entries.iter().zip(message.index + 1..).map(entry_from_model).collect();
+            message.entries =
+                entries.iter().zip(message.index + 1..).map(entry_from_model).collect();
             message.commit = commit.0.into();
             MessageType::MsgAppend
         }

@@ -9,9 +9,9 @@ use splitbrain_models::raft::{Input, Timer};
 
 use crate::bridged::Bridged;
 use crate::bridges::{BRIDGES, FAULTS, Setup};
+use crate::convert::from_model;
 use crate::model;
 use crate::server::{leads, response, timer};
-use crate::convert::from_model;
 
 /// The number of states of each scenario that are searched for test cases.
 const STATES: usize = 2_000;

@@ -71,7 +71,10 @@ fn logs_conform_with_all_bridges() {
     for seed in SEEDS {
         let steps = run(Setup::BRIDGED, seed);
         let most = |field| {
-            steps.iter().filter_map(|(.., output)| output.state.as_ref()?.get(field)?.as_u64()).max()
+            steps
+                .iter()
+                .filter_map(|(.., output)| output.state.as_ref()?.get(field)?.as_u64())
+                .max()
         };
         assert!(most("term") >= Some(10), "seed {seed}");
         assert!(most("commit") >= Some(5), "seed {seed}");

@@ -8,12 +8,12 @@
 
 mod bridged;
 mod bridges;
-mod logs;
+mod convert;
 mod generated_tests;
+mod logs;
 mod run;
 mod server;
 mod textbook;
-mod convert;
 
 use splitbrain::Scenario;
 use splitbrain::catalog::build;

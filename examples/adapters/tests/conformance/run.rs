@@ -12,8 +12,8 @@ use splitbrain_models::raft::Input;
 use crate::SERVERS;
 use crate::bridged::Bridged;
 use crate::bridges::Setup;
+use crate::convert::{node_of, to_model};
 use crate::server::{Output, leads, response, timer};
-use crate::convert::{to_model, node_of};
 
 /// The number of random choices of an action in one run.
 const ACTIONS: usize = 1_000;

@@ -7,7 +7,7 @@ use serde_json::json;
 use splitbrain::conformance::{Outgoing, Response};
 use splitbrain_models::raft::Timer;
 
-use crate::convert::{entry_to_model, to_model, node_of};
+use crate::convert::{entry_to_model, node_of, to_model};
 
 pub type Server = RawNode<MemStorage>;
 
