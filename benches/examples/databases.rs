@@ -28,13 +28,16 @@ fn main() -> Result<(), Box<dyn Error>> {
             return Err(format!("`{command}` failed").into());
         }
         // The page names the commands that generate and test it, which differ for these models.
-        let text = fs::read_to_string(page)?.replace(&format!("`{command}`"), WRITER);
-        let text = text.replace("cargo test`", TESTS).replace("cargo test --release bugs`", TESTS);
-        fs::write(
-            page,
-            text.replace("](verdicts.md", "](../verdicts.md")
-                .replace("](liveness.md", "](../liveness.md"),
-        )?;
+        // It also assumes the paths of the main catalog.
+        let text = fs::read_to_string(page)?
+            .replace("`splitbrain bugs --markdown docs/bugs.md --save counterexamples`", WRITER)
+            .replace("`splitbrain list --markdown docs/models.md`", WRITER)
+            .replace("cargo test`", TESTS)
+            .replace("cargo test --release bugs`", TESTS)
+            .replace("](../counterexamples/", "](../../counterexamples/databases/")
+            .replace("](verdicts.md", "](../verdicts.md")
+            .replace("](liveness.md", "](../liveness.md");
+        fs::write(page, text)?;
     }
     // These model pages are one directory deeper than those of the main catalog.
     for page in fs::read_dir("docs/databases/models")? {

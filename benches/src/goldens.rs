@@ -70,13 +70,13 @@ const GOLDENS: &[Golden] = &[
         files: "models/examples/*.txt",
         commands: &[
             "cargo build --workspace --examples",
-            "cargo test --workspace --test all examples",
+            "cargo test --workspace --test all examples::model_examples",
         ],
     },
     Golden {
         name: "printed",
         files: "cli/tests/goldens/, benches/tests/goldens/",
-        commands: &["cargo test --workspace --test all --test bench golden"],
+        commands: &["cargo test --workspace --test all --test bench -- golden --skip examples::"],
     },
     Golden {
         name: "console",

@@ -87,7 +87,7 @@ fn once(work: &Work, engine: Engine) -> Result<Outcome, String> {
         Ok(row) => Ok(row.outcome),
         Err(_) => {
             let stderr = String::from_utf8_lossy(&ran.stderr);
-            let last = stderr.lines().last().unwrap_or("it stdout nothing");
+            let last = stderr.lines().last().unwrap_or("no error output");
             Err(format!("its process ended with {}: {last}", ran.status))
         }
     }

@@ -98,9 +98,10 @@ fn read(report: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> 
 mod tests {
     use super::*;
 
-    const REPORT: &str = "State-vector 28 byte, depth reached 10, errors: 0\n      288 states, stored\n\
-                        \x20     858 states, matched\n     1146 transitions (= stored+matched)\n\
-                        \x20  32.653\ttotal actual memory usage\n";
+    const REPORT: &str = "State-vector 28 byte, depth reached 10, errors: 0\n\
+                          \x20     288 states, stored\n\
+                          \x20     858 states, matched\n     1146 transitions (= stored+matched)\n\
+                          \x20  32.653\ttotal actual memory usage\n";
 
     #[test]
     fn reports_are_parsed_and_errors_are_detected() {
