@@ -227,6 +227,11 @@ impl<P: Protocol> Node<P> {
         self.timers.iter().any(|(set, _)| set == timer)
     }
 
+    /// Returns whether a pending timer [continues work](Protocol::is_work).
+    pub(crate) fn is_working(&self, protocol: &P) -> bool {
+        self.timers.iter().any(|(timer, _)| protocol.is_work(timer))
+    }
+
     /// Applies the handler's timer changes in order, and keeps the list sorted.
     fn set_timers(&mut self, out: &Outbox<P>) {
         for (timer, delay) in &out.timers {

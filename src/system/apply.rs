@@ -192,13 +192,13 @@ impl<P: Protocol> World<P> {
         self.nodes.iter().zip(&self.mail).all(|(node, mail)| !node.up || mail.is_empty())
     }
 
-    /// Returns whether no message can be delivered: every message to a node that is up is deferred.
+    /// Returns whether no node has work left, and every message to a node that is up is deferred.
     pub(crate) fn is_at_rest(&self, scenario: &Scenario<P>) -> bool {
         scenario.node_ids().zip(self.nodes.iter().zip(&self.mail)).all(|(me, (node, mail))| {
             let takes = |letter: &Letter<P::Message>| {
                 node.takes(&scenario.protocol, me, letter.from, &letter.message)
             };
-            !mail.deliverable(scenario.links).any(takes)
+            !mail.deliverable(scenario.links).any(takes) && !node.is_working(&scenario.protocol)
         })
     }
 }

@@ -190,6 +190,7 @@ impl NodeValues {
             let mut letters = self.mail(mail).deliverable(scenario.links);
             let waiting = letters.any(|letter| self.takes(scenario, node, letter.message));
             let defers = node.up && !waiting && !self.mail(mail).is_empty();
+            let waiting = waiting || node.is_working(&scenario.protocol);
             let outside = !scenario.includes_node(self.me, node);
             let head = SlotHead::new(local, node.up, outside);
             table.heads.push(SlotHead { waiting, defers, ..head });

@@ -118,7 +118,7 @@ pub(super) struct SlotHead {
     pub(super) local: u32,
     /// Whether the node is up.
     pub(super) up: bool,
-    /// Whether a message can be delivered.
+    /// Whether a message can be delivered, or the node has work left.
     pub(super) waiting: bool,
     /// Whether the node is up and has messages in flight, all of which it defers.
     pub(super) defers: bool,

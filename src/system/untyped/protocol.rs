@@ -47,6 +47,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
+    fn is_work(&self, timer: &Value) -> bool;
     fn learns(&self) -> Option<bool>;
     fn leaves_out(&self) -> Option<String>;
     fn assumes(&self) -> Option<String>;
@@ -156,6 +157,10 @@ impl Protocol for AnyProtocol {
 
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String> {
         self.0.action_at(node, timer)
+    }
+
+    fn is_work(&self, timer: &Value) -> bool {
+        self.0.is_work(timer)
     }
 
     fn learns(&self) -> Option<bool> {
