@@ -91,7 +91,7 @@ fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
 pub(super) fn in_words(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
     let what = match starts {
         true => format!("{START}, choosing {:?}", step.choices),
-        false => label(scenario, step, &subject(scenario, None, &step.act)),
+        false => label(scenario, step, &subject(scenario, None, &step.act), None),
     };
     at_node(&scenario.node_name(step.node), &what)
 }
@@ -111,7 +111,13 @@ fn as_told(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
     act.clone()
 }
 
-fn label(scenario: &AnyScenario, step: &AnyStep, (kind, subject): &(StepKind, String)) -> String {
+/// Returns the label of a step. `after` is its node after the step, if the handler returned.
+fn label(
+    scenario: &AnyScenario,
+    step: &AnyStep,
+    (kind, subject): &(StepKind, String),
+    after: Option<&AnyNode>,
+) -> String {
     let name = |node: &NodeId| scenario.node_name(*node);
     let act = match &as_told(scenario, &step.act) {
         AnyAct::Deliver { from, .. } => format!("deliver {subject} from {}", name(from)),
@@ -124,7 +130,11 @@ fn label(scenario: &AnyScenario, step: &AnyStep, (kind, subject): &(StepKind, St
     };
     match step.choices.as_slice() {
         [] => act,
-        choices => format!("{act} (choosing {choices:?})"),
+        choices => match after.and_then(|node| scenario.protocol.describe_choices(&node.state)) {
+            Some(words) if words.is_empty() => act,
+            Some(words) => format!("{act} (choosing {words})"),
+            None => format!("{act} (choosing {choices:?})"),
+        },
     }
 }
 
@@ -271,7 +281,7 @@ impl<'a> Teller<'a> {
             number,
             node: at,
             kind: told.0,
-            label: label(self.scenario, step, &told),
+            label: label(self.scenario, step, &told, self.here.panicked.is_none().then_some(after)),
             subject: told.1,
             client: None,
             from: None,

@@ -306,6 +306,14 @@ pub trait Protocol: Data {
         self.action(timer)
     }
 
+    /// Describes the choices of the step that led to `state`, as the words after "choosing". An
+    /// empty text hides them. With `None`, a trace shows their numbers.
+    #[doc(hidden)]
+    fn describe_choices(&self, state: &Self::State) -> Option<String> {
+        let _ = state;
+        None
+    }
+
     /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
     ///
     /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,

@@ -47,6 +47,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
+    fn describe_choices(&self, node: &AnyState) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
     fn learns(&self) -> Option<bool>;
     fn leaves_out(&self) -> Option<String>;
@@ -157,6 +158,10 @@ impl Protocol for AnyProtocol {
 
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String> {
         self.0.action_at(node, timer)
+    }
+
+    fn describe_choices(&self, node: &AnyState) -> Option<String> {
+        self.0.describe_choices(node)
     }
 
     fn is_work(&self, timer: &Value) -> bool {

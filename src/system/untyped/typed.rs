@@ -175,6 +175,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.action_at(state, timer.as_typed())
     }
 
+    fn describe_choices(&self, node: &AnyState) -> Option<String> {
+        self.scenario.protocol.describe_choices(&node.as_typed::<P>().state)
+    }
+
     fn is_work(&self, timer: &Value) -> bool {
         self.scenario.protocol.is_work(timer.as_typed())
     }
