@@ -1,14 +1,16 @@
-//! Runs async Rust as a node of [`splitbrain`]: explores or simulates the schedules of its messages,
-//! timeouts, tasks and crashes, and shows the shortest one that breaks it. [`Async`] has the bounds
-//! of a search. Tasks switch at awaits, and never run in parallel.
+//! Model checking and simulation of async Rust with [`splitbrain`].
 //!
-//! A [`Service`] is what every node runs. It speaks through its [`Net`], and takes tasks and time
-//! from [`tokio`](mod@tokio), the module of this crate that has tokio's names. [`Async::scenario`]
-//! says how many nodes there are; what else may happen and what must hold is said as for any
-//! protocol. [`serve`] runs the same service for real.
+//! A check explores or simulates the schedules of messages, timeouts, tasks and crashes, and reports
+//! a short counterexample. Tasks switch at awaits, and never run in parallel. The fields of
+//! [`Async`] bound a search.
 //!
-//! Here a counter is asked to add, and answers when it has. It looks at its sum, waits for its
-//! backup, and adds:
+//! Every node runs a [`Service`]. It communicates through its [`Net`], and takes tasks and time from
+//! this crate's [`tokio`](mod@tokio) module. [`Async::scenario`] creates a scenario, to which you
+//! add clients, faults and invariants as for any protocol. [`serve`] runs the same service on tokio
+//! and real sockets.
+//!
+//! This counter reads its sum, waits for its backup, and then writes the new sum. A search finds the
+//! lost update:
 //!
 //! ```
 //! use std::sync::{Arc, atomic::{AtomicU8, Ordering::Relaxed}};
@@ -48,10 +50,10 @@
 //!
 //! let counter = Async::scenario("counter", Counter, 2)
 //!     .client([(To::Node(NodeId(0)), 1), (To::Node(NodeId(0)), 1)])
-//!     .invariant(Invariant::history("adds", "Each sum is told once.", 0, |last: &mut u8, seen| {
+//!     .invariant(Invariant::history("adds", "No sum is repeated.", 0, |last: &mut u8, seen| {
 //!         let splitbrain::Observed::Event { event, .. } = seen else { return Ok(()) };
 //!         match std::mem::replace(last, **event) == **event {
-//!             true => broken(format!("{event} is told twice")),
+//!             true => broken(format!("{event} is emitted twice")),
 //!             false => Ok(()),
 //!         }
 //!     }));
@@ -61,7 +63,7 @@
 
 #![warn(missing_docs)]
 
-mod alike;
+mod merge;
 mod budget;
 mod isolate;
 mod live;
@@ -80,13 +82,13 @@ mod watch;
 
 #[doc(hidden)]
 pub use ::tokio as its;
-pub use alike::Alike;
+pub use merge::Alike;
 pub use process::Process;
 pub use protocol::{Async, Ends};
 pub use real::{Real, Serving, serve};
 pub use service::{Net, Service};
 
-/// A random number: the node's own where a service is checked.
+/// Returns a random number. In a check it comes from the node's generator, so that runs replay.
 pub fn random() -> u64 {
-    shared::here().map_or_else(tokio::random, |node| node.draw())
+    shared::current_node().map_or_else(tokio::random, |node| node.random())
 }

@@ -8,37 +8,37 @@ use splitbrain::engine::Choices;
 use splitbrain::settings::Delay;
 
 use crate::schedule::{Bounds, Repeat, Script};
-use crate::service::{Mouth, Net, Said, Service};
+use crate::service::{Sink, Net, Output, Service};
 use crate::shared::Shared;
 use crate::sleeps::Timer;
 use crate::tasks::{Cause, Tasks};
 
 /// What reaches a process.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) enum Happens<S: Service> {
+pub(crate) enum Stimulus<S: Service> {
     Message(NodeId, S::Message),
     Input(S::Input),
     /// The timer with this id fires.
-    Ends(u16),
+    Timer(u16),
 }
 
 /// What a process starts with.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Begin<S: Service> {
+pub(crate) struct Start<S: Service> {
     pub(crate) service: S,
     pub(crate) me: NodeId,
     pub(crate) nodes: u8,
     pub(crate) bounds: Bounds,
     /// How many random numbers the node has taken before.
-    pub(crate) drawn: u64,
+    pub(crate) randoms: u64,
     /// The contents of its disk.
     pub(crate) memory: S::Memory,
 }
 
 /// What a process did in a step: its outputs, and the timers that it set or cancelled.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Did<S: Service> {
-    pub(crate) said: Vec<Said<S>>,
+pub(crate) struct Effects<S: Service> {
+    pub(crate) outputs: Vec<Output<S>>,
     sleeps: Vec<(u16, Option<Duration>)>,
 }
 
@@ -55,30 +55,30 @@ pub(crate) struct Live<S: Service> {
 
 impl<S: Service> Live<S> {
     /// Creates a process that has not taken its first step yet.
-    pub(crate) fn new(begin: &Begin<S>) -> Live<S> {
-        let net = Net::new(begin.me, begin.nodes, Mouth::default());
-        let (service, memory, own) = (begin.service.clone(), begin.memory.clone(), net.clone());
+    pub(crate) fn new(start: &Start<S>) -> Live<S> {
+        let net = Net::new(start.me, start.nodes, Sink::default());
+        let (service, memory, own) = (start.service.clone(), start.memory.clone(), net.clone());
         // The call of `run` belongs to the task, too.
         let run = Box::pin(async move { service.run(own, memory).await });
-        Live { tasks: Tasks::new(begin.bounds, begin.drawn, run), net, known: Vec::new() }
+        Live { tasks: Tasks::new(start.bounds, start.randoms, run), net, known: Vec::new() }
     }
 
     /// Takes a step: the first one if `what` is `None`. `choices` decides what `script` does not.
     pub(crate) fn step(
         &mut self,
-        what: Option<&Happens<S>>,
+        stimulus: Option<&Stimulus<S>>,
         script: Script,
         choices: &mut Choices,
-    ) -> Result<(Script, Did<S>, TimerChanges), Repeat> {
+    ) -> Result<(Script, Effects<S>, TimerChanges), Repeat> {
         let Live { tasks, net, known } = self;
         let _lent = Lent::to(tasks.shared.clone(), choices);
-        let mut deliver = || match what {
-            Some(Happens::Message(from, message)) => net.put_message(*from, message.clone()),
-            Some(Happens::Input(input)) => net.put_input(input.clone()),
-            Some(Happens::Ends(_)) | None => {}
+        let mut deliver = || match stimulus {
+            Some(Stimulus::Message(from, message)) => net.put_message(*from, message.clone()),
+            Some(Stimulus::Input(input)) => net.put_input(input.clone()),
+            Some(Stimulus::Timer(_)) | None => {}
         };
-        let cause = match what {
-            Some(&Happens::Ends(id)) => {
+        let cause = match stimulus {
+            Some(&Stimulus::Timer(id)) => {
                 known.retain(|timer| timer.id != id);
                 Cause::Timer(id)
             }
@@ -87,7 +87,7 @@ impl<S: Service> Live<S> {
         let script = tasks.step(cause, script)?;
         let moment = tasks.shared.inner().schedule.moment();
         let (sleeps, changes) = update(known, tasks.timers(moment));
-        Ok((script, Did { said: net.said(), sleeps }, changes))
+        Ok((script, Effects { outputs: net.take_outputs(), sleeps }, changes))
     }
 }
 

@@ -1,5 +1,7 @@
-//! At which `.await` a task waits, whatever it waits for: whatever is to wake a task keeps its
-//! waker, and the stack says what that is. It takes time, so only explanations ask for it.
+//! Finds the `.await` at which a task waits.
+//!
+//! A pending future clones the task's waker, and a backtrace of that call shows the `.await`.
+//! Backtraces are slow, so this is only done to render a trace or a violation.
 
 use std::backtrace::Backtrace;
 use std::cell::RefCell;
@@ -7,21 +9,21 @@ use std::mem::ManuallyDrop;
 use std::sync::Arc;
 use std::task::{Context, Poll, RawWaker, RawWakerVTable, Wake, Waker};
 
-use crate::shared::Wakes;
+use crate::shared::TaskWaker;
 
 thread_local! {
-    /// Where wakers were kept while a task was polled.
-    static KEPT: RefCell<Option<Vec<Backtrace>>> = const { RefCell::new(None) };
+    /// The backtraces of the waker's clones in the current poll.
+    static CLONED_AT: RefCell<Option<Vec<Backtrace>>> = const { RefCell::new(None) };
 }
 
-/// Where a task waits, in words. `poll` polls it once more, though nothing has woken it: what it
-/// waits for then asks for its waker anew, and nothing else does.
-pub(crate) fn waits(wakes: &Arc<Wakes>, poll: impl FnOnce(&mut Context<'_>) -> Poll<()>) -> String {
-    KEPT.set(Some(Vec::new()));
-    let _ = poll(&mut Context::from_waker(&noting(wakes.clone())));
-    let kept = KEPT.take().unwrap_or_default();
+/// Describes where a task waits. `poll` polls it once more with a new waker, which only the futures
+/// that it still waits for will clone.
+pub(crate) fn waits(wakes: &Arc<TaskWaker>, poll: impl FnOnce(&mut Context<'_>) -> Poll<()>) -> String {
+    CLONED_AT.set(Some(Vec::new()));
+    let _ = poll(&mut Context::from_waker(&recording(wakes.clone())));
+    let stacks = CLONED_AT.take().unwrap_or_default();
     let mut places: Vec<String> =
-        kept.iter().filter_map(|stack| place(&stack.to_string())).collect();
+        stacks.iter().filter_map(|stack| place(&stack.to_string())).collect();
     places.dedup();
     match places.is_empty() {
         true => "nothing".to_string(),
@@ -29,26 +31,25 @@ pub(crate) fn waits(wakes: &Arc<Wakes>, poll: impl FnOnce(&mut Context<'_>) -> P
     }
 }
 
-/// A file without its folders, and a line of it.
+/// Formats a source location as `name.rs:line`, without the directory.
 pub(crate) fn short(file: &str, line: impl std::fmt::Display) -> String {
     let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
     format!("{name}:{line}")
 }
 
-/// Where the innermost function of the service waits, as a stack tells it: what is in between is
-/// this crate, the standard library, and crates that only pass on what others wait for.
+/// Returns the innermost location of a backtrace that belongs to the service.
 fn place(stack: &str) -> Option<String> {
-    let (mut own, mut unlined) = (None, None);
+    let (mut own, mut without_line) = (None, None);
     let mut lines = stack.lines().map(str::trim).peekable();
     while let Some(line) = lines.next() {
         let Some((_, function)) = line.split_once(": ") else { continue };
         let at = lines.next_if(|next| next.starts_with("at ")).map(|next| &next["at ".len()..]);
         let Some(at) = at else {
-            // Without debug information a function says its whole path. It may be a library's, so a
-            // line further out is better.
+            // Without debug information a frame has only the function's path. That may be in a
+            // library, so an outer frame with a line is preferred.
             let function = function.trim_end_matches("::{{closure}}");
-            if function.contains("::") && !passes_on(crate_of(function)) {
-                unlined.get_or_insert(function.to_string());
+            if function.contains("::") && !is_plumbing(crate_of(function)) {
+                without_line.get_or_insert(function.to_string());
             }
             continue;
         };
@@ -57,66 +58,65 @@ fn place(stack: &str) -> Option<String> {
         else {
             continue;
         };
-        // The innermost file is this one; `tasks.rs` beside it polls.
+        // The innermost frame is in this file, and the poll starts in `tasks.rs` next to it.
         let own = *own.get_or_insert(file.trim_end_matches("places.rs"));
         if file.strip_prefix(own) == Some("tasks.rs") {
             break;
         }
-        if !file.starts_with(own) && !is_of_rust(file) && !passes_on(package_of(file)) {
+        if !file.starts_with(own) && !is_standard_library(file) && !is_plumbing(package_of(file)) {
             return Some(short(file, line));
         }
     }
-    unlined
+    without_line
 }
 
-/// Whether a file is the standard library's: by the name that it is compiled with, or where its
-/// sources are installed.
-fn is_of_rust(file: &str) -> bool {
+/// Returns whether a file belongs to the standard library, by its remapped or its installed path.
+fn is_standard_library(file: &str) -> bool {
     file.contains("/rustc/") || file.contains("/rustlib/src/")
 }
 
-/// Whether a crate only passes on what others wait for.
-fn passes_on(name: &str) -> bool {
+/// Returns whether a crate only provides the futures that a service awaits.
+fn is_plumbing(name: &str) -> bool {
     ["core", "std", "alloc", "tokio", "futures", "splitbrain"].iter().any(|of| name.starts_with(of))
 }
 
-/// The crate of a function: `tokio` of `<tokio::sync::Notified as Future>::poll`.
+/// Returns the crate of a function: `tokio` for `<tokio::sync::Notified as Future>::poll`.
 fn crate_of(function: &str) -> &str {
     let path = function.trim_start_matches(['<', '&', '*']);
     path.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or(path)
 }
 
-/// The package of a file that cargo has downloaded: `tokio-1.40.0` of
+/// Returns the package of a file that Cargo has downloaded: `tokio-1.40.0` for
 /// `…/registry/src/…/tokio-1.40.0/src/lib.rs`.
 fn package_of(file: &str) -> &str {
     let downloaded = file.split_once("/registry/src/").map(|(_, file)| file.split('/').nth(1));
     downloaded.flatten().unwrap_or_default()
 }
 
-/// A waker that notes where it is kept.
-fn noting(wakes: Arc<Wakes>) -> Waker {
+/// Returns a waker that records a backtrace whenever it is cloned.
+fn recording(wakes: Arc<TaskWaker>) -> Waker {
     // SAFETY: `TABLE` treats the pointer as the `Arc` that it was made from, and counts its copies.
-    #[expect(unsafe_code, reason = "no safe waker tells when it is cloned")]
+    #[expect(unsafe_code, reason = "a safe waker cannot observe its clones")]
     unsafe {
         Waker::from_raw(RawWaker::new(Arc::into_raw(wakes).cast(), &TABLE))
     }
 }
 
-/// SAFETY: each pointer is that of an `Arc<Wakes>` of which this waker owns one count.
-#[expect(unsafe_code, reason = "see `noting`")]
+/// SAFETY: each pointer is that of an `Arc<TaskWaker>` of which this waker owns one count.
+#[expect(unsafe_code, reason = "see `recording`")]
 static TABLE: RawWakerVTable = RawWakerVTable::new(
     |wakes| {
-        KEPT.with_borrow_mut(|kept| {
-            if let Some(kept) = kept {
-                kept.push(Backtrace::force_capture());
+        CLONED_AT.with_borrow_mut(|stacks| {
+            if let Some(stacks) = stacks {
+                stacks.push(Backtrace::force_capture());
             }
         });
-        unsafe { Arc::increment_strong_count(wakes.cast::<Wakes>()) };
+        unsafe { Arc::increment_strong_count(wakes.cast::<TaskWaker>()) };
         RawWaker::new(wakes, &TABLE)
     },
-    |wakes| unsafe { Arc::from_raw(wakes.cast::<Wakes>()) }.wake(),
-    |wakes| ManuallyDrop::new(unsafe { Arc::from_raw(wakes.cast::<Wakes>()) }).wake_by_ref(),
-    |wakes| drop(unsafe { Arc::from_raw(wakes.cast::<Wakes>()) }),
+    |wakes| unsafe { Arc::from_raw(wakes.cast::<TaskWaker>()) }.wake(),
+    |wakes| ManuallyDrop::new(unsafe { Arc::from_raw(wakes.cast::<TaskWaker>()) }).wake_by_ref(),
+    |wakes| drop(unsafe { Arc::from_raw(wakes.cast::<TaskWaker>()) }),
 );
 
 #[cfg(test)]
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stack_is_read_up_to_the_service() {
+    fn a_backtrace_gives_the_innermost_location_in_the_service() {
         let stack = "\
    0: {closure#0}
              at /home/registry/src/index/splitbrain-async-0.1.0/src/places.rs:100:1

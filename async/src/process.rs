@@ -10,45 +10,45 @@ use std::time::Duration;
 use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
-use crate::alike::Answers;
+use crate::merge::ClassKey;
 use crate::isolate::isolated;
-use crate::live::{Begin, Did, Happens, Live, TimerChanges};
+use crate::live::{Start, Effects, Stimulus, Live, TimerChanges};
 use crate::saves::{self, Withheld};
 use crate::schedule::{Repeat, Script};
 use crate::service::Service;
 use crate::sleeps::{RESUME, Timer};
 use crate::tasks::{Tasks, locked};
 
-/// Something that has reached a process, the decisions of that step, and what it did.
-pub(crate) type Event<S> = (Happens<S>, Script, Did<S>);
+/// A step in the history of a process: its stimulus, its decisions and its effects.
+pub(crate) type Event<S> = (Stimulus<S>, Script, Effects<S>);
 
-/// A node of an async service, as the engines hold it.
+/// The state of a node that runs an async service.
 pub struct Process<S: Service> {
-    pub(crate) begin: Arc<Begin<S>>,
+    pub(crate) start: Arc<Start<S>>,
     /// Its first step, and all later ones.
-    began: Arc<(Script, Did<S>)>,
+    first: Arc<(Script, Effects<S>)>,
     pub(crate) events: Vec<Arc<Event<S>>>,
-    pub(crate) now: Now<S>,
+    pub(crate) summary: Summary<S>,
     /// The rest of its last step, while that waits for a `save`.
     pub(crate) withheld: Option<Arc<Withheld<S>>>,
-    /// What distinguishes it from others where histories are merged.
-    pub(crate) alike: Option<Arc<Answers<S>>>,
+    /// Its class, if histories are merged.
+    pub(crate) class: Option<Arc<ClassKey<S>>>,
     /// How timers changed in its last step.
     pub(crate) timers: TimerChanges,
     live: Mutex<Option<Live<S>>>,
 }
 
-/// How a process looks from outside.
+/// The part of a process that the engines can observe without taking a step.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Looks<S: Service> {
+pub(crate) struct Signature<S: Service> {
     me: NodeId,
-    now: Now<S>,
+    summary: Summary<S>,
     sleeps: Vec<(u16, Option<Duration>)>,
 }
 
 /// What is known of a process without replaying it. All of it follows from its history.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct Now<S: Service> {
+pub(crate) struct Summary<S: Service> {
     pub(crate) disk: Arc<S::Memory>,
     /// The other disks that a crash may leave: without some saves at the end of the last step.
     pub(crate) unsaved: Vec<Arc<S::Memory>>,
@@ -56,25 +56,25 @@ pub(crate) struct Now<S: Service> {
     listens: [bool; 2],
     is_stuck: bool,
     has_ended: bool,
-    pub(crate) drawn: u64,
+    pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
 }
 
-impl<S: Service> Now<S> {
+impl<S: Service> Summary<S> {
     /// Returns the state after a step that started with `disk`.
-    fn after(disk: &Arc<S::Memory>, did: &Did<S>, tasks: &mut Tasks) -> Now<S> {
+    fn after(disk: &Arc<S::Memory>, effects: &Effects<S>, tasks: &mut Tasks) -> Summary<S> {
         let (is_stuck, is_paused, listens) =
             (tasks.are_stuck(), tasks.are_paused(), tasks.listen());
         let inner = tasks.shared.inner();
-        let (disk, unsaved) = saves::disks(disk, &did.said, inner.schedule.is_v1());
-        Now {
+        let (disk, unsaved) = saves::disks(disk, &effects.outputs, inner.schedule.is_v1());
+        Summary {
             disk,
             unsaved,
             listens,
             is_stuck,
             has_ended: tasks.have_ended(),
-            drawn: inner.drawn,
+            randoms: inner.randoms,
             remaining: inner.schedule.remaining(is_paused),
         }
     }
@@ -83,14 +83,14 @@ impl<S: Service> Now<S> {
 /// Takes a step from the state that `restore` returns, as often as its decisions require.
 fn decide<S: Service>(
     restore: &mut dyn FnMut() -> Live<S>,
-    what: Option<&Happens<S>>,
+    stimulus: Option<&Stimulus<S>>,
     choices: &mut Choices,
-) -> (Live<S>, Script, Did<S>, TimerChanges) {
+) -> (Live<S>, Script, Effects<S>, TimerChanges) {
     let mut script = Script::new();
     loop {
         let mut live = restore();
-        match live.step(what, script, choices) {
-            Ok((script, did, timers)) => return (live, script, did, timers),
+        match live.step(stimulus, script, choices) {
+            Ok((script, effects, timers)) => return (live, script, effects, timers),
             Err(Repeat(with)) => script = with,
         }
     }
@@ -99,93 +99,92 @@ fn decide<S: Service>(
 impl<S: Service> Process<S> {
     /// Returns the contents of its disk.
     pub fn disk(&self) -> &S::Memory {
-        self.withheld.as_ref().map_or(&self.now.disk, |withheld| &withheld.disk)
+        self.withheld.as_ref().map_or(&self.summary.disk, |withheld| &withheld.disk)
     }
 
     /// Returns whether its tasks wait for each other, so that no event can wake any of them.
     pub fn is_stuck(&self) -> bool {
-        self.now.is_stuck && self.withheld.is_none()
+        self.summary.is_stuck && self.withheld.is_none()
     }
 
     /// Returns whether its service has returned.
     pub fn has_ended(&self) -> bool {
-        self.now.has_ended && self.withheld.is_none()
+        self.summary.has_ended && self.withheld.is_none()
     }
 
     pub(crate) fn takes_messages(&self) -> bool {
-        self.now.listens[0] && self.withheld.is_none()
+        self.summary.listens[0] && self.withheld.is_none()
     }
 
     pub(crate) fn takes_inputs(&self) -> bool {
-        self.now.listens[1] && self.withheld.is_none()
+        self.summary.listens[1] && self.withheld.is_none()
     }
 
-    pub(crate) fn begin(begin: Arc<Begin<S>>, choices: &mut Choices) -> Self {
+    pub(crate) fn start(start: Arc<Start<S>>, choices: &mut Choices) -> Self {
         isolated(|| {
-            let (mut live, script, did, timers) = decide(&mut || Live::new(&begin), None, choices);
+            let (mut live, script, effects, timers) = decide(&mut || Live::new(&start), None, choices);
             Process {
-                now: Now::after(&Arc::new(begin.memory.clone()), &did, &mut live.tasks),
-                begin,
-                began: Arc::new((script, did)),
+                summary: Summary::after(&Arc::new(start.memory.clone()), &effects, &mut live.tasks),
+                start,
+                first: Arc::new((script, effects)),
                 events: Vec::new(),
                 withheld: None,
-                alike: None,
+                class: None,
                 timers,
                 live: Mutex::new(Some(live)),
             }
         })
     }
 
-    /// Returns what it did in its last step.
-    pub(crate) fn did_last(&self) -> &Did<S> {
-        self.events.last().map_or(&self.began.1, |event| &event.2)
+    /// Returns the effects of its last step.
+    pub(crate) fn last_effects(&self) -> &Effects<S> {
+        self.events.last().map_or(&self.first.1, |event| &event.2)
     }
 
     /// Takes a step, and returns it as the history keeps it.
-    pub(crate) fn step(&mut self, what: Happens<S>, choices: &mut Choices) -> Arc<Event<S>> {
+    pub(crate) fn step(&mut self, stimulus: Stimulus<S>, choices: &mut Choices) -> Arc<Event<S>> {
         isolated(|| {
             let mut restore = || {
                 let live = locked(&self.live).take();
-                live.unwrap_or_else(|| self.again().unwrap_or_else(|why| panic!("{why}")))
+                live.unwrap_or_else(|| self.replay().unwrap_or_else(|why| panic!("{why}")))
             };
-            let (mut live, script, did, timers) = decide(&mut restore, Some(&what), choices);
-            self.now = Now::after(&self.now.disk, &did, &mut live.tasks);
+            let (mut live, script, effects, timers) = decide(&mut restore, Some(&stimulus), choices);
+            self.summary = Summary::after(&self.summary.disk, &effects, &mut live.tasks);
             self.timers = timers;
             *locked(&self.live) = Some(live);
-            let event = Arc::new((what, script, did));
+            let event = Arc::new((stimulus, script, effects));
             self.events.push(event.clone());
             event
         })
     }
 
-    /// Returns whether `what` can reach it now.
-    pub(crate) fn takes(&self, what: &Happens<S>) -> bool {
-        match what {
-            Happens::Message(..) => self.takes_messages(),
-            Happens::Input(_) => self.takes_inputs(),
-            Happens::Ends(id) => self.next_timers(None).iter().any(|timer| timer.id == *id),
+    /// Returns whether `stimulus` can reach it now.
+    pub(crate) fn takes(&self, stimulus: &Stimulus<S>) -> bool {
+        match stimulus {
+            Stimulus::Message(..) => self.takes_messages(),
+            Stimulus::Input(_) => self.takes_inputs(),
+            Stimulus::Timer(id) => self.next_timers(None).iter().any(|timer| timer.id == *id),
         }
     }
 
-    /// Returns how it looks from outside.
-    pub(crate) fn looks(&self) -> Looks<S> {
+    pub(crate) fn signature(&self) -> Signature<S> {
         let sleeps = self.next_timers(None).iter().map(|it| (it.id, Some(it.length))).collect();
-        Looks { me: self.begin.me, now: self.now.clone(), sleeps }
+        Signature { me: self.start.me, summary: self.summary.clone(), sleeps }
     }
 
     /// Returns the same history without its tasks, and with its last step complete.
-    pub(crate) fn past(&self) -> Process<S> {
-        let Process { begin, began, events, now, alike, .. } = self;
-        let (begin, began, events) = (begin.clone(), began.clone(), events.clone());
-        let (now, alike, live) = (now.clone(), alike.clone(), Mutex::new(None));
-        Process { begin, began, events, now, withheld: None, alike, timers: Vec::new(), live }
+    pub(crate) fn snapshot(&self) -> Process<S> {
+        let Process { start, first, events, summary, class, .. } = self;
+        let (start, first, events) = (start.clone(), first.clone(), events.clone());
+        let (summary, class, live) = (summary.clone(), class.clone(), Mutex::new(None));
+        Process { start, first, events, summary, withheld: None, class, timers: Vec::new(), live }
     }
 
     /// Calls `look` with its tasks, unless they cannot be restored.
     fn with_tasks<T>(&self, look: impl FnOnce(&Tasks) -> T) -> Option<T> {
         let mut live = locked(&self.live);
         if live.is_none() {
-            *live = isolated(|| self.again().ok());
+            *live = isolated(|| self.replay().ok());
         }
         live.as_ref().map(|live| look(&live.tasks))
     }
@@ -196,17 +195,17 @@ impl<S: Service> Process<S> {
     }
 
     /// Replays its history. Returns an error message if the service behaves differently.
-    fn again(&self) -> Result<Live<S>, String> {
-        let mut live = Live::new(&self.begin);
+    fn replay(&self) -> Result<Live<S>, String> {
+        let mut live = Live::new(&self.start);
         let later = self.events.iter().map(|event| (Some(&event.0), &event.1, &event.2));
-        for (what, script, was) in [(None, &self.began.0, &self.began.1)].into_iter().chain(later) {
-            let Ok((_, did, _)) = live.step(what, script.clone(), &mut Choices::default()) else {
+        for (stimulus, script, was) in [(None, &self.first.0, &self.first.1)].into_iter().chain(later) {
+            let Ok((_, effects, _)) = live.step(stimulus, script.clone(), &mut Choices::default()) else {
                 unreachable!("the default choices preempt no poll")
             };
-            if did != *was {
+            if effects != *was {
                 return Err(format!(
                     "when the same happened to a process again, it did something else: first \
-                     {was:?}, then {did:?}. It may use real time, random numbers, threads, or the \
+                     {was:?}, then {effects:?}. It may use real time, random numbers, threads, or the \
                      order of a `HashMap`"
                 ));
             }
@@ -215,7 +214,7 @@ impl<S: Service> Process<S> {
     }
 
     fn try_waits(&self) -> Result<Vec<(String, String)>, String> {
-        isolated(|| self.again().map(|live| live.tasks.waits()))
+        isolated(|| self.replay().map(|live| live.tasks.waits()))
     }
 
     /// Returns the name of each task and where it waits. This replays the whole history.
@@ -223,7 +222,7 @@ impl<S: Service> Process<S> {
         self.try_waits().unwrap_or_default()
     }
 
-    /// Returns the same in words, or why it is unknown.
+    /// Describes where its tasks wait, or why that is unknown.
     pub(crate) fn waits_in_words(&self) -> String {
         match self.try_waits() {
             Ok(waits) => {
@@ -246,8 +245,8 @@ impl<S: Service> Process<S> {
     }
 
     /// Returns its history.
-    pub(crate) fn way(&self) -> impl Ord + Hash {
-        (&self.begin, &self.began, &self.events)
+    pub(crate) fn history(&self) -> impl Ord + Hash {
+        (&self.start, &self.first, &self.events)
     }
 }
 
@@ -255,16 +254,16 @@ impl<S: Service> Clone for Process<S> {
     fn clone(&self) -> Self {
         // Usually it is the copy that takes the next step.
         let live = Mutex::new(locked(&self.live).take());
-        Process { live, withheld: self.withheld.clone(), ..self.past() }
+        Process { live, withheld: self.withheld.clone(), ..self.snapshot() }
     }
 }
 
 impl<S: Service> PartialEq for Process<S> {
     fn eq(&self, other: &Self) -> bool {
         self.withheld == other.withheld
-            && match (&self.alike, &other.alike) {
+            && match (&self.class, &other.class) {
                 (Some(one), Some(other)) => one == other,
-                _ => self.way() == other.way(),
+                _ => self.history() == other.history(),
             }
     }
 }
@@ -279,9 +278,9 @@ impl<S: Service> PartialOrd for Process<S> {
 
 impl<S: Service> Ord for Process<S> {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        self.withheld.cmp(&other.withheld).then_with(|| match (&self.alike, &other.alike) {
+        self.withheld.cmp(&other.withheld).then_with(|| match (&self.class, &other.class) {
             (Some(one), Some(other)) => one.cmp(other),
-            _ => self.way().cmp(&other.way()),
+            _ => self.history().cmp(&other.history()),
         })
     }
 }
@@ -289,9 +288,9 @@ impl<S: Service> Ord for Process<S> {
 impl<S: Service> Hash for Process<S> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.withheld.hash(hasher);
-        match &self.alike {
-            Some(answers) => answers.hash(hasher),
-            None => self.way().hash(hasher),
+        match &self.class {
+            Some(class) => class.hash(hasher),
+            None => self.history().hash(hasher),
         }
     }
 }
@@ -310,8 +309,8 @@ impl<S: Service> Debug for Process<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let waits: BTreeMap<Plain, Plain> =
             self.waits().into_iter().map(|(task, at)| (Plain(task), Plain(at))).collect();
-        let mut told = f.debug_struct("Process");
-        told.field("disk", self.disk()).field("tasks", &waits);
-        told.finish()
+        let mut fields = f.debug_struct("Process");
+        fields.field("disk", self.disk()).field("tasks", &waits);
+        fields.finish()
     }
 }

@@ -7,12 +7,12 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
 
-use crate::alike::Alike;
-use crate::live::{Begin, Happens};
+use crate::merge::Alike;
+use crate::live::{Start, Stimulus};
 use crate::process::Process;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
-use crate::service::{Said, Service};
+use crate::service::{Output, Service};
 use crate::sleeps::{RESUME, WORK, up_to};
 use crate::tasks::SPINS;
 use crate::watch;
@@ -114,7 +114,7 @@ impl<S: Service> Async<S> {
     /// hundred times fewer states then. What a search finds is true; where it finds nothing, its
     /// verdict names what was assumed: that nodes which have answered alike go on to.
     pub fn merge(&mut self) {
-        self.alike = Alike::asking();
+        self.alike = Alike::enabled();
     }
 
     fn bounds(&self) -> Bounds {
@@ -125,60 +125,60 @@ impl<S: Service> Async<S> {
         }
     }
 
-    fn begin(&self, drawn: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
-        let begin = Arc::new(Begin {
+    fn launch(&self, randoms: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
+        let start = Arc::new(Start {
             service: self.service.clone(),
             me: out.me(),
             nodes: out.cluster() as u8,
             bounds: self.bounds(),
-            drawn,
+            randoms,
             memory,
         });
-        let mut process = Process::begin(begin.clone(), out.choices());
-        process.alike = self.alike.answers_of(&process);
-        self.carry_out(&mut process, &begin.memory, out);
+        let mut process = Process::start(start.clone(), out.choices());
+        process.class = self.alike.class_of(&process);
+        self.apply(&mut process, &start.memory, out);
         process
     }
 
-    fn happen(&self, process: &mut Process<S>, what: Happens<S>, out: &mut Outbox<Self>) {
+    fn handle(&self, process: &mut Process<S>, stimulus: Stimulus<S>, out: &mut Outbox<Self>) {
         if let Some(withheld) = process.withheld.take() {
-            say(&withheld.said, out);
+            release(&withheld.outputs, out);
             out.cancel_timer(Ends(RESUME));
             for timer in process.next_timers(moment(out)) {
                 out.set_timer(Ends(timer.id), timer.delay);
             }
             // The engines offer nothing else here, but a `RawNode` may be given anything.
-            if what == Happens::Ends(RESUME) {
+            if stimulus == Stimulus::Timer(RESUME) {
                 return;
             }
         }
-        let (disk, before) = (process.now.disk.clone(), process.alike.is_some());
-        let before = before.then(|| process.past());
-        let event = process.step(what, out.choices());
+        let (disk, before) = (process.summary.disk.clone(), process.class.is_some());
+        let before = before.then(|| process.snapshot());
+        let event = process.step(stimulus, out.choices());
         if let Some(before) = before {
-            let (what, _, did) = &*event;
-            process.alike = self.alike.answers_of(process);
-            self.alike.note(&before, &(what.clone(), out.choices().taken()), did, process);
+            let (stimulus, _, effects) = &*event;
+            process.class = self.alike.class_of(process);
+            self.alike.record(&before, &(stimulus.clone(), out.choices().taken()), effects, process);
         }
-        self.carry_out(process, &disk, out);
+        self.apply(process, &disk, out);
     }
 
     /// Carries out the last step, which started with `disk`: all of it, or up to a `save`.
-    fn carry_out(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
+    fn apply(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
         for &(id, delay) in &process.timers {
             match delay {
                 Some(delay) => out.set_timer(Ends(id), delay),
                 None => out.cancel_timer(Ends(id)),
             }
         }
-        let said = &process.did_last().said;
-        let stops = if self.crash_points { saves::stops(disk, said) } else { Vec::new() };
+        let outputs = &process.last_effects().outputs;
+        let stops = if self.crash_points { saves::stops(disk, outputs) } else { Vec::new() };
         let stop = if stops.is_empty() { 0 } else { out.choose(stops.len() as u32 + 1) as usize };
         let Some(&(index, disk)) = stop.checked_sub(1).map(|stop| &stops[stop]) else {
-            return say(said, out);
+            return release(outputs, out);
         };
-        say(&said[..index], out);
-        let withheld = Withheld { disk: disk.clone(), said: said[index..].to_vec() };
+        release(&outputs[..index], out);
+        let withheld = Withheld { disk: disk.clone(), outputs: outputs[index..].to_vec() };
         process.withheld = Some(Arc::new(withheld));
         // A random crash must have a chance to hit the save, so the first saves of a node are slow.
         // None outlasts a timer.
@@ -197,12 +197,12 @@ fn moment<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
     out.choices().moment().map(|at| Duration::from_micros(at.as_micros()))
 }
 
-fn say<S: Service>(said: &[Said<S>], out: &mut Outbox<Async<S>>) {
-    for said in said {
-        match said {
-            Said::Sends(to, message) => out.send(*to, message.clone()),
-            Said::Tells(event) => out.emit(event.clone()),
-            Said::Saves(_) => {}
+fn say<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
+    for output in outputs {
+        match output {
+            Output::Send(to, message) => out.send(*to, message.clone()),
+            Output::Emit(event) => out.emit(event.clone()),
+            Output::Save(_) => {}
         }
     }
 }
@@ -252,15 +252,15 @@ impl<S: Service> Protocol for Async<S> {
 
     fn start(&self, out: &mut Outbox<Self>) -> Process<S> {
         // No two nodes draw the same random numbers.
-        self.begin(u64::from(out.me().0) << 48, S::Memory::default(), out)
+        self.launch(u64::from(out.me().0) << 48, S::Memory::default(), out)
     }
 
     fn restart(&self, crashed: &Process<S>, out: &mut Outbox<Self>) -> Process<S> {
-        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.now.unsaved[..] };
+        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.summary.unsaved[..] };
         let lost = if unsaved.is_empty() { 0 } else { out.choose(unsaved.len() as u32 + 1) };
         let disk = lost.checked_sub(1).map_or(crashed.disk(), |lost| &unsaved[lost as usize]);
         let memory = self.service.after_crash(disk, out);
-        self.begin(crashed.now.drawn, memory, out)
+        self.launch(crashed.summary.randoms, memory, out)
     }
 
     fn on_message(
@@ -270,15 +270,15 @@ impl<S: Service> Protocol for Async<S> {
         message: S::Message,
         out: &mut Outbox<Self>,
     ) {
-        self.happen(process, Happens::Message(from, message), out);
+        self.handle(process, Stimulus::Message(from, message), out);
     }
 
     fn on_timeout(&self, process: &mut Process<S>, Ends(id): Ends, out: &mut Outbox<Self>) {
-        self.happen(process, Happens::Ends(id), out);
+        self.handle(process, Stimulus::Timer(id), out);
     }
 
     fn on_input(&self, process: &mut Process<S>, input: S::Input, out: &mut Outbox<Self>) {
-        self.happen(process, Happens::Input(input), out);
+        self.handle(process, Stimulus::Input(input), out);
     }
 
     fn accepts(&self, _: NodeId, process: &Process<S>, _: &S::Input) -> bool {
@@ -295,7 +295,7 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn leaves_out(&self) -> Option<String> {
-        let merged = self.alike.questions().map_or(String::new(), |many| {
+        let merged = self.alike.probes().map_or(String::new(), |many| {
             format!("; assuming that nodes go on alike which answered {many} questions alike")
         });
         Some(in_words(self.bounds(), self.crash_points) + &merged)
@@ -310,7 +310,7 @@ impl<S: Service> Protocol for Async<S> {
             return Some(self.clone());
         }
         // What merging has learned holds only for the scheduler that it was learned with.
-        let alike = self.alike.questions().map_or_else(Alike::default, |_| Alike::asking());
+        let alike = self.alike.probes().map_or_else(Alike::default, |_| Alike::enabled());
         Some(Async { service: self.service.clone(), alike, ..saved.clone() })
     }
 

@@ -1,4 +1,4 @@
-//! The same service for real: on tokio, with messages, disk and stops by [`splitbrain_drive`].
+//! Runs a service on tokio and a real network. [`splitbrain_drive`] provides sockets and the disk.
 
 use std::io;
 use std::sync::mpsc::sync_channel;
@@ -11,27 +11,27 @@ use splitbrain_drive::{Driver, Inputs, Running};
 use tokio::sync::oneshot;
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::service::{Mouth, Net, Said, Service};
+use crate::service::{Sink, Net, Output, Service};
 use crate::tasks::locked;
 
-/// What a [`Driver`] runs for a service that runs for real: it passes on what the service says and
-/// hears, and keeps its disk.
+/// The protocol that a [`Driver`] runs for [`serve`]. It forwards the service's messages and events,
+/// and stores its disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Real<S>(pub S);
 
-/// What reaches a service from its driver.
+/// A notification from the driver to [`serve`].
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Heard<S: Service> {
-    Begins { service: S, me: NodeId, nodes: u8, memory: S::Memory },
+pub enum Notice<S: Service> {
+    Start { service: S, me: NodeId, nodes: u8, memory: S::Memory },
     Message(NodeId, S::Message),
-    Told(S::Event),
+    Event(S::Event),
 }
 
 impl<S: Service> Real<S> {
-    fn begins(&self, memory: S::Memory, out: &mut Outbox<Self>) -> S::Memory {
+    fn announce(&self, memory: S::Memory, out: &mut Outbox<Self>) -> S::Memory {
         let (service, me, nodes) = (self.0.clone(), out.me(), out.cluster() as u8);
-        out.emit(Heard::Begins { service, me, nodes, memory: memory.clone() });
+        out.emit(Notice::Start { service, me, nodes, memory: memory.clone() });
         memory
     }
 }
@@ -40,15 +40,15 @@ impl<S: Service> Protocol for Real<S> {
     type State = S::Memory;
     type Message = S::Message;
     type Timer = Nothing;
-    type Input = Said<S>;
-    type Event = Heard<S>;
+    type Input = Output<S>;
+    type Event = Notice<S>;
 
     fn start(&self, out: &mut Outbox<Self>) -> S::Memory {
-        self.begins(S::Memory::default(), out)
+        self.announce(S::Memory::default(), out)
     }
 
     fn restart(&self, crashed: &S::Memory, out: &mut Outbox<Self>) -> S::Memory {
-        self.begins(crashed.clone(), out)
+        self.announce(crashed.clone(), out)
     }
 
     fn on_message(
@@ -58,14 +58,14 @@ impl<S: Service> Protocol for Real<S> {
         message: S::Message,
         out: &mut Outbox<Self>,
     ) {
-        out.emit(Heard::Message(from, message));
+        out.emit(Notice::Message(from, message));
     }
 
-    fn on_input(&self, memory: &mut S::Memory, said: Said<S>, out: &mut Outbox<Self>) {
-        match said {
-            Said::Sends(to, message) => out.send(to, message),
-            Said::Tells(event) => out.emit(Heard::Told(event)),
-            Said::Saves(saved) => *memory = saved,
+    fn on_input(&self, memory: &mut S::Memory, output: Output<S>, out: &mut Outbox<Self>) {
+        match output {
+            Output::Send(to, message) => out.send(to, message),
+            Output::Emit(event) => out.emit(Notice::Event(event)),
+            Output::Save(saved) => *memory = saved,
         }
     }
 }
@@ -116,9 +116,9 @@ impl Owner {
 }
 
 /// Aborts the tasks of a service when it is dropped.
-struct Ends(Arc<Spawned>);
+struct AbortOnDrop(Arc<Spawned>);
 
-impl Drop for Ends {
+impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         let tasks = locked(&self.0).take();
         tasks.iter().flatten().for_each(AbortHandle::abort);
@@ -135,8 +135,7 @@ pub struct Serving<S: Service> {
     net: Net<S>,
 }
 
-/// Runs a service on the tokio runtime of who calls this. What it tells the outside goes to
-/// `events`.
+/// Runs a service on the current tokio runtime, and calls `events` with each event that it emits.
 ///
 /// ```no_run
 /// # use std::net::TcpListener;
@@ -158,7 +157,7 @@ pub struct Serving<S: Service> {
 /// ```
 ///
 /// # Errors
-/// The system gives the node no thread.
+/// The node's threads cannot be started.
 ///
 /// # Panics
 /// Outside of a tokio runtime.
@@ -169,43 +168,43 @@ pub fn serve<S>(
 where
     S: Service<Message: Serialize + DeserializeOwned>,
 {
-    let lines: Arc<OnceLock<Inputs<Real<S>>>> = Arc::default();
-    let (begins, begun) = sync_channel(1);
-    let (mouth, mut ears) = (lines.clone(), None);
-    let node = driver.start(move |heard| match heard {
-        Heard::Begins { service, me, nodes, memory } => {
-            let mouth = mouth.clone();
+    let inputs: Arc<OnceLock<Inputs<Real<S>>>> = Arc::default();
+    let (starts, started) = sync_channel(1);
+    let (sink, mut receiver) = (inputs.clone(), None);
+    let node = driver.start(move |notice| match notice {
+        Notice::Start { service, me, nodes, memory } => {
+            let sink = sink.clone();
             // A node that has stopped discards it. This may run in a destructor, and must not panic.
-            let tell = move |said| {
-                let _ = mouth.get().map(|node| node.put(said));
+            let forward = move |output| {
+                let _ = sink.get().map(|node| node.put(output));
             };
-            let net = Net::new(me, nodes, Mouth::Tells(Box::new(tell)));
+            let net = Net::new(me, nodes, Sink::Forward(Box::new(forward)));
             // `runs` is dropped when the node ends, for whatever reason.
             let (runs, stopped) = oneshot::channel::<Nothing>();
-            ears = Some((net.clone(), runs));
-            // Whoever started the node may be gone.
-            let _ = begins.send((service, net, memory, stopped));
+            receiver = Some((net.clone(), runs));
+            // `serve` may have returned already.
+            let _ = starts.send((service, net, memory, stopped));
         }
-        Heard::Message(from, message) => {
-            ears.iter().for_each(|(net, _)| net.put_message(from, message.clone()));
+        Notice::Message(from, message) => {
+            receiver.iter().for_each(|(net, _)| net.put_message(from, message.clone()));
         }
-        Heard::Told(event) => events(event),
+        Notice::Event(event) => events(event),
     })?;
-    let _ = lines.set(node.inputs());
-    let begun = begun.recv().map_err(|_| io::Error::other("the node ended as it began"));
-    let (service, net, memory, stopped) = begun?;
+    let _ = inputs.set(node.inputs());
+    let started = started.recv().map_err(|_| io::Error::other("the node stopped while starting"));
+    let (service, net, memory, stopped) = started?;
     let spawned = Arc::new(Mutex::new(Some(Vec::new())));
-    let (ends, run) = (Ends(spawned.clone()), service.run(net.clone(), memory));
+    let (guard, run) = (AbortOnDrop(spawned.clone()), service.run(net.clone(), memory));
     let mut service = JoinSet::new();
     service.spawn(Owner(Some(spawned)).scope(async move {
-        let _ends = ends;
+        let _guard = guard;
         tokio::select! { () = run => {}, _ = stopped => {} }
     }));
     Ok(Serving { service, node, net })
 }
 
 impl<S: Service> Serving<S> {
-    /// Asks something of the service, which takes it when it [awaits an input](Net::input).
+    /// Sends a client request to the service, which receives it with [`Net::input`].
     pub fn input(&self, input: S::Input) {
         self.net.put_input(input);
     }
@@ -213,8 +212,7 @@ impl<S: Service> Serving<S> {
     /// Waits until the service returns, and stops the node.
     ///
     /// # Errors
-    /// The service panicked, or the node had ended before: its disk could not be written, for
-    /// example.
+    /// The service panicked, or the node had stopped, for example because a save failed.
     pub async fn ended(self) -> io::Result<()> {
         let Serving { mut service, node, .. } = self;
         let served = service.join_next().await;

@@ -1,4 +1,4 @@
-//! What a service is, and what it hears and speaks through.
+//! The [`Service`] trait, and [`Net`], its interface to the network, clients and the disk.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -11,71 +11,71 @@ use splitbrain::{NodeId, Outbox};
 use tokio::task::coop::poll_proceed;
 
 use crate::Async;
-use crate::shared::{Shared, here};
+use crate::shared::{Shared, current_node};
 use crate::tasks::locked;
 
 /// A service: its configuration, its types, and the function that every node runs.
 ///
-/// The value itself is the configuration, the same one for all nodes. Types get what they need from
-/// [`#[data(Saved)]`](splitbrain::data).
+/// The value itself is the configuration, which is the same for all nodes.
+/// [`#[data(Saved)]`](splitbrain::data) derives the traits that its types need.
 pub trait Service: Data {
-    /// What nodes say to each other.
+    /// A message between nodes.
     type Message: Data;
-    /// What the outside asks of a node.
+    /// A client request.
     type Input: Data;
-    /// What a node tells the outside, where invariants listen.
+    /// An event that a node emits, such as a response to a client. Invariants observe events.
     type Event: Data;
-    /// What is on a node's disk; its default on that of a new node.
+    /// The contents of a node's disk. A new node starts with the default.
     type Memory: Data + Default;
 
-    /// What a node does, from its start to its crash, with what is on its disk. If it returns, the
-    /// node has ended, and its other tasks with it.
+    /// Runs a node from its start or restart until it crashes. `memory` is the contents of its disk.
+    /// When the future completes, the node's other tasks are dropped.
     fn run(self, net: Net<Self>, memory: Self::Memory)
     -> impl Future<Output = ()> + Send + 'static;
 
-    /// What a crash leaves on the disk: what was there. Where it holds a
-    /// [`Disk`](splitbrain::Disk), that is for [`Outbox::recover`] to say.
+    /// Returns the contents of the disk after a crash. By default they are unchanged. If they
+    /// include a [`Disk`](splitbrain::Disk), call [`Outbox::recover`] here.
     fn after_crash(&self, crashed: &Self::Memory, out: &mut Outbox<Async<Self>>) -> Self::Memory {
         let _ = out;
         crashed.clone()
     }
 }
 
-/// What a service says through its [`Net`].
+/// An output of a service through its [`Net`].
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Said<S: Service> {
-    Sends(NodeId, S::Message),
-    Tells(S::Event),
-    Saves(S::Memory),
+pub enum Output<S: Service> {
+    Send(NodeId, S::Message),
+    Emit(S::Event),
+    Save(S::Memory),
 }
 
-/// What a node hears and speaks through. Its copies share one inbox.
+/// A node's handle to the network, its clients and its disk. Clones share one inbox.
 ///
-/// A message can be lost, arrive late, or arrive twice where the scenario says so; a node may send
-/// to itself.
-pub struct Net<S: Service>(Arc<Ends<S>>);
+/// Messages can be lost, reordered or duplicated if the scenario allows it. A node may send to
+/// itself.
+pub struct Net<S: Service>(Arc<Endpoint<S>>);
 
-/// The ends of a node's lines.
-struct Ends<S: Service> {
+/// The state that the clones of a [`Net`] share.
+struct Endpoint<S: Service> {
     me: NodeId,
     nodes: u8,
-    mail: Inbox<(NodeId, S::Message)>,
+    messages: Inbox<(NodeId, S::Message)>,
     inputs: Inbox<S::Input>,
-    mouth: Mouth<S>,
+    sink: Sink<S>,
 }
 
-/// Where a node's words go.
-pub(crate) enum Mouth<S: Service> {
-    /// They are kept until its step is over.
-    Keeps(Mutex<Vec<Said<S>>>),
-    /// They are told at once.
-    Tells(Box<dyn Fn(Said<S>) + Send + Sync>),
+/// The destination of a node's outputs.
+pub(crate) enum Sink<S: Service> {
+    /// In a check, they are buffered until the end of the step.
+    Buffer(Mutex<Vec<Output<S>>>),
+    /// On a real network, they go to the driver at once.
+    Forward(Box<dyn Fn(Output<S>) + Send + Sync>),
 }
 
-impl<S: Service> Default for Mouth<S> {
+impl<S: Service> Default for Sink<S> {
     fn default() -> Self {
-        Mouth::Keeps(Mutex::default())
+        Sink::Buffer(Mutex::default())
     }
 }
 
@@ -92,37 +92,37 @@ impl<S: Service> fmt::Debug for Net<S> {
 }
 
 impl<S: Service> Net<S> {
-    pub(crate) fn new(me: NodeId, nodes: u8, mouth: Mouth<S>) -> Self {
-        let (mail, inputs) = (Inbox::new(0), Inbox::new(1));
-        Net(Arc::new(Ends { me, nodes, mail, inputs, mouth }))
+    pub(crate) fn new(me: NodeId, nodes: u8, sink: Sink<S>) -> Self {
+        let (messages, inputs) = (Inbox::new(0), Inbox::new(1));
+        Net(Arc::new(Endpoint { me, nodes, messages, inputs, sink }))
     }
 
-    fn say(&self, said: Said<S>) {
-        match &self.0.mouth {
-            Mouth::Keeps(kept) => locked(kept).push(said),
-            Mouth::Tells(tell) => tell(said),
+    fn output(&self, output: Output<S>) {
+        match &self.0.sink {
+            Sink::Buffer(buffer) => locked(buffer).push(output),
+            Sink::Forward(forward) => forward(output),
         }
     }
 
-    /// What was said since this was last asked, if it is kept.
-    pub(crate) fn said(&self) -> Vec<Said<S>> {
-        match &self.0.mouth {
-            Mouth::Keeps(kept) => std::mem::take(&mut locked(kept)),
-            Mouth::Tells(_) => Vec::new(),
+    /// Takes the buffered outputs.
+    pub(crate) fn take_outputs(&self) -> Vec<Output<S>> {
+        match &self.0.sink {
+            Sink::Buffer(buffer) => std::mem::take(&mut locked(buffer)),
+            Sink::Forward(_) => Vec::new(),
         }
     }
 
-    /// The node whose service this is.
+    /// Returns the id of this node.
     pub fn me(&self) -> NodeId {
         self.0.me
     }
 
-    /// All nodes of the cluster, this one included, in order.
+    /// Returns all nodes of the cluster, this one included, in order.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<S> {
         (0..self.0.nodes).map(NodeId)
     }
 
-    /// All nodes but this one, in order.
+    /// Returns all other nodes, in order.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + use<S> {
         let me = self.0.me;
         self.nodes().filter(move |node| *node != me)
@@ -130,7 +130,7 @@ impl<S: Service> Net<S> {
 
     /// Sends a message.
     pub fn send(&self, to: NodeId, message: S::Message) {
-        self.say(Said::Sends(to, message));
+        self.output(Output::Send(to, message));
     }
 
     /// Sends the message to every other node.
@@ -138,19 +138,19 @@ impl<S: Service> Net<S> {
         self.peers().for_each(|peer| self.send(peer, message.clone()));
     }
 
-    /// Waits for the next message. Nothing is lost if this is dropped before it has one.
+    /// Waits for the next message, and returns it with its sender. It is cancel safe.
     pub async fn recv(&self) -> (NodeId, S::Message) {
-        self.0.mail.next().await
+        self.0.messages.next().await
     }
 
-    /// Waits for what the outside asks next. Nothing is lost if this is dropped before it has one.
+    /// Waits for the next client request. It is cancel safe.
     pub async fn input(&self) -> S::Input {
         self.0.inputs.next().await
     }
 
-    /// Tells the outside, where invariants listen.
+    /// Emits an event, which invariants and goals observe.
     pub fn emit(&self, event: S::Event) {
-        self.say(Said::Tells(event));
+        self.output(Output::Emit(event));
     }
 
     /// Replaces the contents of the disk atomically.
@@ -158,11 +158,11 @@ impl<S: Service> Net<S> {
     /// Messages, events and saves take effect in the order of their calls, and the node can crash
     /// before any save. What came before that save is then visible, and nothing after it is.
     pub fn save(&self, memory: S::Memory) {
-        self.say(Said::Saves(memory));
+        self.output(Output::Save(memory));
     }
 
     pub(crate) fn put_message(&self, from: NodeId, message: S::Message) {
-        self.0.mail.put((from, message));
+        self.0.messages.put((from, message));
     }
 
     pub(crate) fn put_input(&self, input: S::Input) {
@@ -170,9 +170,9 @@ impl<S: Service> Net<S> {
     }
 }
 
-/// What has reached a node, and was not taken yet.
+/// The messages or inputs that have reached a node, and that no task has received yet.
 struct Inbox<T> {
-    /// Which of a node's inboxes it is.
+    /// 0 for messages, and 1 for inputs.
     kind: usize,
     waiting: Mutex<(VecDeque<T>, Vec<Waker>)>,
 }
@@ -189,7 +189,7 @@ impl<T> Inbox<T> {
     }
 
     async fn next(&self) -> T {
-        let mut listens = None;
+        let mut waiter = None;
         poll_fn(|context| {
             // Like tokio's channels, so that a full inbox cannot starve other tasks.
             let budget = ready!(poll_proceed(context));
@@ -200,8 +200,8 @@ impl<T> Inbox<T> {
             }
             wakers.retain(|waker| !waker.will_wake(context.waker()));
             wakers.push(context.waker().clone());
-            if listens.is_none() {
-                listens = here().map(|node| Listens::begin(node, self.kind));
+            if waiter.is_none() {
+                waiter = current_node().map(|node| Waiter::begin(node, self.kind));
             }
             Poll::Pending
         })
@@ -210,26 +210,26 @@ impl<T> Inbox<T> {
 }
 
 /// Counts a task that waits at an inbox, until it is dropped.
-struct Listens {
+struct Waiter {
     node: Arc<Shared>,
     kind: usize,
     /// The step in which it began to wait.
     since: u64,
 }
 
-impl Listens {
-    fn begin(node: Arc<Shared>, kind: usize) -> Listens {
+impl Waiter {
+    fn begin(node: Arc<Shared>, kind: usize) -> Waiter {
         let since = {
             let inner = &mut *node.inner();
             inner.listens[kind] += 1;
             inner.has_listened[kind] = true;
             inner.sleeps.now().step
         };
-        Listens { node, kind, since }
+        Waiter { node, kind, since }
     }
 }
 
-impl Drop for Listens {
+impl Drop for Waiter {
     fn drop(&mut self) {
         let inner = &mut *self.node.inner();
         inner.listens[self.kind] -= 1;

@@ -11,26 +11,26 @@ use crate::tasks::{Origin, Work, locked};
 
 thread_local! {
     /// The node whose tasks run on this thread.
-    static HERE: RefCell<Option<Arc<Shared>>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<Arc<Shared>>> = const { RefCell::new(None) };
 }
 
 /// Returns the node of the current task, or `None` outside a check.
-pub(crate) fn here() -> Option<Arc<Shared>> {
-    HERE.try_with(|here| here.borrow().clone()).ok().flatten()
+pub(crate) fn current_node() -> Option<Arc<Shared>> {
+    CURRENT.try_with(|node| node.borrow().clone()).ok().flatten()
 }
 
-/// Makes a node the one that [`here`] returns, until this is dropped.
-pub(crate) struct Here(Option<Arc<Shared>>);
+/// Makes a node the one that [`current_node`] returns, until this is dropped.
+pub(crate) struct NodeGuard(Option<Arc<Shared>>);
 
-impl Here {
-    pub(crate) fn enter(shared: &Arc<Shared>) -> Here {
-        Here(HERE.replace(Some(shared.clone())))
+impl NodeGuard {
+    pub(crate) fn enter(shared: &Arc<Shared>) -> NodeGuard {
+        NodeGuard(CURRENT.replace(Some(shared.clone())))
     }
 }
 
-impl Drop for Here {
+impl Drop for NodeGuard {
     fn drop(&mut self) {
-        HERE.set(self.0.take());
+        CURRENT.set(self.0.take());
     }
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct Inner {
     /// The last step that read the clock. No time passes within a step.
     read_in: u64,
     /// How many random numbers the node has taken, so that none comes twice.
-    pub(crate) drawn: u64,
+    pub(crate) randoms: u64,
     pub(crate) spawned: Vec<(Work, Origin)>,
     /// How many tasks wait for a message, and for an input.
     pub(crate) listens: [usize; 2],
@@ -70,8 +70,8 @@ pub(crate) struct Inner {
 }
 
 impl Shared {
-    pub(crate) fn new(bounds: Bounds, drawn: u64) -> Shared {
-        let inner = Inner { schedule: Schedule::new(bounds), drawn, ..Inner::default() };
+    pub(crate) fn new(bounds: Bounds, randoms: u64) -> Shared {
+        let inner = Inner { schedule: Schedule::new(bounds), randoms, ..Inner::default() };
         Shared { woken: Arc::default(), inner: Mutex::new(inner) }
     }
 
@@ -99,27 +99,27 @@ impl Shared {
     }
 
     /// Returns the next random number of the node. A search gets one sequence without repeats.
-    pub(crate) fn draw(&self) -> u64 {
+    pub(crate) fn random(&self) -> u64 {
         let inner = &mut *self.inner();
-        inner.drawn += 1;
-        mix(u64::from(inner.schedule.sample(u32::MAX)) << 32 ^ inner.drawn)
+        inner.randoms += 1;
+        mix(u64::from(inner.schedule.sample(u32::MAX)) << 32 ^ inner.randoms)
     }
 }
 
 /// The waker of a task.
-pub(crate) struct Wakes {
+pub(crate) struct TaskWaker {
     pub(crate) task: usize,
     pub(crate) woken: Arc<Woken>,
 }
 
-impl Wake for Wakes {
+impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        let own = HERE.try_with(|here| {
-            here.borrow().as_ref().is_some_and(|here| Arc::ptr_eq(&here.woken, &self.woken))
+        let own = CURRENT.try_with(|node| {
+            node.borrow().as_ref().is_some_and(|node| Arc::ptr_eq(&node.woken, &self.woken))
         });
         if !own.unwrap_or(false) {
             self.woken.from_outside.store(true, Ordering::Relaxed);

@@ -72,7 +72,7 @@ struct Sleep {
     /// Later steps, each with the most time that can be left from then on.
     left: Vec<(u64, Duration)>,
     /// When it fires, in the time of a simulation.
-    rings: Option<Duration>,
+    fires_at: Option<Duration>,
     number: u64,
     waker: Option<Waker>,
     of: (&'static str, Place),
@@ -192,7 +192,7 @@ impl Sleeps {
             set: now.step,
             length,
             left: Vec::new(),
-            rings: moment.map(|moment| moment + length),
+            fires_at: moment.map(|moment| moment + length),
             number: self.started,
             waker: self.sleeps[place].take().and_then(|earlier| earlier.waker),
             of,
@@ -276,8 +276,8 @@ impl Sleeps {
             let (id, delay) = match sleep.state {
                 State::Working => (place | WORK, up_to(sleep.length)),
                 State::Timed if self.before(sleep).is_none() => {
-                    let left = match sleep.rings.zip(moment) {
-                        Some((rings, moment)) => rings.saturating_sub(moment),
+                    let left = match sleep.fires_at.zip(moment) {
+                        Some((fires_at, moment)) => fires_at.saturating_sub(moment),
                         None => sleep.ends.saturating_sub(self.now.clock),
                     };
                     (place, span(left).into())

@@ -15,7 +15,7 @@ use tokio::task::coop::has_budget_remaining;
 use crate::isolate::panicked_at;
 use crate::places::{self, short};
 use crate::schedule::{Bounds, Repeat, Script};
-use crate::shared::{Here, Shared, Wakes};
+use crate::shared::{NodeGuard, Shared, TaskWaker};
 use crate::sleeps::{RESUME, TICK, Timer, span, up_to};
 use crate::{budget, watch};
 
@@ -78,7 +78,7 @@ enum Pause {
 struct Task {
     work: Work,
     origin: Origin,
-    wakes: Arc<Wakes>,
+    wakes: Arc<TaskWaker>,
     waker: Waker,
     is_queued: bool,
 }
@@ -93,7 +93,7 @@ impl Task {
             return false;
         }
         // Or to what it no longer waits for, which will not ask for a new waker.
-        self.wakes = Arc::new(Wakes { task: number, woken: self.wakes.woken.clone() });
+        self.wakes = Arc::new(TaskWaker { task: number, woken: self.wakes.woken.clone() });
         self.waker = Waker::from(self.wakes.clone());
         let _ = self.work.as_mut().poll(&mut Context::from_waker(&self.waker));
         let endless_sleeps = shared.inner().sleeps.take_wakers();
@@ -123,8 +123,8 @@ pub(crate) struct Tasks {
 
 impl Tasks {
     /// Creates the tasks of a node that has not run yet.
-    pub(crate) fn new(bounds: Bounds, drawn: u64, run: Work) -> Tasks {
-        let shared = Arc::new(Shared::new(bounds, drawn));
+    pub(crate) fn new(bounds: Bounds, randoms: u64, run: Work) -> Tasks {
+        let shared = Arc::new(Shared::new(bounds, randoms));
         shared.spawn(run, Origin { at: Location::caller(), of: "" });
         let (tasks, round, next, deferred) = Default::default();
         Tasks { shared, tasks, round, next, deferred, pause: None, resumed: 0, is_v1: bounds.is_v1 }
@@ -132,7 +132,7 @@ impl Tasks {
 
     /// Takes a step whose first decisions are `script`, and returns all of its decisions.
     pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Repeat> {
-        let _here = Here::enter(&self.shared);
+        let _node = NodeGuard::enter(&self.shared);
         let _watched = watch::begin();
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
@@ -323,7 +323,7 @@ impl Tasks {
             if number == self.tasks.len() {
                 self.tasks.push(None);
             }
-            let wakes = Arc::new(Wakes { task: number, woken: self.shared.woken.clone() });
+            let wakes = Arc::new(TaskWaker { task: number, woken: self.shared.woken.clone() });
             let waker = Waker::from(wakes.clone());
             waker.wake_by_ref();
             self.tasks[number] = Some(Task { work, origin, wakes, waker, is_queued: false });
@@ -372,7 +372,7 @@ impl Tasks {
         if is_reachable || self.are_paused() {
             return false;
         }
-        let _here = Here::enter(&self.shared);
+        let _node = NodeGuard::enter(&self.shared);
         let mut tasks = self.tasks.iter_mut().enumerate();
         tasks.any(|(number, task)| task.as_mut().is_some_and(|it| it.waits(number, &self.shared)))
     }
@@ -384,7 +384,7 @@ impl Tasks {
 
     /// Returns the name of each task and where it waits. This polls the tasks, so it consumes them.
     pub(crate) fn waits(mut self) -> Vec<(String, String)> {
-        let _here = Here::enter(&self.shared);
+        let _node = NodeGuard::enter(&self.shared);
         let tasks = self.tasks.iter_mut().enumerate();
         let tasks = tasks.filter_map(|(number, task)| {
             let Task { work, origin, wakes, is_queued, .. } = task.as_mut()?;
@@ -401,7 +401,7 @@ impl Tasks {
 impl Drop for Tasks {
     /// A destructor may spawn or send. That belongs to this node, too, and has no effect.
     fn drop(&mut self) {
-        let _here = Here::enter(&self.shared);
+        let _node = NodeGuard::enter(&self.shared);
         let (tasks, spawned) =
             (std::mem::take(&mut self.tasks), std::mem::take(&mut self.shared.inner().spawned));
         drop((tasks, spawned));

@@ -16,17 +16,17 @@ const DEFAULT_SECONDS: u32 = 20;
 
 /// What runs on a thread.
 #[derive(Default)]
-struct Runs {
+struct Activity {
     polls: u64,
     is_polling: bool,
     /// Where the task was spawned, or `None` for the service's `run`.
     task: Option<Place>,
 }
 
-static THREADS: Mutex<Vec<Weak<Mutex<Runs>>>> = Mutex::new(Vec::new());
+static THREADS: Mutex<Vec<Weak<Mutex<Activity>>>> = Mutex::new(Vec::new());
 
 thread_local! {
-    static OWN: OnceCell<Arc<Mutex<Runs>>> = const { OnceCell::new() };
+    static OWN: OnceCell<Arc<Mutex<Activity>>> = const { OnceCell::new() };
 }
 
 /// Returns the seconds that one poll may take.
@@ -45,21 +45,21 @@ pub(crate) fn seconds() -> u32 {
 
 /// Watches a step of a node, until the returned guard is dropped.
 pub(crate) fn begin() -> impl Drop + use<> {
-    struct Ends;
-    impl Drop for Ends {
+    struct Guard;
+    impl Drop for Guard {
         fn drop(&mut self) {
-            note(|runs| runs.is_polling = false);
+            note(|activity| activity.is_polling = false);
         }
     }
-    Ends
+    Guard
 }
 
 /// Notes that a poll starts.
 pub(crate) fn polls(task: Option<Place>) {
-    note(|runs| *runs = Runs { polls: runs.polls + 1, is_polling: true, task });
+    note(|activity| *activity = Activity { polls: activity.polls + 1, is_polling: true, task });
 }
 
-fn note(what: impl FnOnce(&mut Runs)) {
+fn note(what: impl FnOnce(&mut Activity)) {
     // A thread that is ending has nothing left to watch.
     let _ = OWN.try_with(|own| {
         what(&mut locked(own.get_or_init(|| {
@@ -74,17 +74,17 @@ fn note(what: impl FnOnce(&mut Runs)) {
 
 fn watch() {
     let limit = seconds();
-    let mut seen: Vec<(Weak<Mutex<Runs>>, u64, u32)> = Vec::new();
+    let mut seen: Vec<(Weak<Mutex<Activity>>, u64, u32)> = Vec::new();
     loop {
         std::thread::sleep(Duration::from_secs(1));
         seen.extend(locked(&THREADS).drain(..).map(|thread| (thread, 0, 0)));
         seen.retain_mut(|(thread, polls, seconds)| {
-            let Some(runs) = thread.upgrade() else { return false };
-            let runs = locked(&runs);
-            let is_same = runs.polls == *polls && runs.is_polling;
-            (*polls, *seconds) = (runs.polls, if is_same { *seconds + 1 } else { 0 });
+            let Some(activity) = thread.upgrade() else { return false };
+            let activity = locked(&activity);
+            let is_same = activity.polls == *polls && activity.is_polling;
+            (*polls, *seconds) = (activity.polls, if is_same { *seconds + 1 } else { 0 });
             if limit > 0 && *seconds == limit {
-                exit(runs.task, limit);
+                exit(activity.task, limit);
             }
             true
         });

@@ -7,13 +7,13 @@ use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::shared::here;
+use crate::shared::current_node;
 use crate::sleeps::{Deadline, FOREVER, Moment};
 
 #[expect(clippy::disallowed_types, reason = "the time outside a check")]
 type Clock = std::time::Instant;
 
-/// The real instant that corresponds to [`BEGUN`].
+/// The real instant that corresponds to [`START`].
 static ORIGIN: LazyLock<Clock> = LazyLock::new(Clock::now);
 
 /// A time on the clock of a node, or on tokio's clock outside a check.
@@ -24,14 +24,14 @@ pub struct Instant {
     from: Moment,
 }
 
-/// The time at which a node starts. There is time before it, as on a machine that has run for long.
-const BEGUN: Duration = Duration::from_secs(1 << 32);
+/// The time at which a node starts. Earlier instants exist, as on a long-running machine.
+const START: Duration = Duration::from_secs(1 << 32);
 
 impl fmt::Debug for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.at.checked_sub(BEGUN) {
+        match self.at.checked_sub(START) {
             Some(since) => write!(f, "Instant({since:?})"),
-            None => write!(f, "Instant(-{:?})", BEGUN - self.at),
+            None => write!(f, "Instant(-{:?})", START - self.at),
         }
     }
 }
@@ -67,7 +67,7 @@ impl Instant {
     ///
     /// In a simulation it is exact. In a search, only the node's own sleeps advance it.
     pub fn now() -> Instant {
-        match here() {
+        match current_node() {
             Some(node) => Instant::after(node.time(), Duration::ZERO),
             None => Instant::from_std(::tokio::time::Instant::now().into_std()),
         }
@@ -75,12 +75,12 @@ impl Instant {
 
     /// Returns the instant `span` after `from`.
     pub(super) fn after(from: Moment, span: Duration) -> Instant {
-        Instant { at: BEGUN + from.clock + span, from }
+        Instant { at: START + from.clock + span, from }
     }
 
     /// Returns it as the deadline of a sleep in a check, unless it is before the node's start.
     pub(super) fn deadline(self) -> Option<Deadline> {
-        self.at.checked_sub(BEGUN).map(|ends| Deadline::At(ends, self.from))
+        self.at.checked_sub(START).map(|ends| Deadline::At(ends, self.from))
     }
 
     /// Converts an instant of the standard library.
@@ -89,17 +89,17 @@ impl Instant {
     /// not the node's.
     pub fn from_std(std: Clock) -> Instant {
         let at = match std.checked_duration_since(*ORIGIN) {
-            Some(since) => BEGUN + since,
-            None => BEGUN.saturating_sub(*ORIGIN - std),
+            Some(since) => START + since,
+            None => START.saturating_sub(*ORIGIN - std),
         };
-        Instant { at, from: here().map(|node| node.time()).unwrap_or_default() }
+        Instant { at, from: current_node().map(|node| node.time()).unwrap_or_default() }
     }
 
     /// Converts it to an instant of the standard library, or to a distant one if it does not fit.
     pub fn into_std(self) -> Clock {
-        match self.at.checked_sub(BEGUN) {
+        match self.at.checked_sub(START) {
             Some(since) => ORIGIN.checked_add(since).unwrap_or_else(|| *ORIGIN + FOREVER),
-            None => ORIGIN.checked_sub(BEGUN - self.at).unwrap_or(*ORIGIN),
+            None => ORIGIN.checked_sub(START - self.at).unwrap_or(*ORIGIN),
         }
     }
 

@@ -8,7 +8,7 @@ use ::tokio::sync::mpsc;
 
 use super::task::{AbortHandle, JoinError, start, start_blocking};
 use crate::real::Owner;
-use crate::shared::here;
+use crate::shared::current_node;
 
 /// Tasks that are awaited in the order in which they finish. Dropping the set aborts them.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl<T: Send + 'static> JoinSet<T> {
     /// Spawns a task in the set.
     #[track_caller]
     pub fn spawn<F: Future<Output = T> + Send + 'static>(&mut self, future: F) -> AbortHandle {
-        let Some(node) = here() else {
+        let Some(node) = current_node() else {
             let owner = Owner::current();
             return adopt(&owner, self.real.spawn(owner.scope(future)));
         };
@@ -89,7 +89,7 @@ impl<T: Send + 'static> JoinSet<T> {
     /// Spawns a blocking function in the set. See [`spawn_blocking`](super::task::spawn_blocking).
     #[track_caller]
     pub fn spawn_blocking<F: FnOnce() -> T + Send + 'static>(&mut self, call: F) -> AbortHandle {
-        let Some(node) = here() else {
+        let Some(node) = current_node() else {
             let owner = Owner::current();
             return adopt(&owner, self.real.spawn_blocking(owner.sync_scope(call)));
         };

@@ -15,7 +15,7 @@ pub use ::tokio::{join, pin, sync, task_local, try_join};
 pub use task::spawn;
 
 pub use crate::select;
-use crate::shared::here;
+use crate::shared::current_node;
 
 /// Returns a random number outside a check.
 pub(crate) fn random() -> u64 {
@@ -26,7 +26,7 @@ pub(crate) fn random() -> u64 {
 #[doc(hidden)]
 pub fn first_of(branches: usize) -> usize {
     let branches = branches as u32;
-    let first = match here() {
+    let first = match current_node() {
         Some(node) => node.inner().schedule.branch(branches),
         None => ::tokio::macros::support::thread_rng_n(branches),
     };
@@ -37,9 +37,9 @@ pub fn first_of(branches: usize) -> usize {
 #[doc(hidden)]
 pub fn starts_of(branches: usize) -> impl FnMut() -> u32 {
     // The first scheduler picked before the branches were evaluated.
-    let is_v1 = here().is_some_and(|node| node.inner().schedule.is_v1());
+    let is_v1 = current_node().is_some_and(|node| node.inner().schedule.is_v1());
     let mut first = is_v1.then(|| first_of(branches) as u32);
-    move || match (first, here()) {
+    move || match (first, current_node()) {
         (Some(first), Some(node)) => node.inner().schedule.branch_again(first, branches as u32),
         _ => *first.insert(first_of(branches) as u32),
     }

@@ -15,7 +15,7 @@ use ::tokio::sync::oneshot;
 pub use super::join_set::JoinSet;
 use super::time::Alarm;
 use crate::real::Owner;
-use crate::shared::{Shared, here};
+use crate::shared::{Shared, current_node};
 use crate::sleeps::Deadline;
 use crate::tasks::{Origin, Place, keep, locked};
 
@@ -188,7 +188,7 @@ pub(super) fn start_blocking<T: Send + 'static>(
     let abort = Arc::new(Abort::default());
     let own = abort.clone();
     let work = async move {
-        let node = here().expect("only its node polls a task");
+        let node = current_node().expect("only its node polls a task");
         let delay = node.inner().schedule.delay(2);
         // A slow function counts as started, and its effects come at its end or at its start.
         let output = match delay {
@@ -229,7 +229,7 @@ fn take_time(node: Arc<Shared>, at: Place) -> Alarm {
 pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
     future: F,
 ) -> JoinHandle<F::Output> {
-    let Some(node) = here() else {
+    let Some(node) = current_node() else {
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::spawn(owner.scope(future)));
     };
@@ -250,7 +250,7 @@ pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
 pub fn spawn_blocking<T: Send + 'static>(
     function: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    let Some(node) = here() else {
+    let Some(node) = current_node() else {
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::task::spawn_blocking(owner.sync_scope(function)));
     };
@@ -262,7 +262,7 @@ pub fn spawn_blocking<T: Send + 'static>(
 
 /// Lets other tasks run, and lets messages and timers reach the node.
 pub async fn yield_now() {
-    let Some(node) = here() else { return ::tokio::task::yield_now().await };
+    let Some(node) = current_node() else { return ::tokio::task::yield_now().await };
     let mut has_yielded = false;
     poll_fn(|context| {
         if std::mem::replace(&mut has_yielded, true) {

@@ -14,7 +14,7 @@ pub use ::tokio::time::MissedTickBehavior;
 pub use super::instant::Instant;
 pub use super::interval::{Interval, interval, interval_at};
 use super::task::Either;
-use crate::shared::{Shared, here};
+use crate::shared::{Shared, current_node};
 use crate::sleeps::{Deadline, FOREVER, Moment, TICK};
 use crate::tasks::Place;
 
@@ -166,7 +166,7 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 impl Sleep {
     #[track_caller]
     fn after(span: Duration, what: &'static str) -> Sleep {
-        Sleep(match here() {
+        Sleep(match current_node() {
             Some(node) => Either::Checked(Timed::new(node, span, (what, Location::caller()))),
             None => Either::Real(Box::pin(::tokio::time::sleep(span))),
         })
@@ -174,7 +174,7 @@ impl Sleep {
 
     #[track_caller]
     pub(super) fn until(deadline: Instant, what: &'static str) -> Sleep {
-        let Some(node) = here() else {
+        let Some(node) = current_node() else {
             let real = ::tokio::time::sleep_until(deadline.into_std().into());
             return Sleep(Either::Real(Box::pin(real)));
         };
