@@ -63,10 +63,10 @@
 
 #![warn(missing_docs)]
 
-mod merge;
 mod budget;
 mod isolate;
 mod live;
+mod merge;
 mod places;
 mod process;
 mod protocol;

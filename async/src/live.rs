@@ -8,12 +8,12 @@ use splitbrain::engine::Choices;
 use splitbrain::settings::Delay;
 
 use crate::schedule::{Bounds, Repeat, Script};
-use crate::service::{Sink, Net, Output, Service};
+use crate::service::{Net, Output, Service, Sink};
 use crate::shared::Shared;
 use crate::sleeps::Timer;
 use crate::tasks::{Cause, Tasks};
 
-/// What reaches a process.
+/// The cause of a step.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Stimulus<S: Service> {
     Message(NodeId, S::Message),
@@ -35,7 +35,7 @@ pub(crate) struct Start<S: Service> {
     pub(crate) memory: S::Memory,
 }
 
-/// What a process did in a step: its outputs, and the timers that it set or cancelled.
+/// The effects of a step: its outputs, and the timers that it set or cancelled.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Effects<S: Service> {
     pub(crate) outputs: Vec<Output<S>>,
@@ -63,7 +63,7 @@ impl<S: Service> Live<S> {
         Live { tasks: Tasks::new(start.bounds, start.randoms, run), net, known: Vec::new() }
     }
 
-    /// Takes a step: the first one if `what` is `None`. `choices` decides what `script` does not.
+    /// Takes a step: the first one if `stimulus` is `None`. `choices` continues `script`.
     pub(crate) fn step(
         &mut self,
         stimulus: Option<&Stimulus<S>>,
@@ -91,7 +91,7 @@ impl<S: Service> Live<S> {
     }
 }
 
-/// Replaces `known` with `next`. Returns the difference as [`Did`] keeps it, and for the engine.
+/// Replaces `known` with `next`. Returns the difference as [`Effects`] keeps it, and for the engine.
 fn update(
     known: &mut Vec<Timer>,
     next: Vec<Timer>,

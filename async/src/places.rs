@@ -18,7 +18,10 @@ thread_local! {
 
 /// Describes where a task waits. `poll` polls it once more with a new waker, which only the futures
 /// that it still waits for will clone.
-pub(crate) fn waits(wakes: &Arc<TaskWaker>, poll: impl FnOnce(&mut Context<'_>) -> Poll<()>) -> String {
+pub(crate) fn waits(
+    wakes: &Arc<TaskWaker>,
+    poll: impl FnOnce(&mut Context<'_>) -> Poll<()>,
+) -> String {
     CLONED_AT.set(Some(Vec::new()));
     let _ = poll(&mut Context::from_waker(&recording(wakes.clone())));
     let stacks = CLONED_AT.take().unwrap_or_default();

@@ -10,9 +10,9 @@ use std::time::Duration;
 use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
-use crate::merge::ClassKey;
 use crate::isolate::isolated;
-use crate::live::{Start, Effects, Stimulus, Live, TimerChanges};
+use crate::live::{Effects, Live, Start, Stimulus, TimerChanges};
+use crate::merge::ClassKey;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Repeat, Script};
 use crate::service::Service;
@@ -122,7 +122,8 @@ impl<S: Service> Process<S> {
 
     pub(crate) fn start(start: Arc<Start<S>>, choices: &mut Choices) -> Self {
         isolated(|| {
-            let (mut live, script, effects, timers) = decide(&mut || Live::new(&start), None, choices);
+            let (mut live, script, effects, timers) =
+                decide(&mut || Live::new(&start), None, choices);
             Process {
                 summary: Summary::after(&Arc::new(start.memory.clone()), &effects, &mut live.tasks),
                 start,
@@ -148,7 +149,8 @@ impl<S: Service> Process<S> {
                 let live = locked(&self.live).take();
                 live.unwrap_or_else(|| self.replay().unwrap_or_else(|why| panic!("{why}")))
             };
-            let (mut live, script, effects, timers) = decide(&mut restore, Some(&stimulus), choices);
+            let (mut live, script, effects, timers) =
+                decide(&mut restore, Some(&stimulus), choices);
             self.summary = Summary::after(&self.summary.disk, &effects, &mut live.tasks);
             self.timers = timers;
             *locked(&self.live) = Some(live);
@@ -198,8 +200,11 @@ impl<S: Service> Process<S> {
     fn replay(&self) -> Result<Live<S>, String> {
         let mut live = Live::new(&self.start);
         let later = self.events.iter().map(|event| (Some(&event.0), &event.1, &event.2));
-        for (stimulus, script, was) in [(None, &self.first.0, &self.first.1)].into_iter().chain(later) {
-            let Ok((_, effects, _)) = live.step(stimulus, script.clone(), &mut Choices::default()) else {
+        for (stimulus, script, was) in
+            [(None, &self.first.0, &self.first.1)].into_iter().chain(later)
+        {
+            let Ok((_, effects, _)) = live.step(stimulus, script.clone(), &mut Choices::default())
+            else {
                 unreachable!("the default choices preempt no poll")
             };
             if effects != *was {

@@ -1,4 +1,4 @@
-//! A service as a protocol, and its scenario.
+//! Adapts a service to [`Protocol`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,8 +7,8 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
 
-use crate::merge::Alike;
 use crate::live::{Start, Stimulus};
+use crate::merge::Alike;
 use crate::process::Process;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
@@ -21,7 +21,7 @@ use crate::watch;
 const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that a \
                            node gets no input before it first asks for one";
 
-/// A service as a protocol.
+/// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///
 /// `orders`, `delays` and `preemptions` bound a search, and its verdict prints them. A simulation
 /// samples all of these decisions, whatever the bounds are.
@@ -75,7 +75,7 @@ enum Scheduler {
 pub struct Ends(pub u16);
 
 impl<S: Service> Async<S> {
-    /// The service as a protocol. Most scenarios begin with [`Async::scenario`].
+    /// Wraps a service, with the default bounds. Most scenarios begin with [`Async::scenario`].
     ///
     /// # Panics
     /// When the environment variable `SPLITBRAIN_POLL_SECONDS` is set and is not a number.
@@ -94,15 +94,15 @@ impl<S: Service> Async<S> {
         }
     }
 
-    /// A scenario of that many nodes that all run the service, on unordered links, with no inputs
-    /// and no faults. Its first invariant is that no node's tasks wait for each other for ever.
+    /// Creates a scenario in which `nodes` nodes run the service, with unordered links, no inputs
+    /// and no faults. Its first invariant, `tasks-go-on`, is that no node's tasks deadlock.
     ///
     /// # Panics
     /// When the cluster has no node, or more than 255.
     pub fn scenario(name: &str, service: S, nodes: usize) -> Scenario<Async<S>> {
         Scenario::new(name, Async::new(service), nodes).invariant(Invariant::node(
             "tasks-go-on",
-            "The tasks of a node never wait for each other for ever.",
+            "The tasks of a node do not deadlock.",
             |_, _, node: &Node<Async<S>>| match node.up && node.state.is_stuck() {
                 true => broken(node.state.waits_in_words()),
                 false => Ok(()),
@@ -110,9 +110,11 @@ impl<S: Service> Async<S> {
         ))
     }
 
-    /// Has searches take histories for one after which a node answers alike. There are often a
-    /// hundred times fewer states then. What a search finds is true; where it finds nothing, its
-    /// verdict names what was assumed: that nodes which have answered alike go on to.
+    /// Makes a search merge the histories after which a node behaves the same, which can greatly
+    /// reduce the number of states.
+    ///
+    /// Every counterexample is still real. A pass is not a proof: it assumes that nodes which have
+    /// behaved the same so far will keep doing so, and the verdict says that.
     pub fn merge(&mut self) {
         self.alike = Alike::enabled();
     }
@@ -158,12 +160,17 @@ impl<S: Service> Async<S> {
         if let Some(before) = before {
             let (stimulus, _, effects) = &*event;
             process.class = self.alike.class_of(process);
-            self.alike.record(&before, &(stimulus.clone(), out.choices().taken()), effects, process);
+            self.alike.record(
+                &before,
+                &(stimulus.clone(), out.choices().taken()),
+                effects,
+                process,
+            );
         }
         self.apply(process, &disk, out);
     }
 
-    /// Carries out the last step, which started with `disk`: all of it, or up to a `save`.
+    /// Applies the effects of the last step, which started with `disk`: all, or up to a `save`.
     fn apply(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
         for &(id, delay) in &process.timers {
             match delay {
@@ -239,7 +246,7 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
     parts.push(format!("at most {SPINS} polls between two events"));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("one sequence of random numbers".to_string());
-    parts.push("a node's clock says what its own sleeps took".to_string());
+    parts.push("a node's clock advances only by its own sleeps".to_string());
     parts.join("; ")
 }
 
@@ -251,7 +258,7 @@ impl<S: Service> Protocol for Async<S> {
     type Event = S::Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> Process<S> {
-        // No two nodes draw the same random numbers.
+        // No two nodes get the same random numbers.
         self.launch(u64::from(out.me().0) << 48, S::Memory::default(), out)
     }
 
@@ -295,8 +302,8 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn leaves_out(&self) -> Option<String> {
-        let merged = self.alike.probes().map_or(String::new(), |many| {
-            format!("; assuming that nodes go on alike which answered {many} questions alike")
+        let merged = self.alike.probes().map_or(String::new(), |n| {
+            format!("; assuming that nodes with the same responses to {n} probes are equivalent")
         });
         Some(in_words(self.bounds(), self.crash_points) + &merged)
     }

@@ -11,7 +11,7 @@ use splitbrain_drive::{Driver, Inputs, Running};
 use tokio::sync::oneshot;
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::service::{Sink, Net, Output, Service};
+use crate::service::{Net, Output, Service, Sink};
 use crate::tasks::locked;
 
 /// The protocol that a [`Driver`] runs for [`serve`]. It forwards the service's messages and events,

@@ -57,7 +57,8 @@ pub(crate) fn disks<S: Service>(
     let (tail, mut others) = (tail(outputs), Vec::<Arc<S::Memory>>::new());
     // The first version lost all of these saves or none, and only after another output.
     let most = if is_v1 { usize::from(tail > 0) } else { usize::MAX };
-    for (_, before) in crash_points(&**disk, outputs).filter(|(index, _)| *index >= tail).take(most) {
+    for (_, before) in crash_points(&**disk, outputs).filter(|(index, _)| *index >= tail).take(most)
+    {
         if *before != *last && others.iter().all(|other| **other != *before) {
             others.push(Arc::new(before.clone()));
         }

@@ -63,7 +63,7 @@ enum State {
 
 struct Sleep {
     state: State,
-    /// The deadline is `ends` on the node's clock, reckoned from the step `from`.
+    /// The deadline is `ends` on the node's clock, computed from the step `from`.
     from: Moment,
     ends: Duration,
     /// The step that started it, and the time that was left then.
