@@ -1,6 +1,6 @@
-//! A shop sells tickets, and has a backup that knows which are sold. A customer who waits too long
-//! asks again. `cargo run -p splitbrain-async --example tickets` tells how a careless shop sells
-//! one ticket twice.
+//! A shop sells tickets, and copies each sale to a backup. A customer retries after a timeout.
+//! `cargo run -p splitbrain-async --example tickets` shows how the shop sells a ticket twice if it
+//! does not check again after waiting for the backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,9 +17,9 @@ const BACKUP: NodeId = NodeId(2);
 
 #[data(Copy, Saved)]
 pub struct Tickets {
-    /// How many the customer buys.
+    /// The number of tickets that the customer buys.
     pub orders: u8,
-    /// Whether the shop looks once more, after it has waited for its backup.
+    /// Whether the shop checks again that the ticket is unsold after waiting for its backup.
     pub careful: bool,
 }
 
@@ -67,13 +67,13 @@ async fn customer(this: Tickets, net: Net<Tickets>, mut bought: BTreeSet<u8>) {
     }
 }
 
-/// What the tasks of the shop share.
+/// The state that the shop's tasks share.
 #[derive(Clone)]
 struct Shop {
     careful: bool,
     net: Net<Tickets>,
     sold: Arc<Mutex<BTreeSet<u8>>>,
-    /// Who waits until the backup has a ticket.
+    /// The tasks that wait for the backup, by ticket.
     waiting: Arc<Mutex<BTreeMap<u8, Vec<oneshot::Sender<()>>>>>,
 }
 

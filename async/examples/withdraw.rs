@@ -1,8 +1,8 @@
-//! An exercise of lesson 8: two cash machines, one account, and an `.await`.
+//! An exercise for lesson 8: two cash machines, one account, and an `.await`.
 //!
-//! The bank pays out what is on the account, and no more. Before it pays, it asks its watchman, who
-//! sits at another machine, and that takes time. `withdraw` is your part. As it stands it pays too
-//! much: mend it, and let the search tell. `cargo run -p splitbrain-async --example withdraw`
+//! The bank must never pay out more than the balance. Before it pays, it asks a watchman on another
+//! node, which takes time. As written, `withdraw` can pay too much. Fix it, and check your answer
+//! with `cargo run -p splitbrain-async --example withdraw`.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -17,8 +17,8 @@ use splitbrain_async::{Async, Net, Service};
 pub struct Yours;
 
 impl Withdraw for Yours {
-    /// Takes some coins from the account; false if there are too few. `watchman.agrees().await`
-    /// must come before they are taken.
+    /// Takes `coins` from the account, or returns `false` if there are too few. It must await
+    /// `watchman.agrees()` before it takes them.
     async fn withdraw(account: &Mutex<u8>, watchman: &Watchman, coins: u8) -> bool {
         let balance = *account.lock().await;
         if balance < coins {
@@ -49,7 +49,7 @@ pub trait Withdraw: Data {
 const WATCHMAN: NodeId = NodeId(1);
 const BALANCE: u8 = 5;
 
-/// Who is asked before money is paid out.
+/// Approves each payment, on another node.
 pub struct Watchman {
     ask: Box<dyn Fn() + Send + Sync>,
     answers: Mutex<mpsc::UnboundedReceiver<()>>,
@@ -67,9 +67,9 @@ pub struct Bank<W>(PhantomData<W>);
 
 impl<W: Withdraw> Service for Bank<W> {
     type Message = ();
-    /// Somebody wants that many coins.
+    /// The number of coins that a customer asks for.
     type Input = u8;
-    /// That many are paid out.
+    /// The number of coins that are paid out.
     type Event = u8;
     type Memory = ();
 
@@ -111,7 +111,7 @@ pub fn scenario<W: Withdraw>(_: W) -> Scenario<Async<Bank<W>>> {
         .client([(bank, 4)])
         .client([(bank, 4)])
         .invariant(Invariant::history("has-it", "The bank pays out what it has.", 0, no_more))
-        .goal(Goal::event("pays", "Somebody gets his coins.", |_| true))
+        .goal(Goal::event("pays", "A customer is paid.", |_| true))
 }
 
 fn no_more<W: Withdraw>(paid: &mut u8, seen: &Observed<'_, Async<Bank<W>>>) -> Held {

@@ -10,7 +10,7 @@ use std::sync::Once;
 use tokio::runtime::Handle;
 
 thread_local! {
-    /// Whether [`isolated`] started this thread.
+    /// Whether this crate started this thread.
     static IS_OWN: Cell<bool> = const { Cell::new(false) };
     /// The file and line of the last panic on such a thread.
     static PANICKED_AT: RefCell<Option<(String, u32)>> = const { RefCell::new(None) };
@@ -28,8 +28,9 @@ pub(crate) fn isolated<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     output.expect("it was called once")
 }
 
-fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
-    // The engine's panic hook is silent only on the thread that called the handler.
+/// Records the panics of this thread instead of printing them. The engine's panic hook does that
+/// only on the thread that called the handler.
+pub(crate) fn silence_panics() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let previous = take_hook();
@@ -38,8 +39,12 @@ fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
             false => previous(panic),
         }));
     });
+    IS_OWN.set(true);
+}
+
+fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
     let marked = || {
-        IS_OWN.set(true);
+        silence_panics();
         work();
     };
     if let Err(panic) = std::thread::scope(|scope| scope.spawn(marked).join()) {
@@ -49,6 +54,11 @@ fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
             Err(other) => resume_unwind(other),
         }
     }
+}
+
+/// Sets the location of a panic that this thread is about to resume.
+pub(crate) fn set_panicked_at(at: Option<(String, u32)>) {
+    PANICKED_AT.set(at);
 }
 
 /// Returns the file and line of the last panic of a task on this thread.

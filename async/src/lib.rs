@@ -63,14 +63,18 @@
 
 #![warn(missing_docs)]
 
+mod blocking;
 mod budget;
+mod departures;
 mod isolate;
 mod live;
 mod merge;
+mod parker;
 mod places;
 mod process;
 mod protocol;
 mod real;
+mod runtime;
 mod saves;
 mod schedule;
 mod service;

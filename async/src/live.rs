@@ -7,6 +7,7 @@ use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 use splitbrain::settings::Delay;
 
+use crate::departures::Departure;
 use crate::schedule::{Bounds, Repeat, Script};
 use crate::service::{Net, Output, Service, Sink};
 use crate::shared::Shared;
@@ -61,6 +62,11 @@ impl<S: Service> Live<S> {
         // The call of `run` belongs to the task, too.
         let run = Box::pin(async move { service.run(own, memory).await });
         Live { tasks: Tasks::new(start.bounds, start.randoms, run), net, known: Vec::new() }
+    }
+
+    /// Returns how the last step departed from the default schedule.
+    pub(crate) fn departures(&self) -> Vec<Departure> {
+        self.tasks.shared.inner().schedule.departures.clone()
     }
 
     /// Takes a step: the first one if `stimulus` is `None`. `choices` continues `script`.

@@ -10,10 +10,14 @@ use std::sync::Arc;
 use std::task::{Context, Poll, RawWaker, RawWakerVTable, Wake, Waker};
 
 use crate::shared::TaskWaker;
+use crate::tasks::Place;
+
+/// The backtrace of a clone of the waker, and where the future that cloned it was created.
+type Cloned = (Backtrace, Option<Place>);
 
 thread_local! {
     /// The backtraces of the waker's clones in the current poll.
-    static CLONED_AT: RefCell<Option<Vec<Backtrace>>> = const { RefCell::new(None) };
+    static CLONED_AT: RefCell<Option<Vec<Cloned>>> = const { RefCell::new(None) };
 }
 
 /// Describes where a task waits. `poll` polls it once more with a new waker, which only the futures
@@ -25,12 +29,29 @@ pub(crate) fn waits(
     CLONED_AT.set(Some(Vec::new()));
     let _ = poll(&mut Context::from_waker(&recording(wakes.clone())));
     let stacks = CLONED_AT.take().unwrap_or_default();
-    let mut places: Vec<String> =
-        stacks.iter().filter_map(|stack| place(&stack.to_string())).collect();
+    let mut places: Vec<String> = stacks.iter().filter_map(describe).collect();
     places.dedup();
     match places.is_empty() {
         true => "nothing".to_string(),
         false => places.join(" or "),
+    }
+}
+
+/// Records that the future which has just stored the waker was created at `at`. That gives a sleep
+/// a line even without debug information.
+pub(crate) fn attribute(at: Place) {
+    CLONED_AT.with_borrow_mut(|stacks| {
+        if let Some((_, created)) = stacks.as_mut().and_then(|stacks| stacks.last_mut()) {
+            created.get_or_insert(at);
+        }
+    });
+}
+
+fn describe((stack, created): &Cloned) -> Option<String> {
+    match (place(&stack.to_string()), created) {
+        (Some(line), _) if line.contains(".rs:") => Some(line),
+        (_, Some(at)) => Some(short(at.file(), at.line())),
+        (function, None) => function,
     }
 }
 
@@ -111,7 +132,7 @@ static TABLE: RawWakerVTable = RawWakerVTable::new(
     |wakes| {
         CLONED_AT.with_borrow_mut(|stacks| {
             if let Some(stacks) = stacks {
-                stacks.push(Backtrace::force_capture());
+                stacks.push((Backtrace::force_capture(), None));
             }
         });
         unsafe { Arc::increment_strong_count(wakes.cast::<TaskWaker>()) };

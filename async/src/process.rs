@@ -10,6 +10,7 @@ use std::time::Duration;
 use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
+use crate::departures::Departure;
 use crate::isolate::isolated;
 use crate::live::{Effects, Live, Start, Stimulus, TimerChanges};
 use crate::merge::ClassKey;
@@ -35,6 +36,8 @@ pub struct Process<S: Service> {
     pub(crate) class: Option<Arc<ClassKey<S>>>,
     /// How timers changed in its last step.
     pub(crate) timers: TimerChanges,
+    /// How its last step departed from the default schedule. `None` if the step had other choices.
+    pub(crate) departures: Option<Vec<Departure>>,
     live: Mutex<Option<Live<S>>>,
 }
 
@@ -56,6 +59,8 @@ pub(crate) struct Summary<S: Service> {
     listens: [bool; 2],
     is_stuck: bool,
     has_ended: bool,
+    /// Whether a search has cut off its tasks, which could still run.
+    pub(crate) is_cut_off: bool,
     pub(crate) randoms: u64,
     /// What remains of the bounds of a search.
     remaining: [u32; 3],
@@ -74,6 +79,7 @@ impl<S: Service> Summary<S> {
             listens,
             is_stuck,
             has_ended: tasks.have_ended(),
+            is_cut_off: tasks.are_cut_off(),
             randoms: inner.randoms,
             remaining: inner.schedule.remaining(is_paused),
         }
@@ -91,7 +97,13 @@ fn decide<S: Service>(
         let mut live = restore();
         match live.step(stimulus, script, choices) {
             Ok((script, effects, timers)) => return (live, script, effects, timers),
-            Err(Repeat(with)) => script = with,
+            Err(Repeat::Preempted(with)) => script = with,
+            Err(Repeat::OutsideRuntime(script)) => {
+                let mut live = restore();
+                live.tasks.enters_runtime = false;
+                let _ = live.step(stimulus, script, &mut Choices::default());
+                panic!("a task uses the real tokio runtime, which does not run in a check");
+            }
         }
     }
 }
@@ -132,6 +144,7 @@ impl<S: Service> Process<S> {
                 withheld: None,
                 class: None,
                 timers,
+                departures: Some(live.departures()),
                 live: Mutex::new(Some(live)),
             }
         })
@@ -153,6 +166,7 @@ impl<S: Service> Process<S> {
                 decide(&mut restore, Some(&stimulus), choices);
             self.summary = Summary::after(&self.summary.disk, &effects, &mut live.tasks);
             self.timers = timers;
+            self.departures = Some(live.departures());
             *locked(&self.live) = Some(live);
             let event = Arc::new((stimulus, script, effects));
             self.events.push(event.clone());
@@ -179,7 +193,8 @@ impl<S: Service> Process<S> {
         let Process { start, first, events, summary, class, .. } = self;
         let (start, first, events) = (start.clone(), first.clone(), events.clone());
         let (summary, class, live) = (summary.clone(), class.clone(), Mutex::new(None));
-        Process { start, first, events, summary, withheld: None, class, timers: Vec::new(), live }
+        let (timers, departures) = (Vec::new(), None);
+        Process { start, first, events, summary, withheld: None, class, timers, departures, live }
     }
 
     /// Calls `look` with its tasks, unless they cannot be restored.
@@ -205,7 +220,8 @@ impl<S: Service> Process<S> {
         {
             let Ok((_, effects, _)) = live.step(stimulus, script.clone(), &mut Choices::default())
             else {
-                unreachable!("the default choices preempt no poll")
+                // The default choices preempt no poll.
+                return Err("a task uses the real tokio runtime only when it is replayed".into());
             };
             if effects != *was {
                 return Err(format!(
@@ -244,6 +260,7 @@ impl<S: Service> Process<S> {
             return (id == RESUME).then(|| "the save completes".to_string());
         }
         self.with_tasks(|tasks| match id {
+            RESUME if tasks.are_cut_off() => Some("its tasks keep running".to_string()),
             RESUME => tasks.are_paused().then(|| "its tasks continue".to_string()),
             _ => tasks.shared.inner().sleeps.describe(id),
         })?
@@ -259,7 +276,12 @@ impl<S: Service> Clone for Process<S> {
     fn clone(&self) -> Self {
         // Usually it is the copy that takes the next step.
         let live = Mutex::new(locked(&self.live).take());
-        Process { live, withheld: self.withheld.clone(), ..self.snapshot() }
+        Process {
+            live,
+            withheld: self.withheld.clone(),
+            departures: self.departures.clone(),
+            ..self.snapshot()
+        }
     }
 }
 

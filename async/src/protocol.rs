@@ -7,14 +7,15 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
 
+use crate::departures::{self, Departure};
 use crate::live::{Start, Stimulus};
 use crate::merge::Alike;
 use crate::process::Process;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
 use crate::service::{Output, Service};
-use crate::sleeps::{RESUME, WORK, up_to};
-use crate::tasks::SPINS;
+use crate::sleeps::{RESUME, WORK, span, up_to};
+use crate::tasks::{LONGEST_PAUSE, SPINS};
 use crate::watch;
 
 /// What searches and simulations both assume.
@@ -46,6 +47,15 @@ pub struct Async<S: Service> {
     /// an await that is ready, or an event arrives while a task can still run. The default is 0.
     #[serde(default)]
     pub preemptions: u32,
+    /// Whether a task can be preempted at an await that is ready. The default is `true`. It applies
+    /// to simulations, and to searches with `preemptions`.
+    ///
+    /// Such a preemption makes one of tokio's locks or channels return `Pending` although it is
+    /// ready, which tokio does only after 128 operations in one poll. Code that awaits the
+    /// operation cannot see the difference. Code that polls it once and moves on can, such as
+    /// `receiver.recv().now_or_never()`. Turn this off for such code.
+    #[serde(default = "on", skip_serializing_if = "is_on")]
+    pub preempt_ready_awaits: bool,
     /// Whether a step may stop before a `save` that other outputs follow, so that a crash can come
     /// there. The default is `true`. Turn it off for fewer states if no node crashes.
     #[serde(default)]
@@ -54,6 +64,14 @@ pub struct Async<S: Service> {
     scheduler: Scheduler,
     #[serde(skip)]
     alike: Alike<S>,
+}
+
+fn on() -> bool {
+    true
+}
+
+fn is_on(setting: &bool) -> bool {
+    *setting
 }
 
 /// The version of the scheduler. It gives the choices in a saved trace their meaning.
@@ -88,6 +106,7 @@ impl<S: Service> Async<S> {
             orders: 0,
             delays: 2,
             preemptions: 0,
+            preempt_ready_awaits: true,
             crash_points: true,
             scheduler,
             alike,
@@ -123,7 +142,10 @@ impl<S: Service> Async<S> {
         let Async { orders, delays, preemptions, .. } = *self;
         match self.scheduler {
             Scheduler::V1 => Bounds { orders, is_v1: true, ..Bounds::default() },
-            Scheduler::V2 => Bounds { orders, delays, preemptions, is_v1: false },
+            Scheduler::V2 => {
+                let has_full_budget = !self.preempt_ready_awaits;
+                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false }
+            }
         }
     }
 
@@ -153,6 +175,10 @@ impl<S: Service> Async<S> {
             if stimulus == Stimulus::Timer(RESUME) {
                 return;
             }
+        }
+        // Continuing might never end. The timer only says that the node is not quiescent.
+        if process.summary.is_cut_off && stimulus == Stimulus::Timer(RESUME) {
+            return out.set_timer(Ends(RESUME), span(LONGEST_PAUSE));
         }
         let (disk, before) = (process.summary.disk.clone(), process.class.is_some());
         let before = before.then(|| process.snapshot());
@@ -187,6 +213,7 @@ impl<S: Service> Async<S> {
         release(&outputs[..index], out);
         let withheld = Withheld { disk: disk.clone(), outputs: outputs[index..].to_vec() };
         process.withheld = Some(Arc::new(withheld));
+        process.departures.iter_mut().for_each(|all| all.push(Departure::SlowSave));
         // A random crash must have a chance to hit the save, so the first saves of a node are slow.
         // None outlasts a timer.
         let steps = u32::try_from(process.events.len()).unwrap_or(u32::MAX).max(1);
@@ -243,7 +270,9 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
     if preemptions == 0 {
         parts.push("no message while no task awaits one or has ever peeked for one".to_string());
     }
-    parts.push(format!("at most {SPINS} polls between two events"));
+    parts.push(format!(
+        "at most {SPINS} polls between two events, after which a node is not quiescent"
+    ));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("one sequence of random numbers".to_string());
     parts.push("a node's clock advances only by its own sleeps".to_string());
@@ -266,8 +295,17 @@ impl<S: Service> Protocol for Async<S> {
         let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.summary.unsaved[..] };
         let lost = if unsaved.is_empty() { 0 } else { out.choose(unsaved.len() as u32 + 1) };
         let disk = lost.checked_sub(1).map_or(crashed.disk(), |lost| &unsaved[lost as usize]);
+        let before = out.choices().taken();
         let memory = self.service.after_crash(disk, out);
-        self.launch(crashed.summary.randoms, memory, out)
+        let has_chosen = out.choices().taken() != before;
+        let mut process = self.launch(crashed.summary.randoms, memory, out);
+        match &mut process.departures {
+            // Only their numbers can describe the choices of `after_crash`.
+            departures if has_chosen => *departures = None,
+            Some(departures) if lost > 0 => departures.insert(0, Departure::LostSave),
+            _ => {}
+        }
+        process
     }
 
     fn on_message(
@@ -297,6 +335,10 @@ impl<S: Service> Protocol for Async<S> {
         !process.takes_messages()
     }
 
+    fn describe_choices(&self, process: &Process<S>) -> Option<String> {
+        process.departures.as_deref().map(departures::in_words)
+    }
+
     fn is_work(&self, Ends(id): &Ends) -> bool {
         id & WORK != 0
     }
@@ -309,7 +351,8 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn assumes(&self) -> Option<String> {
-        Some(ASSUMPTIONS.to_string())
+        let unpreempted = "; and that no task is preempted at an await that is ready";
+        Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { unpreempted })
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {

@@ -9,6 +9,7 @@ use splitbrain::Span;
 use splitbrain::engine::Choices;
 
 use crate::budget;
+use crate::departures::{Departure, LISTED};
 
 /// A search varies this many picks of a task or a branch in a step, and preempts this many polls.
 pub(crate) const CHOICES_PER_STEP: u32 = 64;
@@ -29,6 +30,8 @@ pub(crate) struct Bounds {
     pub(crate) orders: u32,
     pub(crate) delays: u32,
     pub(crate) preemptions: u32,
+    /// Whether every poll gets tokio's full budget, so that no task is preempted at a ready await.
+    pub(crate) has_full_budget: bool,
     /// Whether to ask only what the first version of the scheduler asked, to replay its traces.
     pub(crate) is_v1: bool,
 }
@@ -36,9 +39,13 @@ pub(crate) struct Bounds {
 /// The answers to the decisions of one step, in order. Missing answers are 0.
 pub(crate) type Script = Vec<u64>;
 
-/// A poll that has already run should have been preempted. The step must be repeated from the
-/// previous state, starting with this script.
-pub(crate) struct Repeat(pub(crate) Script);
+/// Why a step must be repeated from the previous state, and the script to start with.
+pub(crate) enum Repeat {
+    /// A poll that has already run should have been preempted.
+    Preempted(Script),
+    /// A task used the real runtime. Outside its context, tokio reports where.
+    OutsideRuntime(Script),
+}
 
 /// The budget of one poll.
 pub(crate) struct Turn {
@@ -52,6 +59,8 @@ pub(crate) struct Turn {
 pub(crate) struct Schedule {
     /// The engine's choices, lent for the current step.
     pub(crate) choices: Choices,
+    /// The first departures of the current step from the default schedule.
+    pub(crate) departures: Vec<Departure>,
     script: Script,
     answered: usize,
     bounds: Bounds,
@@ -65,7 +74,7 @@ pub(crate) struct Schedule {
     noise: u64,
     /// The step is disturbed at one opportunity in this many. It is 0 in a search.
     rarity: u64,
-    /// How late every timer of the node fires. Its first step decides that, and it is zero in a search.
+    /// How late every timer of the node fires. Its first step decides that. It is zero in a search.
     lateness: Option<Duration>,
 }
 
@@ -91,6 +100,7 @@ impl Schedule {
         (self.script, self.answered) = (script, 0);
         (self.left.orders, self.picks, self.polls) = (self.bounds.orders, 0, 0);
         (self.empty_sleeps_wait, self.noise, self.rarity) = (None, 0, 0);
+        self.departures.clear();
         if is_event {
             self.delay_points = 0;
         }
@@ -120,6 +130,13 @@ impl Schedule {
     /// Returns what decides which alternatives a search has in the next step.
     pub(crate) fn remaining(&self, is_paused: bool) -> [u32; 3] {
         [self.left.delays, self.left.preemptions, if is_paused { self.delay_points } else { 0 }]
+    }
+
+    /// Records a departure for the trace.
+    pub(crate) fn note(&mut self, departure: Departure) {
+        if self.departures.len() <= LISTED {
+            self.departures.push(departure);
+        }
     }
 
     fn answer(&mut self, ask: impl FnOnce(&mut Choices) -> u64) -> u64 {
@@ -197,7 +214,11 @@ impl Schedule {
     /// Picks the branch of a `select!` to poll first. In a long step the pick is pseudorandom even
     /// in a search, so that a loop cannot starve a branch.
     pub(crate) fn branch(&mut self, n: u32) -> u32 {
-        self.pick(n).unwrap_or_else(|| self.noise(n.into()) as u32)
+        let first = self.pick(n).unwrap_or_else(|| self.noise(n.into()) as u32);
+        if first > 0 {
+            self.note(Departure::Branch(first));
+        }
+        first
     }
 
     /// Picks the branch to poll first when a `select!` is polled again. A search keeps `first`: a
@@ -208,13 +229,17 @@ impl Schedule {
         }
         self.picks = self.picks.saturating_add(1);
         let is_recorded = self.picks <= CHOICES_PER_STEP;
-        (first + if is_recorded { self.sample(n) } else { self.noise(n.into()) as u32 }) % n
+        let shift = if is_recorded { self.sample(n) } else { self.noise(n.into()) as u32 };
+        if shift > 0 {
+            self.note(Departure::Branch((first + shift) % n));
+        }
+        (first + shift) % n
     }
 
     /// Decides whether other events come first where the node could go on at once. Returns 0 if it
     /// goes on, or else one of `kinds` kinds of delay, from 1.
     pub(crate) fn delay(&mut self, kinds: u32) -> u32 {
-        if self.is_v1() {
+        let kind = if self.is_v1() {
             0
         } else if self.delay_points < DELAY_POINTS {
             self.delay_points += 1;
@@ -223,7 +248,11 @@ impl Schedule {
             1 + self.noise(kinds.into()) as u32
         } else {
             0
+        };
+        if kind > 0 {
+            self.note(Departure::Delay);
         }
+        kind
     }
 
     /// Decides whether the sleeps of length zero that start in this step end only in the next. On
@@ -247,6 +276,9 @@ impl Schedule {
     pub(crate) fn turn(&mut self) -> Turn {
         let may_preempt = self.may_preempt();
         self.polls = self.polls.saturating_add(1);
+        if self.bounds.has_full_budget {
+            return Turn { budget: budget::FULL, open: None };
+        }
         let mut open = None;
         if may_preempt {
             open = (self.answered == self.script.len()).then_some(self.answered);
@@ -270,6 +302,6 @@ impl Schedule {
         if at == 0 {
             return Ok(());
         }
-        Err(Repeat(self.script[..index].iter().copied().chain([at.into()]).collect()))
+        Err(Repeat::Preempted(self.script[..index].iter().copied().chain([at.into()]).collect()))
     }
 }

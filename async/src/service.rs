@@ -8,11 +8,11 @@ use std::task::{Poll, Waker, ready};
 
 use splitbrain::engine::Data;
 use splitbrain::{NodeId, Outbox};
-use tokio::task::coop::poll_proceed;
+use tokio::task::coop::RestoreOnPending;
 
-use crate::Async;
 use crate::shared::{Shared, current_node};
 use crate::tasks::locked;
+use crate::{Async, budget};
 
 /// A service: its configuration, its types, and the function that every node runs.
 ///
@@ -192,10 +192,10 @@ impl<T> Inbox<T> {
         let mut waiter = None;
         poll_fn(|context| {
             // Like tokio's channels, so that a full inbox cannot starve other tasks.
-            let budget = ready!(poll_proceed(context));
+            let budget = ready!(budget::proceed(context));
             let (inbox, wakers) = &mut *locked(&self.waiting);
             if let Some(next) = inbox.pop_front() {
-                budget.made_progress();
+                budget.iter().for_each(RestoreOnPending::made_progress);
                 return Poll::Ready(next);
             }
             wakers.retain(|waker| !waker.will_wake(context.waker()));

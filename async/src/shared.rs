@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Wake, Waker};
 
+use crate::blocking::Gate;
 use crate::schedule::{Bounds, Schedule, mix};
 use crate::sleeps::{Moment, Sleeps};
 use crate::tasks::{Origin, Work, locked};
@@ -67,6 +68,8 @@ pub(crate) struct Inner {
     pub(crate) has_yielded: bool,
     /// The wakers of the sleeps of length zero that end in the next step.
     pub(crate) next_tick: Vec<Waker>,
+    /// The blocking functions that wait in one of tokio's `blocking_*` calls.
+    pub(crate) parked: Vec<Arc<Gate>>,
 }
 
 impl Shared {

@@ -12,12 +12,13 @@ use std::time::Duration;
 
 use tokio::task::coop::has_budget_remaining;
 
+use crate::departures::Departure;
 use crate::isolate::panicked_at;
 use crate::places::{self, short};
 use crate::schedule::{Bounds, Repeat, Script};
 use crate::shared::{NodeGuard, Shared, TaskWaker};
 use crate::sleeps::{RESUME, TICK, Timer, span, up_to};
-use crate::{budget, watch};
+use crate::{budget, runtime, watch};
 
 /// The future of a task.
 pub(crate) type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -33,8 +34,10 @@ pub(crate) struct Origin {
 
 /// After this many polls in one step, a simulation lets time pass.
 const SLICE: u32 = 1_000;
-/// After this many, a search assumes that the tasks spin until the next event.
+/// After this many, a search continues the tasks only at the next event.
 pub(crate) const SPINS: u32 = 10_000;
+/// The longest pause of a node whose tasks spin.
+pub(crate) const LONGEST_PAUSE: Duration = Duration::from_millis(128);
 /// A poll that spends tokio's whole budget counts as this many for those two limits.
 const FULL_POLL: u32 = 64;
 /// After this many polls in a node that no event can reach, the tasks are reported as endless.
@@ -70,7 +73,7 @@ enum Pause {
     Preempted,
     /// This long, because its tasks spin.
     Spinning(Duration),
-    /// Until the next event.
+    /// Until the next event. The node has work left, so it keeps a timer, which has no effect.
     UntilEvent,
 }
 
@@ -119,6 +122,8 @@ pub(crate) struct Tasks {
     /// How often the node has resumed since the last event.
     resumed: u32,
     is_v1: bool,
+    /// Whether a step runs inside the context of a runtime. See [`runtime`].
+    pub(crate) enters_runtime: bool,
 }
 
 impl Tasks {
@@ -127,13 +132,26 @@ impl Tasks {
         let shared = Arc::new(Shared::new(bounds, randoms));
         shared.spawn(run, Origin { at: Location::caller(), of: "" });
         let (tasks, round, next, deferred) = Default::default();
-        Tasks { shared, tasks, round, next, deferred, pause: None, resumed: 0, is_v1: bounds.is_v1 }
+        let (pause, resumed, is_v1) = (None, 0, bounds.is_v1);
+        Tasks { shared, tasks, round, next, deferred, pause, resumed, is_v1, enters_runtime: true }
     }
 
     /// Takes a step whose first decisions are `script`, and returns all of its decisions.
     pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Repeat> {
         let _node = NodeGuard::enter(&self.shared);
         let _watched = watch::begin();
+        let result = match self.enters_runtime {
+            true => runtime::entered(|| self.advance(cause, script)),
+            false => Ok(self.advance(cause, script)),
+        };
+        let script = self.shared.inner().schedule.end();
+        match result {
+            Ok(advanced) => advanced.map(|()| script),
+            Err(runtime::Used) => Err(Repeat::OutsideRuntime(script)),
+        }
+    }
+
+    fn advance(&mut self, cause: Cause<'_>, script: Script) -> Result<(), Repeat> {
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
             "a task was woken from outside of its node: by a thread, a real clock, or something that \
@@ -174,13 +192,14 @@ impl Tasks {
             None | Some(Pause::UntilEvent) if !inner.next_tick.is_empty() => Some(Pause::Brief),
             pause => pause,
         };
-        Ok(inner.schedule.end())
+        Ok(())
     }
 
     /// Polls tasks until all of them wait, or until the node pauses.
     fn run(&mut self, is_event: bool) -> Result<Option<Pause>, Repeat> {
         let (mut polls, mut load, mut slice, mut yielded) = (0, 0, SLICE, None);
         loop {
+            self.shared.inner().parked.iter().for_each(|gate| gate.forward_wake_up());
             self.adopt();
             self.queue(|number| Some(number) == yielded);
             if self.round.is_empty() {
@@ -194,11 +213,12 @@ impl Tasks {
                 let inner = &mut *self.shared.inner();
                 let is_reachable = || inner.has_listened != [false; 2] || inner.sleeps.are_set();
                 if load >= slice && !self.is_v1 && is_reachable() {
+                    if slice == SLICE && inner.schedule.is_simulated() {
+                        let length = LONGEST_PAUSE.min(TICK * (1 << self.resumed.min(16)));
+                        return Ok(Some(Pause::Spinning(length)));
+                    }
                     if load >= SPINS {
                         return Ok(Some(Pause::UntilEvent));
-                    }
-                    if inner.schedule.is_simulated() {
-                        return Ok(Some(Pause::Spinning(TICK * (1 << self.resumed.min(7)))));
                     }
                     slice = SPINS;
                 }
@@ -207,6 +227,7 @@ impl Tasks {
                 }
                 // A node that resumes polls at least one task.
                 if (is_event || polls > 0) && inner.schedule.interrupts() {
+                    inner.schedule.note(Departure::Pause);
                     return Ok(Some(Pause::Preempted));
                 }
                 let last_yielded = yielded.is_some() && self.deferred.last() == yielded.as_ref();
@@ -220,6 +241,9 @@ impl Tasks {
                 self.names().join(", ")
             );
             let number = self.take(pick);
+            if let (1.., Some(Some(task))) = (pick, self.tasks.get(number)) {
+                self.shared.inner().schedule.note(Departure::Order(number, task.origin));
+            }
             let (has_yielded, weight) = self.poll(number)?;
             (polls, load, yielded) = (polls + 1, load + weight, has_yielded.then_some(number));
             if number == 0 && self.tasks[0].is_none() {
@@ -276,7 +300,8 @@ impl Tasks {
     fn poll(&mut self, number: usize) -> Result<(bool, u32), Repeat> {
         let Some(Some(task)) = self.tasks.get_mut(number) else { return Ok((false, 1)) };
         task.is_queued = false;
-        watch::polls((number > 0).then_some(task.origin.at));
+        let origin = task.origin;
+        watch::polls((number > 0).then_some(origin.at));
         let turn = self.shared.inner().schedule.turn();
         let mut context = Context::from_waker(&task.waker);
         let mut poll = || {
@@ -286,16 +311,19 @@ impl Tasks {
         };
         let polled = catch_unwind(AssertUnwindSafe(|| match self.is_v1 {
             true => poll(),
-            false => budget::with(turn.budget, &mut poll),
+            false => budget::with(turn.budget, &task.waker, &mut poll),
         }));
         let (is_ready, is_spent, open) =
-            polled.unwrap_or_else(|panic| name_panic(panic, &name(number, task.origin)));
+            polled.unwrap_or_else(|panic| name_panic(panic, &name(number, origin)));
         if is_ready {
             self.tasks[number] = None;
         }
         let inner = &mut *self.shared.inner();
         if let Some((index, operations)) = open {
             inner.schedule.review(index, operations)?;
+        }
+        if is_spent && turn.budget < budget::FULL {
+            inner.schedule.note(Departure::Preemption(number, origin));
         }
         let has_yielded = std::mem::take(&mut inner.has_yielded) || is_spent;
         let is_full = is_spent && turn.budget == budget::FULL;
@@ -338,6 +366,11 @@ impl Tasks {
         self.pause.is_some()
     }
 
+    /// Returns whether a search has cut its tasks off after [`SPINS`] polls.
+    pub(crate) fn are_cut_off(&self) -> bool {
+        matches!(self.pause, Some(Pause::UntilEvent))
+    }
+
     /// Returns whether a message, and an input, can reach the node now.
     pub(crate) fn listen(&self) -> [bool; 2] {
         let inner = self.shared.inner();
@@ -356,7 +389,8 @@ impl Tasks {
         let resume = match self.pause {
             Some(Pause::Brief | Pause::Preempted) => Some((TICK, up_to(TICK))),
             Some(Pause::Spinning(length)) => Some((length, span(length).into())),
-            Some(Pause::UntilEvent) | None => None,
+            Some(Pause::UntilEvent) => Some((LONGEST_PAUSE, span(LONGEST_PAUSE).into())),
+            None => None,
         };
         let number = inner.sleeps.now().step;
         let resume = resume.map(|(length, delay)| Timer { id: RESUME, number, length, delay });
@@ -405,11 +439,14 @@ impl Drop for Tasks {
         let (tasks, spawned) =
             (std::mem::take(&mut self.tasks), std::mem::take(&mut self.shared.inner().spawned));
         drop((tasks, spawned));
+        // Their channels and locks are gone now, so the parked functions can usually finish.
+        let parked = std::mem::take(&mut self.shared.inner().parked);
+        parked.iter().for_each(|gate| gate.open());
     }
 }
 
 /// Names a task by the function of its future, even a wrapped one, or else by where it was spawned.
-fn name(number: usize, origin: Origin) -> String {
+pub(crate) fn name(number: usize, origin: Origin) -> String {
     let future = origin.of.trim_end_matches('>');
     let function = future.strip_suffix("::{{closure}}").and_then(|path| path.rsplit("::").next());
     let is_name = |name: &&str| name.chars().all(|c| c.is_alphanumeric() || c == '_');

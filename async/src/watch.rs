@@ -1,5 +1,6 @@
 //! The watchdog. A poll that never returns keeps the thread of the check, and Rust cannot stop a
-//! thread. So the watchdog names the task and exits the program, instead of letting it hang.
+//! thread. So the watchdog names the task and exits the program, instead of letting it hang. To
+//! fail only the check, every step would have to be handed to another thread.
 
 use std::cell::OnceCell;
 use std::env::VarError;
@@ -11,7 +12,7 @@ use crate::places::short;
 use crate::tasks::{Place, locked};
 
 /// The environment variable with the seconds that one poll may take. 0 turns the watchdog off.
-const SETTING: &str = "SPLITBRAIN_POLL_SECONDS";
+pub(crate) const SETTING: &str = "SPLITBRAIN_POLL_SECONDS";
 const DEFAULT_SECONDS: u32 = 20;
 
 /// What runs on a thread.
@@ -48,10 +49,15 @@ pub(crate) fn begin() -> impl Drop + use<> {
     struct Guard;
     impl Drop for Guard {
         fn drop(&mut self) {
-            note(|activity| activity.is_polling = false);
+            idle();
         }
     }
     Guard
+}
+
+/// Stops watching this thread until its next poll.
+pub(crate) fn idle() {
+    note(|activity| activity.is_polling = false);
 }
 
 /// Notes that a poll starts.
@@ -99,8 +105,8 @@ fn exit(task: Option<Place>, seconds: u32) -> ! {
     let _ = writeln!(
         std::io::stderr(),
         "\nsplitbrain-async: {task} has not yielded for {seconds} s. It loops without an await, or \
-         it blocks its thread; in a check, `spawn_blocking` runs on that thread, too. A thread \
-         cannot be stopped, so the program exits. Set {SETTING} to change the limit (0 for none)."
+         it blocks its thread. A thread cannot be stopped, so the program exits. Set {SETTING} to \
+         change the limit (0 for none)."
     );
     std::process::exit(101)
 }

@@ -14,6 +14,7 @@ use ::tokio::sync::oneshot;
 
 pub use super::join_set::JoinSet;
 use super::time::Alarm;
+use crate::blocking::Blocking;
 use crate::real::Owner;
 use crate::shared::{Shared, current_node};
 use crate::sleeps::Deadline;
@@ -193,13 +194,13 @@ pub(super) fn start_blocking<T: Send + 'static>(
         // A slow function counts as started, and its effects come at its end or at its start.
         let output = match delay {
             0 if own.is_requested.load(Relaxed) => Err(JoinError::CANCELLED),
-            0 => Ok(function()),
+            0 => Ok(call(&node, at, function).await),
             1 => {
-                take_time(node, at).await;
-                Ok(function())
+                take_time(node.clone(), at).await;
+                Ok(call(&node, at, function).await)
             }
             _ => {
-                let output = function();
+                let output = call(&node, at, function).await;
                 take_time(node, at).await;
                 Ok(output)
             }
@@ -209,6 +210,25 @@ pub(super) fn start_blocking<T: Send + 'static>(
     };
     node.spawn(Box::pin(work), Origin { at, of: "" });
     AbortHandle(Either::Checked(abort))
+}
+
+/// Calls a blocking function, and lets other tasks run whenever it is parked.
+async fn call<T: Send + 'static>(
+    node: &Arc<Shared>,
+    at: Place,
+    function: impl FnOnce() -> T + Send + 'static,
+) -> T {
+    let blocking = Blocking::start(node, function);
+    loop {
+        if let Some(output) = blocking.wait() {
+            return output;
+        }
+        blocking.woken(at).await;
+        if node.inner().schedule.delay(1) > 0 {
+            take_time(node.clone(), at).await;
+        }
+        blocking.resume();
+    }
 }
 
 /// Waits for as long as a slow blocking function runs.
@@ -240,9 +260,10 @@ pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
 
 /// Runs a blocking function while the other tasks go on.
 ///
-/// In a check, messages and timers can reach the node before the function returns. But the function
-/// itself runs on the thread of the node, so it must not wait for a task: a `blocking_send` on a
-/// full channel never returns.
+/// In a check, the function takes turns with the node's tasks. Messages, timers and tasks can run
+/// before it starts, before its output is available, and while it waits in `blocking_send`,
+/// `blocking_recv` or `blocking_lock`. It must not wait for a task in any other way, such as on a
+/// channel of the standard library.
 ///
 /// # Panics
 /// Outside both a check and a tokio runtime.

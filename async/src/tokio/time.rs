@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker, ready};
 pub use std::time::Duration;
 
-use ::tokio::task::coop::{has_budget_remaining, poll_proceed, unconstrained};
+use ::tokio::task::coop::{RestoreOnPending, has_budget_remaining, unconstrained};
 pub use ::tokio::time::MissedTickBehavior;
 
 pub use super::instant::Instant;
@@ -17,6 +17,7 @@ use super::task::Either;
 use crate::shared::{Shared, current_node};
 use crate::sleeps::{Deadline, FOREVER, Moment, TICK};
 use crate::tasks::Place;
+use crate::{budget, places};
 
 /// What a sleep is for, and where it was created.
 type Purpose = (&'static str, Place);
@@ -41,7 +42,8 @@ pub(super) struct Alarm {
 enum State {
     /// It has this place among the node's sleeps.
     Set(usize),
-    /// Its deadline is the time of this step, or within a tick before it. On tokio it may wait for the next tick.
+    /// Its deadline is the time of this step, or within a tick before it. On tokio it may wait for
+    /// the next tick.
     Empty(u64),
     /// Its deadline had passed by a tick or more when it was set.
     Late,
@@ -85,18 +87,22 @@ impl Alarm {
 impl Future for Alarm {
     type Output = ();
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let budget = ready!(poll_proceed(context));
+        let budget = ready!(budget::proceed(context));
         let inner = &mut *self.node.inner();
         match self.state {
-            State::Set(place) if !inner.sleeps.poll(place, context.waker()) => Poll::Pending,
+            State::Set(place) if !inner.sleeps.poll(place, context.waker()) => {
+                places::attribute(self.of.1);
+                Poll::Pending
+            }
             State::Empty(step)
                 if step == inner.sleeps.now().step && inner.schedule.empty_sleeps_wait() =>
             {
                 inner.next_tick.push(context.waker().clone());
+                places::attribute(self.of.1);
                 Poll::Pending
             }
             State::Set(_) | State::Empty(_) | State::Late => {
-                budget.made_progress();
+                budget.iter().for_each(RestoreOnPending::made_progress);
                 Poll::Ready(())
             }
         }

@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::process::Command;
 
+use futures::FutureExt;
 use splitbrain::settings::NO_PANIC;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Firing, Invariant, NodeId, Nothing, Scenario, Verdict, broken, data};
@@ -23,6 +24,12 @@ enum Worker {
     /// Yields forever while another task awaits a message.
     AlwaysWorks,
     SendsWithTimeout,
+    /// Has a blocking function that never returns.
+    NeverReturns,
+    /// Polls a channel with a message once, and saves if it got the message.
+    PollsOnce,
+    /// Yields this many times while a sleep is pending, and then saves.
+    YieldsBesideASleep(u32),
 }
 
 impl Service for Worker {
@@ -70,6 +77,23 @@ impl Service for Worker {
                 let (sender, _receiver) = mpsc::channel(1);
                 let _ = sender.send_timeout((), Duration::from_secs(1)).await;
             }
+            Worker::NeverReturns => {
+                spawn_blocking(|| std::thread::sleep(Duration::MAX)).await.unwrap();
+            }
+            Worker::PollsOnce => {
+                let (sender, mut receiver) = mpsc::unbounded_channel();
+                net.send(NodeId(0), ());
+                net.recv().await;
+                sender.send(2).unwrap();
+                net.save(receiver.recv().now_or_never().flatten().unwrap_or(0));
+            }
+            Worker::YieldsBesideASleep(times) => {
+                let _sleep = sleep(Duration::from_secs(1));
+                for _ in 0..times {
+                    yield_now().await;
+                }
+                net.save(2);
+            }
             Worker::NeverAwaits => {
                 spawn(async { std::thread::sleep(Duration::MAX) });
                 pending().await
@@ -98,7 +122,7 @@ fn a_paused_node_is_not_quiescent() {
 }
 
 #[test]
-fn a_simulation_that_never_checks_a_quiet_invariant_is_vacuous() {
+fn a_simulation_that_never_checks_a_quiescent_invariant_is_vacuous() {
     let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
     let verdict = finishes(Worker::AlwaysWorks).storm(storm).simulate(1, 1).verdict.clone();
     assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
@@ -157,6 +181,36 @@ fn a_long_loop_of_yields_ends() {
 }
 
 #[test]
+fn a_loop_that_a_search_cuts_off_is_not_quiescent() {
+    let explore = |worker| {
+        let mut scenario = finishes(worker);
+        scenario.protocol.delays = 0;
+        scenario.explore().verdict.clone()
+    };
+    // It continues when the sleep ends, and is checked once it has finished.
+    let verdict = explore(Worker::YieldsBesideASleep(15_000));
+    assert!(verdict.holds(), "{verdict}");
+    for worker in [Worker::Yields(15_000), Worker::AlwaysWorks] {
+        let verdict = explore(worker);
+        assert!(matches!(verdict, Verdict::Vacuous { .. }), "{worker:?}: {verdict}");
+    }
+}
+
+#[test]
+fn code_that_polls_a_channel_once_needs_preemption_at_ready_awaits_turned_off() {
+    let mut scenario = finishes(Worker::PollsOnce);
+    scenario.protocol.preemptions = 1;
+    let trace = scenario.explore().story().expect("a violation").steps_in_words().concat();
+    assert!(trace.contains("(choosing to preempt run at a ready await)"), "{trace}");
+
+    scenario.protocol.preempt_ready_awaits = false;
+    scenario.explore().assert_holds();
+    scenario.simulate(200, 1).assert_holds();
+    let printed = scenario.runs_in_words().concat();
+    assert!(printed.contains("no task is preempted at an await that is ready"), "{printed}");
+}
+
+#[test]
 fn a_loop_that_no_event_can_end_is_reported() {
     let mut scenario = scenario(Worker::YieldsForever);
     scenario.protocol.delays = 0;
@@ -176,6 +230,26 @@ fn never_awaits() {
     if std::env::var_os("SPLITBRAIN_POLL_SECONDS").is_some() {
         scenario(Worker::NeverAwaits).explore().assert_holds();
     }
+}
+
+#[test]
+#[ignore = "it takes as long as the watchdog's limit; the watchdog's test runs it"]
+fn never_returns() {
+    if std::env::var_os("SPLITBRAIN_POLL_SECONDS").is_some() {
+        let mut scenario = scenario(Worker::NeverReturns);
+        scenario.protocol.delays = 0;
+        let explored = scenario.explore();
+        assert!(explored.assert_violates(NO_PANIC).reason.contains("has not returned for 1 s"));
+    }
+}
+
+#[test]
+fn a_blocking_function_that_never_returns_fails_only_its_check() {
+    let mut test = Command::new(std::env::current_exe().unwrap());
+    test.args(["--ignored", "--exact", "bounds::never_returns"]);
+    let output = test.env("SPLITBRAIN_POLL_SECONDS", "1").output().unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! What a crash leaves on a disk.
+//! The contents of the disk after a crash.
 
 use splitbrain::{Faults, Invariant, Nothing, Observed, Scenario, To, broken, data};
 use splitbrain_async::{Async, Net, Service};
 
-/// Keeps a number, and says so before or after it has.
+/// Saves a number, and acknowledges it before or after the save.
 #[data(Copy, Saved)]
 pub enum Says {
     Before,
@@ -12,7 +12,7 @@ pub enum Says {
     BeforeAndMore,
     /// Saves a number that must never be found, and then the right one.
     Twice,
-    /// Like `Twice`, and then says so.
+    /// Like `Twice`, and then acknowledges it.
     TwiceAndAfter,
     /// Like `After`, in a step that has other outputs before the save.
     InBetween,
@@ -70,7 +70,7 @@ pub fn scenario(says: Says) -> Scenario<Async<Says>> {
     Async::scenario("crashes", says, 1)
         .client([(To::Any, 1)])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
-        .invariant(Invariant::history("kept", "What is kept outlives a crash.", 0, kept))
+        .invariant(Invariant::history("kept", "An acknowledged number survives a crash.", 0, kept))
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! The exercise can be solved, and is not solved yet.
+//! The exercise has solutions, and its starting code is not one.
 
 #[path = "../../examples/withdraw.rs"]
-#[expect(dead_code, reason = "its `main` is for whoever solves it")]
+#[expect(dead_code, reason = "only the example calls its `main`")]
 mod withdraw;
 
 use splitbrain::data;
@@ -9,15 +9,15 @@ use splitbrain_async::tokio::sync::Mutex;
 use withdraw::{Watchman, Withdraw, Yours, scenario};
 
 #[data(Copy, Saved)]
-struct LooksAgain;
+struct ChecksAfterAwait;
 
-impl Withdraw for LooksAgain {
+impl Withdraw for ChecksAfterAwait {
     async fn withdraw(account: &Mutex<u8>, watchman: &Watchman, coins: u8) -> bool {
         watchman.agrees().await;
         let mut balance = account.lock().await;
-        let is_there = *balance >= coins;
-        *balance -= if is_there { coins } else { 0 };
-        is_there
+        let is_covered = *balance >= coins;
+        *balance -= if is_covered { coins } else { 0 };
+        is_covered
     }
 }
 
@@ -28,15 +28,15 @@ impl Withdraw for HoldsTheLock {
     async fn withdraw(account: &Mutex<u8>, watchman: &Watchman, coins: u8) -> bool {
         let mut balance = account.lock().await;
         watchman.agrees().await;
-        let is_there = *balance >= coins;
-        *balance -= if is_there { coins } else { 0 };
-        is_there
+        let is_covered = *balance >= coins;
+        *balance -= if is_covered { coins } else { 0 };
+        is_covered
     }
 }
 
 #[test]
 fn the_exercise_can_be_solved_in_two_ways_and_is_not_solved_yet() {
     scenario(Yours).explore().assert_violates("has-it");
-    scenario(LooksAgain).explore().assert_holds();
+    scenario(ChecksAfterAwait).explore().assert_holds();
     scenario(HoldsTheLock).explore().assert_holds();
 }

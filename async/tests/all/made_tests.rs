@@ -1,4 +1,4 @@
-//! An async service is held to a model of plain handlers, by tests that are made from the model.
+//! Tests generated from a model of plain handlers check an async service.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ enum Message {
     Ack { number: u8 },
 }
 
-/// The model: two numbers are sent, each again and again until it is acknowledged.
+/// The model: two numbers are sent, and each is retried until it is acknowledged.
 #[data(Copy, Saved)]
 struct Model;
 
@@ -59,7 +59,7 @@ impl Protocol for Model {
     }
 }
 
-/// The service; a careless one takes any acknowledgement.
+/// The service. If `careless`, it accepts any acknowledgement.
 #[data(Copy, Saved)]
 struct Sender {
     careless: bool,
@@ -90,7 +90,7 @@ impl Service for Sender {
     }
 }
 
-/// The service in the model's words. Its only sleep stands for the model's timer.
+/// Adapts the service to the model's tests. Its only sleep stands for the model's timer.
 fn system(careless: bool) -> impl System {
     let (mut nodes, mut sleeps) =
         (Handlers::new(Async::new(Sender { careless }), 2), json!(Ends(0)));
@@ -114,7 +114,7 @@ fn a_service_passes_the_tests_of_its_model_unless_it_is_careless() {
     suite.assert_passes(|_| system(false));
 
     let found = suite.replay(|_| system(true));
-    let told = found.first().expect("a test fails").to_string();
-    assert!(told.contains("n0: receive {\"Ack\":{\"number\":0}} from n1"), "{told}");
-    assert!(told.contains("one of events is 1 in the system, nothing in the model"), "{told}");
+    let report = found.first().expect("a test fails").to_string();
+    assert!(report.contains("n0: receive {\"Ack\":{\"number\":0}} from n1"), "{report}");
+    assert!(report.contains("one of events is 1 in the system, nothing in the model"), "{report}");
 }

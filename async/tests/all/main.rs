@@ -1,18 +1,19 @@
-//! Services as people write them, checked.
+//! Integration tests of `splitbrain-async`.
 
+mod blocking;
 mod bounds;
+mod bugs;
 mod crashes;
 mod differential;
 mod exercise;
 mod made_tests;
 mod merging;
-mod mistakes;
 mod order;
 mod real;
 mod recheck;
 mod saved;
-mod slips;
 mod tasks;
 mod tickets;
 mod tokio_names;
 mod transport;
+mod unsupported;

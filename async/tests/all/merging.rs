@@ -1,4 +1,4 @@
-//! Histories that count as one.
+//! Merging of histories.
 
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::NO_PANIC;
@@ -26,7 +26,7 @@ fn merged_histories_give_the_same_verdict_with_fewer_states() {
 }
 
 #[test]
-fn coverage_says_that_histories_are_what_makes_a_space_large() {
+fn coverage_reports_local_states_that_differ_only_in_history() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = shop::scenario(Tickets { orders: 2, careful: true });
     let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a sound scenario");
@@ -34,20 +34,20 @@ fn coverage_says_that_histories_are_what_makes_a_space_large() {
     assert!(shop.look_alike(), "{} look like {}", shop.looked_at, shop.different);
 }
 
-/// n0 greets n1 again and again, and the tenth greeting is one too many.
+/// The nodes exchange messages, and each ends or panics after its ninth.
 #[data(Copy, Saved)]
-enum Patience {
+enum Counter {
     Ends,
     Panics,
 }
 
-impl Service for Patience {
+impl Service for Counter {
     type Message = ();
     type Input = Nothing;
     type Event = ();
     type Memory = ();
 
-    async fn run(self, net: Net<Patience>, (): ()) {
+    async fn run(self, net: Net<Counter>, (): ()) {
         let other = NodeId(1 - net.me().0);
         if net.me() == NodeId(0) {
             net.send(other, ());
@@ -56,17 +56,17 @@ impl Service for Patience {
             net.recv().await;
             net.send(other, ());
         }
-        assert!(self == Patience::Ends, "enough");
+        assert!(self == Counter::Ends, "enough");
         net.emit(());
     }
 }
 
 #[test]
-fn what_a_node_counts_in_secret_is_found_out() {
-    for (patience, found) in [(Patience::Ends, "patient"), (Patience::Panics, NO_PANIC)] {
-        let mut scenario = Async::scenario("patience", patience, 2).invariant(Invariant::node(
-            "patient",
-            "No node loses its patience.",
+fn merging_distinguishes_nodes_by_a_hidden_counter() {
+    for (counter, found) in [(Counter::Ends, "running"), (Counter::Panics, NO_PANIC)] {
+        let mut scenario = Async::scenario("counter", counter, 2).invariant(Invariant::node(
+            "running",
+            "No node ends.",
             |_, _, node| match node.state.has_ended() {
                 true => splitbrain::broken("it has ended".to_string()),
                 false => Ok(()),

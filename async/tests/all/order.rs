@@ -1,4 +1,4 @@
-//! Which of a node's sleeps may end first, where no time is known; and in which order tasks run.
+//! The orders in which a search ends sleeps and runs tasks.
 
 use std::time::Duration;
 
@@ -10,19 +10,19 @@ use splitbrain_async::tokio::{
 use splitbrain_async::{Async, Net, Service};
 
 #[data(Copy, Saved)]
-enum Tells {
+enum Program {
     Sleeps,
     Deadline,
     Tasks,
 }
 
-impl Service for Tells {
+impl Service for Program {
     type Message = u8;
     type Input = u8;
     type Event = &'static str;
     type Memory = ();
 
-    async fn run(self, net: Net<Tells>, (): ()) {
+    async fn run(self, net: Net<Program>, (): ()) {
         let after = |millis, name| {
             let net = net.clone();
             tokio::spawn(async move {
@@ -30,14 +30,14 @@ impl Service for Tells {
                 net.emit(name);
             });
         };
-        if self == Tells::Tasks {
+        if self == Program::Tasks {
             net.input().await;
             after(0, "first");
             after(0, "second");
             after(0, "third");
             return std::future::pending().await;
         }
-        if self == Tells::Deadline {
+        if self == Program::Deadline {
             after(60, "short");
             let end = Instant::now() + Duration::from_millis(100);
             while timeout_at(end, net.input()).await.is_ok() {}
@@ -53,9 +53,9 @@ impl Service for Tells {
     }
 }
 
-/// Whether a search and whether simulated runs see these told in this order.
-fn can(scenario: &Scenario<Async<Tells>>, names: &'static [&'static str]) -> [bool; 2] {
-    let order = |left: &mut &[&str], what: &Observed<'_, Async<Tells>>| {
+/// Returns whether a search, and whether a simulation, emits these events in this order.
+fn can(scenario: &Scenario<Async<Program>>, names: &'static [&'static str]) -> [bool; 2] {
+    let order = |left: &mut &[&str], what: &Observed<'_, Async<Program>>| {
         if let (Observed::Event { event, .. }, [next, rest @ ..]) = (what, *left)
             && *event == next
         {
@@ -64,7 +64,8 @@ fn can(scenario: &Scenario<Async<Tells>>, names: &'static [&'static str]) -> [bo
         if left.is_empty() { broken("in this order".to_string()) } else { Ok(()) }
     };
     let scenario = scenario.clone();
-    let scenario = scenario.invariant(Invariant::history("order", "Not so.", names, order));
+    let scenario =
+        scenario.invariant(Invariant::history("order", "This order does not occur.", names, order));
     [scenario.explore(), scenario.simulate(100, 1)].map(|checked| match &checked.verdict {
         Verdict::Holds { .. } => false,
         Verdict::Violated { invariant, .. } if invariant == "order" => true,
@@ -74,7 +75,7 @@ fn can(scenario: &Scenario<Async<Tells>>, names: &'static [&'static str]) -> [bo
 
 #[test]
 fn sleeps_end_in_every_order_that_time_allows() {
-    let scenario = Async::scenario("sleeps", Tells::Sleeps, 1).client([(To::Any, 1)]);
+    let scenario = Async::scenario("sleeps", Program::Sleeps, 1).client([(To::Any, 1)]);
     let orders: [(&[&str], bool); 7] = [
         (&["middle", "long"], true),
         // They were set at once: the shorter one ends first.
@@ -94,17 +95,17 @@ fn sleeps_end_in_every_order_that_time_allows() {
 
 #[test]
 fn a_deadline_stays_where_it_is_however_often_it_is_awaited() {
-    let scenario = Async::scenario("deadline", Tells::Deadline, 1).client([(To::Any, 1)]);
+    let scenario = Async::scenario("deadline", Program::Deadline, 1).client([(To::Any, 1)]);
     assert_eq!(can(&scenario, &["short", "end"]), [true, true]);
     assert_eq!(can(&scenario, &["end", "short"]), [false, false]);
 }
 
 #[test]
 fn a_search_tries_as_many_orders_of_tasks_as_it_is_asked_to() {
-    let mut scenario = Async::scenario("tasks", Tells::Tasks, 1).client([(To::Any, 1)]);
+    let mut scenario = Async::scenario("tasks", Program::Tasks, 1).client([(To::Any, 1)]);
     for (orders, once, twice) in [(0, false, false), (1, true, false), (2, true, true)] {
         scenario.protocol.orders = orders;
-        // Simulated runs draw it.
+        // A simulation samples every order.
         assert_eq!(can(&scenario, &["second", "first", "third"]), [once, true], "{orders}");
         assert_eq!(can(&scenario, &["third", "second", "first"]), [twice, true], "{orders}");
     }

@@ -1,4 +1,4 @@
-//! The shop that was checked runs for real.
+//! Services on tokio and real sockets.
 
 use std::future::pending;
 use std::net::TcpListener;
@@ -21,34 +21,34 @@ fn a_service_that_was_checked_runs_on_sockets_and_disks() {
     runtime.block_on(async {
         let listeners = [0; 3].map(|_| TcpListener::bind("127.0.0.1:0").unwrap());
         let nodes = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
-        let (tell, told) = channel();
+        let (emit, events) = channel();
         let mut serving = (0..).zip(listeners).map(|(me, listener)| {
             let tickets = Tickets { orders: 3, careful: true };
             let driver = Driver::new(Real(tickets), NodeId(me), listener, &nodes).unwrap();
             let driver = driver.file(folder.path().join(format!("{me}.json"))).unwrap();
-            let tell = tell.clone();
-            serve(driver, move |event| tell.send((me, event)).unwrap()).unwrap()
+            let emit = emit.clone();
+            serve(driver, move |event| emit.send((me, event)).unwrap()).unwrap()
         });
         let (customer, others) = (serving.next().unwrap(), serving.collect::<Vec<_>>());
         // The customer returns when it has all its tickets.
         let ended = tokio::time::timeout(Duration::from_secs(30), customer.ended());
         ended.await.expect("three tickets").unwrap();
         drop(others);
-        let mut happy: Vec<u8> = told
+        let mut bought: Vec<u8> = events
             .try_iter()
             .filter_map(|(_, event)| match event {
                 Event::HasBought(order) => Some(order),
                 Event::Sells(_) => None,
             })
             .collect();
-        happy.sort_unstable();
-        assert_eq!(happy, [0, 1, 2]);
+        bought.sort_unstable();
+        assert_eq!(bought, [0, 1, 2]);
     });
     let kept = std::fs::read_to_string(folder.path().join("1.json")).unwrap();
     assert!(kept.ends_with("[0,1,2]]"), "the shop's disk: {kept}");
 }
 
-/// Counts, on its disk and beside it.
+/// Counts, both on its disk and in memory.
 #[data(Copy, Saved)]
 struct Counts;
 

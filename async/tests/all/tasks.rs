@@ -1,4 +1,4 @@
-//! What is told of tasks: what they are called, where they wait, and which one panics.
+//! How tasks are reported: their names, where they wait, and which one panicked.
 
 use std::future::pending;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -15,12 +15,13 @@ enum Does {
     Spawns,
     StaysIdle,
     Panics,
+    Sleeps,
 }
 
 impl Service for Does {
     type Message = Nothing;
     type Input = Nothing;
-    /// The line before that at which it waits.
+    /// The line before the one at which it waits.
     type Event = u32;
     type Memory = ();
 
@@ -41,10 +42,14 @@ impl Service for Does {
             tokio::spawn(fail());
             return pending().await;
         }
+        if self == Does::Sleeps {
+            tokio::spawn(tokio::time::sleep(Duration::from_secs(1)));
+            tokio::time::sleep(Duration::from_secs(2)).await;
+        }
         if self == Does::Spawns {
             tokio::spawn(listen(net.clone()));
             tokio::spawn(async move { listen(net).await });
-            tokio::spawn(Box::pin(pending_for_good()));
+            tokio::spawn(Box::pin(pending_forever()));
             return pending().await;
         }
         let _ = timeout(Duration::from_millis(1), net.recv()).await;
@@ -57,7 +62,7 @@ async fn listen(net: Net<Does>) {
     net.recv().await;
 }
 
-async fn pending_for_good() {
+async fn pending_forever() {
     pending().await
 }
 
@@ -68,15 +73,21 @@ async fn fail() {
 }
 
 #[test]
-fn a_task_is_called_by_its_function_if_it_has_one() {
+fn a_task_is_named_after_its_function() {
     let node = RawNode::new(Async::new(Does::Spawns), NodeId(0), 1);
     let names: Vec<String> = node.state().waits().into_iter().map(|(name, _)| name).collect();
     assert_eq!(names[..2], ["run", "listen task 1"]);
     assert!(names[2].starts_with("task 2 of tasks.rs:"), "{names:?}");
-    assert_eq!(
-        names[3], "pending_for_good task 3",
-        "a wrapped future is still that of its function"
-    );
+    assert_eq!(names[3], "pending_forever task 3", "a boxed future keeps the name of its function");
+}
+
+#[test]
+fn a_sleeping_task_has_a_line() {
+    let node = RawNode::new(Async::new(Does::Sleeps), NodeId(0), 1);
+    let places: Vec<String> = node.state().waits().into_iter().map(|(_, at)| at).collect();
+    let lines = places.iter().map(|at| at.strip_prefix("tasks.rs:")?.parse::<u32>().ok());
+    let lines: Vec<u32> = lines.collect::<Option<_>>().unwrap_or_else(|| panic!("{places:?}"));
+    assert_eq!(lines, [lines[1] + 1, lines[1]]);
 }
 
 #[test]
@@ -87,7 +98,7 @@ fn a_task_does_not_wait_for_what_it_has_given_up() {
 }
 
 #[test]
-fn who_waits_and_cannot_say_where_says_why() {
+fn a_deadlock_that_does_not_replay_reports_the_nondeterminism() {
     let checked = Async::scenario("tasks", Does::NeverTheSame, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
     assert!(reason.contains("it did something else"), "{reason}");
@@ -99,7 +110,7 @@ fn a_node_that_has_nothing_left_to_do_is_not_stuck() {
 }
 
 #[test]
-fn a_panic_says_in_which_task_it_was() {
+fn a_panic_names_its_task() {
     let checked = Async::scenario("tasks", Does::Panics, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
     let line = PANICS + 1;

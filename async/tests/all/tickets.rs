@@ -1,14 +1,13 @@
-//! The example, checked; and what the README and `docs/async.md` show of it.
+//! The tickets example, and the excerpts of it in `docs/async.md`.
 
 #[path = "../../examples/tickets.rs"]
-#[expect(dead_code, reason = "tests do what its `main` does, and more")]
+#[expect(dead_code, reason = "only the example calls its `main`")]
 pub mod shop;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use shop::{Tickets, scenario};
 
-const README: &str = include_str!("../../../README.md");
 const PAGE: &str = include_str!("../../../docs/async.md");
 
 #[test]
@@ -19,20 +18,20 @@ fn every_schedule_of_a_careful_shop_holds_and_a_careless_one_sells_twice_in_five
 }
 
 #[test]
-fn storms_tell_a_careful_shop_from_a_careless_one() {
+fn a_simulation_finds_the_bug_only_in_the_careless_shop() {
     scenario(Tickets { orders: 100, careful: true }).simulate(200, 1).assert_holds();
     scenario(Tickets { orders: 100, careful: false }).simulate(200, 1).assert_violates("sold-once");
 }
 
 #[test]
-fn what_a_failing_check_prints_is_what_readers_are_shown() {
+fn the_page_shows_what_a_failing_check_prints() {
     let fails = || scenario(Tickets { orders: 1, careful: false }).explore().assert_holds();
     let panic = catch_unwind(AssertUnwindSafe(fails)).expect_err("a careless shop does not hold");
-    let told = *panic.downcast::<String>().expect("a panic with a sentence");
-    let (_, shown) = told.split_once('\n').expect("the scenario's line first");
+    let report = *panic.downcast::<String>().expect("a panic with a message");
+    let (_, shown) = report.split_once('\n').expect("the scenario's line first");
     let (shown, _) = shown.split_once("\n\nsaved").expect("where it is saved");
     let shown = format!("```text\n{shown}\n```");
-    assert!(README.contains(&shown) && PAGE.contains(&shown), "they do not show\n{shown}");
+    assert!(PAGE.contains(&shown), "the page does not show\n{shown}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What is replaced of tokio means the same as there.
+//! The replacements for tokio's macros and types behave like the originals.
 
 use std::future::pending;
 
@@ -27,13 +27,13 @@ fn a_select_takes_handlers_with_and_without_braces() {
 }
 
 #[test]
-fn there_is_time_before_a_clock_begins() {
+fn instants_before_the_start_of_the_clock_exist() {
     use splitbrain_async::tokio::time::{Duration, Instant};
     let now = Instant::now();
     assert_eq!(now - (now - Duration::from_secs(1)), Duration::from_secs(1));
 }
 
-/// At which milliseconds an interval ticks of which some are awaited late, in tokio and here.
+/// Returns the times, in ms, of an interval's ticks when some of them are awaited late.
 macro_rules! ticks {
     ($($tokio:ident)::+, $behavior:ident) => {{
         use $($tokio)::+::time::{Duration, Instant, MissedTickBehavior, interval, sleep};
@@ -74,8 +74,8 @@ impl Service for Talks {
 }
 
 #[tokio::test]
-async fn a_service_may_be_checked_in_a_test_of_tokio() {
-    // Whose tasks may do some hundred things before they have to wait.
+async fn a_check_can_run_inside_a_tokio_test() {
+    // The test's task has a cooperative budget, which must not affect the check.
     Async::scenario("talks", Talks, 1).client([(To::Any, 1)]).explore().assert_holds();
 }
 
@@ -98,7 +98,7 @@ impl Service for Ticks {
 }
 
 #[test]
-fn an_interval_makes_up_for_missed_ticks_as_that_of_tokio() {
+fn an_interval_handles_missed_ticks_like_tokios() {
     let mut paused = tokio::runtime::Builder::new_current_thread();
     let paused = paused.enable_time().start_paused(true).build().unwrap();
     let real = paused

@@ -1,4 +1,4 @@
-//! A service that knows nothing of splitbrain: it has a trait for its network.
+//! A service that does not depend on splitbrain, and has a trait for its network.
 
 use splitbrain::{Goal, NodeId, Nothing, data};
 use splitbrain_async::{Async, Net, Service};
@@ -8,7 +8,7 @@ trait Transport: Send + Sync + 'static {
     fn next(&self) -> impl Future<Output = String> + Send;
 }
 
-/// Greets the other one, and answers as often as it is greeted.
+/// Greets the other node, and answers two greetings.
 async fn greet(me: u8, transport: impl Transport) {
     transport.send(1 - me, format!("I am {me}"));
     for _ in 0..2 {

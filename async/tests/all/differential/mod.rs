@@ -226,6 +226,17 @@ fn events_arrive_during_blocking_work_yields_and_empty_sleeps() {
 }
 
 #[test]
+fn a_blocking_function_can_wait_for_a_task() {
+    case("blocking_send", Real, 0).has(&["(Some(0), Some(1))"]);
+    Case { orders: 1, ..case("blocking_worker", Real, 1) }.has(&["sum 13"]);
+}
+
+#[test]
+fn a_preemption_does_not_make_a_sleep_pending_that_is_polled_once() {
+    Case { preemptions: 1, ..case("polled_once", Paused, 1) }.has(&["ready"]);
+}
+
+#[test]
 fn a_loop_that_never_waits_does_not_starve_timers() {
     Case { delays: 1, ..case("yield_spin", Real, 0) }.has(&["done"]);
     Case { delays: 1, ..case("empty_sleep_spin", Real, 0) }.has(&["done"]);

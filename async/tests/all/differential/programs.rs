@@ -4,6 +4,7 @@ use std::future::{pending, poll_fn, ready};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 
+use futures::FutureExt;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::{JoinSet, spawn_blocking, yield_now};
 use tokio::time::{Duration, Instant, interval, sleep, sleep_until, timeout};
@@ -145,6 +146,41 @@ async fn abort_blocking(_: Inbox) -> String {
     has_started.await.unwrap();
     task.abort();
     format!("{:?}", task.await.map_err(|error| error.is_cancelled()))
+}
+
+/// The second `blocking_send` has to wait for the receiver.
+async fn blocking_send(_: Inbox) -> String {
+    let (queue, mut queued) = mpsc::channel(1);
+    spawn_blocking(move || (0..2).for_each(|n| queue.blocking_send(n).unwrap()));
+    format!("{:?}", (queued.recv().await, queued.recv().await))
+}
+
+/// A blocking worker adds up jobs that arrive in later steps, under a lock that a task holds.
+async fn blocking_worker(inbox: Inbox) -> String {
+    let (sum, own) = twice(Arc::new(tokio::sync::Mutex::new(0)));
+    let (jobs, mut queued) = mpsc::unbounded_channel();
+    let mut held = sum.lock().await;
+    let worker = spawn_blocking(move || {
+        while let Some(job) = queued.blocking_recv() {
+            *own.blocking_lock() += job;
+        }
+    });
+    jobs.send(1).unwrap();
+    inbox.recv().await;
+    jobs.send(2).unwrap();
+    *held = 10;
+    drop((held, jobs));
+    worker.await.unwrap();
+    format!("sum {}", sum.lock().await)
+}
+
+/// Polls a sleep once, long after its deadline.
+async fn polled_once(inbox: Inbox) -> String {
+    let mut passed = Box::pin(sleep(ms(1)));
+    inbox.recv().await;
+    (&mut passed).await;
+    passed.as_mut().reset(Instant::now() - ms(5));
+    passed.now_or_never().map_or("pending", |()| "ready").to_string()
 }
 
 /// Two tasks read under a lock, release it, and write under the lock.
@@ -332,6 +368,7 @@ pub fn named(name: &str, inbox: Inbox) -> Boxed<String> {
         blocking_timeout abort_blocking lock_race long_lock_race batch queued_message yield_spin
         empty_sleep_spin busy_timeout overtaking select_is_fair select_evaluates_in_order
         same_deadline same_deadline_sleep_first endless_timeouts endless_interval deadline
-        other_methods peeks chain_of_sleeps deadline_just_passed unpolled_sleep
+        other_methods peeks chain_of_sleeps deadline_just_passed unpolled_sleep blocking_send
+        blocking_worker polled_once
     )
 }

@@ -1,7 +1,7 @@
-//! A `select!` loop that restarts its timer: each turn makes a new `sleep`, so that anything else
-//! that comes often enough puts it off for ever.
+//! A `select!` loop creates a new `sleep` in each iteration, so frequent other events postpone it
+//! forever.
 //!
-//! Other work could put off the ticks of a storage engine that way:
+//! Other work could starve the ticks of a storage engine this way:
 //! <https://github.com/slatedb/slatedb/issues/705>.
 
 use splitbrain::settings::Firing;
@@ -13,11 +13,11 @@ use splitbrain_async::tokio::{
 };
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 #[data(Copy, Saved)]
 struct Meter {
-    mended: bool,
+    fixed: bool,
 }
 
 /// How many readings are still to be sent.
@@ -41,7 +41,7 @@ impl Service for Meter {
         let mut unsent = 0;
         let mut due = Instant::now() + ms(100);
         loop {
-            let flush = if self.mended { sleep_until(due) } else { sleep(ms(100)) };
+            let flush = if self.fixed { sleep_until(due) } else { sleep(ms(100)) };
             tokio::select! {
                 Some(()) = read.recv() => {
                     unsent += 1;
@@ -57,12 +57,12 @@ impl Service for Meter {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Meter>> {
-    Async::scenario("meter", Meter { mended }, 1)
+fn scenario(fixed: bool) -> Scenario<Async<Meter>> {
+    Async::scenario("meter", Meter { fixed }, 1)
         .timer("timeouts", |_| true, Firing::Times(6))
         .invariant(Invariant::history(
             "readings-are-sent",
-            "Never are more than three readings unsent.",
+            "At most three readings are unsent.",
             (),
             |(), seen: &Observed<'_, Async<Meter>>| match seen {
                 Observed::Event { event: Unsent(many), .. } if *many > 3 => {
@@ -75,7 +75,7 @@ fn scenario(mended: bool) -> Scenario<Async<Meter>> {
 }
 
 #[test]
-fn readings_put_off_their_sending() {
+fn frequent_readings_starve_the_timer() {
     assert_found(&scenario(false), "readings-are-sent", 4);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

@@ -1,7 +1,7 @@
-//! Looked at before an `.await`, used after it: by then it may have changed.
+//! A condition is checked before an `.await` and relied on after it, when it may have changed.
 //!
-//! A storage server stopped a timeline to put it away, though a user had taken it out of the
-//! archive meanwhile: <https://github.com/neondatabase/neon/pull/10305>.
+//! A storage server shut down a timeline to offload it, although a user had unarchived it in the
+//! meantime: <https://github.com/neondatabase/neon/pull/10305>.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use splitbrain::{Goal, Invariant, NodeId, Observed, Scenario, To, broken, data};
 use splitbrain_async::tokio::sync::Mutex;
 use splitbrain_async::{Async, Net, Service, tokio};
 
-use super::{assert_found, assert_mended};
+use super::{assert_found, assert_holds};
 
 const KEEPER: NodeId = NodeId(0);
 const ARCHIVE: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Files {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -63,7 +63,7 @@ async fn tidy(this: Files, net: Net<Files>, is_open: Arc<Mutex<bool>>) {
     if !*is_open.lock().await {
         net.send(ARCHIVE, Message::Copy);
         net.recv().await;
-        if !this.mended || !*is_open.lock().await {
+        if !this.fixed || !*is_open.lock().await {
             net.emit(Event::Removed);
         }
     }
@@ -76,8 +76,8 @@ async fn archive(net: Net<Files>) {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Files>> {
-    Async::scenario("files", Files { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Files>> {
+    Async::scenario("files", Files { fixed }, 2)
         .names(&["keeper", "archive"])
         .client([(To::Node(KEEPER), Open)])
         .invariant(Invariant::history(
@@ -103,5 +103,5 @@ fn scenario(mended: bool) -> Scenario<Async<Files>> {
 #[test]
 fn a_file_is_removed_that_was_opened_meanwhile() {
     assert_found(&scenario(false), "open-files-stay", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

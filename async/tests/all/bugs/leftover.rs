@@ -1,6 +1,6 @@
-//! A timeout that leaves work behind: it ends the waiting for a task, and not the task.
+//! A timeout stops waiting for a task, but does not abort it.
 //!
-//! A host for agents told its caller that a tool call had timed out, and the call ran on:
+//! An agent host reported that a tool call had timed out, while the call kept running:
 //! <https://github.com/octos-org/octos/issues/1508>.
 
 use splitbrain::settings::Firing;
@@ -8,14 +8,14 @@ use splitbrain::{Goal, Invariant, NodeId, Observed, Scenario, To, broken, data};
 use splitbrain_async::tokio::{self, time::timeout};
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 const GATEWAY: NodeId = NodeId(0);
 const CHECKER: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Settings {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -50,7 +50,7 @@ async fn gateway(this: Settings, net: Net<Settings>) {
         let version = net.input().await;
         let mut work = tokio::spawn(apply(net.clone(), version));
         if timeout(ms(100), &mut work).await.is_err() {
-            if this.mended {
+            if this.fixed {
                 work.abort();
             }
             net.emit(Event::GaveUp(version));
@@ -72,14 +72,14 @@ async fn checker(net: Net<Settings>) {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Settings>> {
-    let mut scenario = Async::scenario("settings", Settings { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Settings>> {
+    let mut scenario = Async::scenario("settings", Settings { fixed }, 2)
         .names(&["gateway", "checker"])
         .client([(To::Node(GATEWAY), 1), (To::Node(GATEWAY), 2)])
         .timer("timeouts", |_| true, Firing::Times(2))
         .invariant(Invariant::history(
             "given-up-is-given-up",
-            "What the gateway has given up it does not apply later.",
+            "The gateway does not apply a version after giving up on it.",
             Vec::new(),
             |given_up: &mut Vec<u8>, seen: &Observed<'_, Async<Settings>>| {
                 match seen {
@@ -104,7 +104,7 @@ fn scenario(mended: bool) -> Scenario<Async<Settings>> {
 }
 
 #[test]
-fn work_that_was_given_up_goes_on() {
+fn a_task_keeps_running_after_its_timeout() {
     assert_found(&scenario(false), "given-up-is-given-up", 4);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

@@ -1,14 +1,14 @@
-//! Mistakes that people really made in async code, each as a small service that one line mends.
+//! Async bugs from real projects, each as a small service with a one-line fix.
 
 mod cancelled;
 mod late_answer;
 mod leftover;
 mod lock;
-mod looked_before;
 mod lost_wakeup;
 mod queues;
+mod restarted_timer;
 mod retry;
-mod timer_anew;
+mod stale_check;
 mod unnoticed;
 
 use std::time::Duration;
@@ -21,7 +21,7 @@ fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Both engines find the mistake, and the shortest way to it has that many steps.
+/// Asserts that both engines find the bug, and that its shortest counterexample has `steps` steps.
 #[track_caller]
 fn assert_found<S: Service>(scenario: &Scenario<Async<S>>, invariant: &str, steps: usize)
 where
@@ -33,9 +33,9 @@ where
     scenario.simulate(200, 1).assert_violates(invariant);
 }
 
-/// Neither engine finds one.
+/// Asserts that neither engine finds a bug.
 #[track_caller]
-fn assert_mended<S: Service>(scenario: &Scenario<Async<S>>)
+fn assert_holds<S: Service>(scenario: &Scenario<Async<S>>)
 where
     Async<S>: Saved,
 {

@@ -1,8 +1,8 @@
-//! A task ends, and nobody notices: it panics when it answers somebody who has given up. The
-//! process goes on, and nobody does the task's work any more.
+//! A task panics when it responds to a caller that has given up. The process keeps running without
+//! it.
 //!
-//! The heartbeats of a controller ended that way:
-//! <https://github.com/neondatabase/neon/pull/10902>. Here the panic itself is found.
+//! The heartbeats of a controller stopped this way:
+//! <https://github.com/neondatabase/neon/pull/10902>. Here the check reports the panic itself.
 
 use splitbrain::settings::{Firing, NO_PANIC};
 use splitbrain::{Goal, NodeId, Nothing, Scenario, data};
@@ -13,14 +13,14 @@ use splitbrain_async::tokio::{
 };
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 const CONTROLLER: NodeId = NodeId(0);
 const KEEPER: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Heartbeats {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -72,7 +72,7 @@ async fn heartbeats(
         net.send(KEEPER, Message::AreYouThere);
         net.recv().await;
         let sent = reply.send(());
-        if !this.mended {
+        if !this.fixed {
             sent.unwrap();
         }
     }
@@ -85,8 +85,8 @@ async fn keeper(net: Net<Heartbeats>) {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Heartbeats>> {
-    Async::scenario("heartbeats", Heartbeats { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Heartbeats>> {
+    Async::scenario("heartbeats", Heartbeats { fixed }, 2)
         .names(&["controller", "keeper"])
         .timer("timeouts", |_| true, Firing::Times(3))
         .goal(Goal::event("alive", "The controller hears of the keeper.", |event| {
@@ -95,7 +95,7 @@ fn scenario(mended: bool) -> Scenario<Async<Heartbeats>> {
 }
 
 #[test]
-fn an_answer_to_nobody_ends_the_heartbeats() {
+fn a_response_to_a_dropped_receiver_stops_the_heartbeats() {
     assert_found(&scenario(false), NO_PANIC, 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

@@ -1,21 +1,21 @@
-//! Bounded channels in a circle: one task waits for room in a full channel, and the task that could
-//! empty it waits for something that only the first one can bring.
+//! A cycle of bounded channels: one task waits for capacity in a full channel, and its receiver
+//! waits for something that only the first task can send.
 //!
-//! In a blockchain the network, consensus and state sync waited for each other:
+//! In a blockchain, the network, consensus and state sync waited for each other:
 //! <https://github.com/diem/diem/issues/1189>.
 
 use splitbrain::{Goal, NodeId, Nothing, Scenario, data};
 use splitbrain_async::tokio::sync::mpsc;
 use splitbrain_async::{Async, Net, Service, tokio};
 
-use super::{assert_found, assert_mended};
+use super::{assert_found, assert_holds};
 
 const PROPOSER: NodeId = NodeId(0);
 const VALIDATOR: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Chain {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -52,7 +52,7 @@ async fn proposer(net: Net<Chain>) {
 }
 
 async fn validator(this: Chain, net: Net<Chain>) {
-    let room = if this.mended { 3 } else { 1 };
+    let room = if this.fixed { 3 } else { 1 };
     let (blocks, to_commit) = mpsc::channel(room);
     let (parts, arrived) = mpsc::channel(room);
     tokio::spawn(commit(net.clone(), to_commit, arrived));
@@ -73,14 +73,14 @@ async fn commit(net: Net<Chain>, mut blocks: mpsc::Receiver<u8>, mut parts: mpsc
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Chain>> {
-    Async::scenario("chain", Chain { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Chain>> {
+    Async::scenario("chain", Chain { fixed }, 2)
         .names(&["proposer", "validator"])
         .goal(Goal::event("committed", "The last block is committed.", |block| *block == 3))
 }
 
 #[test]
-fn tasks_that_fill_each_others_channels_wait_for_ever() {
+fn tasks_that_fill_each_others_channels_wait_forever() {
     assert_found(&scenario(false), "tasks-go-on", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

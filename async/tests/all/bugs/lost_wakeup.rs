@@ -1,7 +1,7 @@
-//! A lost wake-up: a task looks at a state, and only later begins to wait for its change. What
-//! changed in between wakes nobody.
+//! A lost wake-up: a task reads a state, and only later starts to wait for a change. A change in
+//! between does not wake it.
 //!
-//! In a storage server compaction waited for ever that way:
+//! Compaction in a storage server waited forever this way:
 //! <https://github.com/neondatabase/neon/pull/11047>.
 
 use std::sync::Arc;
@@ -10,14 +10,14 @@ use splitbrain::{Invariant, NodeId, Nothing, Scenario, broken, data};
 use splitbrain_async::tokio::sync::{mpsc, watch};
 use splitbrain_async::{Async, Net, Service, tokio};
 
-use super::{assert_found, assert_mended};
+use super::{assert_found, assert_holds};
 
 const CONTROLLER: NodeId = NodeId(0);
 const KEEPER: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Storage {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -75,20 +75,20 @@ async fn compact(
     let too_early = !*active.borrow();
     net.send(CONTROLLER, Message::GetPlan);
     planned.recv().await;
-    if this.mended {
+    if this.fixed {
         active.subscribe().wait_for(|is_active| *is_active).await.unwrap();
     } else if too_early {
-        // What is there by now counts as seen.
+        // This marks the current value as seen.
         active.subscribe().changed().await.unwrap();
     }
     net.save(true);
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Storage>> {
-    Async::scenario("storage", Storage { mended }, 2).names(&["controller", "keeper"]).invariant(
+fn scenario(fixed: bool) -> Scenario<Async<Storage>> {
+    Async::scenario("storage", Storage { fixed }, 2).names(&["controller", "keeper"]).invariant(
         Invariant::quiescent(
             "an-active-keeper-compacts",
-            "When nothing is on its way any more, the keeper compacts.",
+            "Once no message is in flight, the keeper compacts.",
             |_, nodes| match nodes[1].state.disk() {
                 true => Ok(()),
                 false => broken("it has not begun"),
@@ -98,7 +98,7 @@ fn scenario(mended: bool) -> Scenario<Async<Storage>> {
 }
 
 #[test]
-fn a_change_before_the_waiting_wakes_nobody() {
+fn a_change_before_the_wait_is_missed() {
     assert_found(&scenario(false), "an-active-keeper-compacts", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

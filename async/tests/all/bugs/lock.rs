@@ -1,8 +1,8 @@
-//! A lock held across an `.await`: the task that has it waits for an answer, and the task that
-//! could bring the answer waits for the lock.
+//! A lock is held across an `.await`. Its holder waits for a response, and the task that would
+//! deliver the response waits for the lock.
 //!
-//! The client of a service registry held a map's guard during a remote call, and could freeze for
-//! good: <https://github.com/nacos-group/nacos-sdk-rust/issues/309>.
+//! The client of a service registry held the guard of a map during a remote call, and could hang:
+//! <https://github.com/nacos-group/nacos-sdk-rust/issues/309>.
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use splitbrain::{Goal, NodeId, Scenario, To, data};
 use splitbrain_async::tokio::sync::{Mutex, mpsc};
 use splitbrain_async::{Async, Net, Service, tokio};
 
-use super::{assert_found, assert_mended};
+use super::{assert_found, assert_holds};
 
 #[data(Copy, Saved)]
 struct Replicas {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -23,14 +23,14 @@ enum Message {
     SoNew(u8),
 }
 
-/// Somebody asks a replica to catch up with the other.
+/// A client asks a replica to catch up with the other.
 #[data(Copy, Saved)]
 struct CatchUp;
 
 impl Service for Replicas {
     type Message = Message;
     type Input = CatchUp;
-    /// The version that it has then.
+    /// The version after catching up.
     type Event = u8;
     type Memory = ();
 
@@ -59,7 +59,7 @@ async fn catch_up(
             net.broadcast(Message::HowNew);
             answers.recv().await.unwrap()
         };
-        let (theirs, mut ours) = if this.mended {
+        let (theirs, mut ours) = if this.fixed {
             (ask.await, version.lock().await)
         } else {
             // The task that brings the answer may be waiting for this lock.
@@ -71,16 +71,16 @@ async fn catch_up(
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Replicas>> {
+fn scenario(fixed: bool) -> Scenario<Async<Replicas>> {
     let asks = |node| [(To::Node(NodeId(node)), CatchUp)];
-    Async::scenario("replicas", Replicas { mended }, 2)
+    Async::scenario("replicas", Replicas { fixed }, 2)
         .client(asks(0))
         .client(asks(1))
         .goal(Goal::event("caught-up", "A replica has caught up.", |version| *version == 1))
 }
 
 #[test]
-fn two_replicas_that_ask_each_other_wait_for_ever() {
+fn two_replicas_that_ask_each_other_wait_forever() {
     assert_found(&scenario(false), "tasks-go-on", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

@@ -1,7 +1,7 @@
-//! Cancelled halfway: a branch of a `select!` takes a message and then works at it. If another
-//! branch is ready meanwhile, the work is dropped, and the message with it.
+//! Cancellation: a branch of a `select!` receives a message and then processes it. If another
+//! branch completes first, the future is dropped and the message is lost.
 //!
-//! A messenger could lose incoming messages that way:
+//! A messenger could lose incoming messages this way:
 //! <https://github.com/marmot-protocol/mdk/issues/712>.
 
 use splitbrain::settings::Firing;
@@ -9,14 +9,14 @@ use splitbrain::{Invariant, NodeId, Nothing, Scenario, broken, data};
 use splitbrain_async::tokio::{self, time::sleep};
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 const SERVER: NodeId = NodeId(0);
 const READER: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Messenger {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -34,7 +34,7 @@ impl Service for Messenger {
     type Message = Message;
     type Input = Nothing;
     type Event = StillHere;
-    /// Whether the letter was read.
+    /// Whether the message was read.
     type Memory = bool;
 
     async fn run(self, net: Net<Messenger>, _: bool) {
@@ -57,9 +57,9 @@ async fn server(net: Net<Messenger>) {
 async fn reader(this: Messenger, net: Net<Messenger>) {
     loop {
         tokio::select! {
-            () = read_next(&net), if !this.mended => {}
+            () = read_next(&net), if !this.fixed => {}
             // Here only the receiving can be cancelled.
-            (_, Message::Letter) = net.recv(), if this.mended => read(&net).await,
+            (_, Message::Letter) = net.recv(), if this.fixed => read(&net).await,
             () = sleep(ms(100)) => net.emit(StillHere),
         }
     }
@@ -77,22 +77,22 @@ async fn read(net: &Net<Messenger>) {
     net.save(true);
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Messenger>> {
-    Async::scenario("messenger", Messenger { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Messenger>> {
+    Async::scenario("messenger", Messenger { fixed }, 2)
         .names(&["server", "reader"])
         .timer("timeouts", |_| true, Firing::Times(2))
         .invariant(Invariant::quiescent(
-            "letters-are-read",
-            "When nothing is on its way any more, the letter was read.",
+            "messages-are-read",
+            "Once no message is in flight, the message has been read.",
             |_, nodes| match nodes[1].state.disk() {
                 true => Ok(()),
-                false => broken("nobody has read the letter"),
+                false => broken("the message was not read"),
             },
         ))
 }
 
 #[test]
-fn a_letter_is_lost_when_its_reading_is_cancelled() {
-    assert_found(&scenario(false), "letters-are-read", 4);
-    assert_mended(&scenario(true));
+fn a_cancelled_branch_loses_a_message() {
+    assert_found(&scenario(false), "messages-are-read", 4);
+    assert_holds(&scenario(true));
 }

@@ -1,20 +1,20 @@
-//! Handled twice after a retry: the answer is late or lost, so the request is sent again, and the
-//! server carries it out again.
+//! A retried request is applied twice, because its response was late or lost.
 //!
-//! In a database on Raft one `Add(1)` made 2 that way: <https://github.com/fluree/db/pull/1839>.
+//! In a Raft-based database, one `Add(1)` added 2 this way:
+//! <https://github.com/fluree/db/pull/1839>.
 
 use splitbrain::settings::Firing;
 use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, Scenario, broken, data};
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 const BANK: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Savings {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -24,7 +24,7 @@ enum Message {
     PaidIn(u8),
 }
 
-/// What the bank has after that coin.
+/// The bank's balance after a coin.
 #[data(Copy)]
 struct Balance {
     coin: u8,
@@ -66,7 +66,7 @@ async fn saver(net: Net<Savings>) {
 async fn bank(this: Savings, net: Net<Savings>, mut account: Account) {
     loop {
         if let (saver, Message::PayIn(coin)) = net.recv().await {
-            if coin > account.last || !this.mended {
+            if coin > account.last || !this.fixed {
                 account = Account { balance: account.balance + 1, last: coin };
                 net.save(account);
                 net.emit(Balance { coin, balance: account.balance });
@@ -76,8 +76,8 @@ async fn bank(this: Savings, net: Net<Savings>, mut account: Account) {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Savings>> {
-    Async::scenario("savings", Savings { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Savings>> {
+    Async::scenario("savings", Savings { fixed }, 2)
         .names(&["saver", "bank"])
         .timer("timeouts", |_| true, Firing::Times(2))
         .invariant(Invariant::history(
@@ -99,5 +99,5 @@ fn scenario(mended: bool) -> Scenario<Async<Savings>> {
 #[test]
 fn a_payment_that_is_sent_again_counts_twice() {
     assert_found(&scenario(false), "no-coin-from-nothing", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

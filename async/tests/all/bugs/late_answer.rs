@@ -1,22 +1,21 @@
-//! A late answer is taken for the answer to a newer request: the first request timed out, and its
-//! answer still comes.
+//! A late response to a request that timed out is mistaken for the response to the next request.
 //!
-//! A client for SNMP gave a request the number of the one before, if that had timed out, so that
-//! the late answer fitted: <https://github.com/roboplc/snmp2/issues/35>.
+//! An SNMP client reused the id of a request that had timed out, so the late response matched:
+//! <https://github.com/roboplc/snmp2/issues/35>.
 
 use splitbrain::settings::Firing;
 use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, Scenario, broken, data};
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Net, Service};
 
-use super::{assert_found, assert_mended, ms};
+use super::{assert_found, assert_holds, ms};
 
 const CUSTOMER: NodeId = NodeId(0);
 const SHOP: NodeId = NodeId(1);
 
 #[data(Copy, Saved)]
 struct Prices {
-    mended: bool,
+    fixed: bool,
 }
 
 #[data(Copy, Saved)]
@@ -56,7 +55,7 @@ async fn customer(this: Prices, net: Net<Prices>) {
         let answer = async {
             loop {
                 if let (_, Message::Costs { item: of, price }) = net.recv().await
-                    && (of == item || !this.mended)
+                    && (of == item || !this.fixed)
                 {
                     return price;
                 }
@@ -76,13 +75,13 @@ async fn shop(net: Net<Prices>) {
     }
 }
 
-fn scenario(mended: bool) -> Scenario<Async<Prices>> {
-    Async::scenario("prices", Prices { mended }, 2)
+fn scenario(fixed: bool) -> Scenario<Async<Prices>> {
+    Async::scenario("prices", Prices { fixed }, 2)
         .names(&["customer", "shop"])
         .timer("timeouts", |_| true, Firing::Times(2))
         .invariant(Invariant::history(
             "prices-are-right",
-            "The customer takes no price for that of another item.",
+            "The customer gets the price of the item that it asked for.",
             (),
             |(), seen: &Observed<'_, Async<Prices>>| match seen {
                 Observed::Event { event: Costs { item, price }, .. }
@@ -99,7 +98,7 @@ fn scenario(mended: bool) -> Scenario<Async<Prices>> {
 }
 
 #[test]
-fn a_late_answer_passes_for_that_to_the_next_question() {
+fn a_late_response_is_matched_to_the_next_request() {
     assert_found(&scenario(false), "prices-are-right", 3);
-    assert_mended(&scenario(true));
+    assert_holds(&scenario(true));
 }

@@ -1,0 +1,48 @@
+//! Runs a step inside the context of a tokio runtime that must stay unused.
+//!
+//! `blocking_send`, `blocking_lock` and the like panic in async code only if the thread has entered
+//! a runtime, so a step enters one. That runtime has no drivers and never polls a task. A step that
+//! uses it is repeated outside it, where tokio panics at the line that needs a runtime.
+
+use std::any::Any;
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
+use tokio::runtime::{Builder, Runtime};
+use tokio::task::coop::unconstrained;
+
+use crate::budget;
+
+/// A part of tokio's message when a runtime lacks the driver for timers or I/O.
+const NO_DRIVER: &str = "context was found, but";
+
+thread_local! {
+    static UNUSED: Cell<Option<Runtime>> = const { Cell::new(None) };
+}
+
+/// A step spawned a task on the real runtime, or needed its timers, I/O or threads.
+pub(crate) struct Used;
+
+/// Calls `step` inside the context of a runtime. The thread must not be in one already.
+pub(crate) fn entered<T>(step: impl FnOnce() -> T) -> Result<T, Used> {
+    budget::prepare();
+    let runtime = UNUSED.take().unwrap_or_else(build);
+    let step = unconstrained(async { catch_unwind(AssertUnwindSafe(step)) });
+    let result = runtime.handle().block_on(step);
+    if runtime.metrics().num_alive_tasks() > 0 || result.as_ref().is_err_and(needed_a_driver) {
+        return Err(Used);
+    }
+    UNUSED.set(Some(runtime));
+    Ok(result.unwrap_or_else(|panic| resume_unwind(panic)))
+}
+
+fn build() -> Runtime {
+    let mut builder = Builder::new_current_thread();
+    // The real `spawn_blocking` asks for a name before it starts a thread.
+    builder.thread_name_fn(|| panic!("a tokio {NO_DRIVER} it has no threads"));
+    builder.build().expect("a runtime without drivers")
+}
+
+fn needed_a_driver(panic: &Box<dyn Any + Send>) -> bool {
+    panic.downcast_ref::<String>().is_some_and(|message| message.contains(NO_DRIVER))
+}
