@@ -231,7 +231,7 @@ fn moment<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
     out.choices().moment().map(|at| Duration::from_micros(at.as_micros()))
 }
 
-fn say<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
+fn release<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
     for output in outputs {
         match output {
             Output::Send(to, message) => out.send(*to, message.clone()),

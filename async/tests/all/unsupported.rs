@@ -1,4 +1,4 @@
-//! What would uses through: real clocks, chance, threads. Each is found.
+//! Code that a check cannot run, such as real clocks, randomness and threads, is reported.
 
 #![expect(clippy::disallowed_types, reason = "these services are nondeterministic on purpose")]
 
@@ -104,7 +104,7 @@ impl Service for Uses {
                     answer.await.unwrap()
                 }
                 Uses::LongerSleep => {
-                    // What a real clock value of how long it has to sleep.
+                    // The length of the sleep depends on the real clock.
                     let nanos =
                         std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64;
                     splitbrain_async::tokio::time::sleep(Duration::from_micros(1 + nanos % 999))
