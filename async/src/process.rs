@@ -183,6 +183,7 @@ impl<S: Service> Process<S> {
         }
     }
 
+    /// Returns what the engines can observe of it.
     pub(crate) fn signature(&self) -> Signature<S> {
         let sleeps = self.next_timers(None).iter().map(|it| (it.id, Some(it.length))).collect();
         Signature { me: self.start.me, summary: self.summary.clone(), sleeps }

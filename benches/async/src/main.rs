@@ -1,5 +1,5 @@
 //! The same service on three simulators: how many messages each delivers, and how soon each finds a
-//! mistake.
+//! bug.
 
 #![allow(clippy::duplicate_mod, reason = "the service is compiled for each simulator")]
 
@@ -14,40 +14,40 @@ mod watcher;
 
 use cpu_time::ProcessTime;
 
-/// How many orders a long run has, and how many are made.
+/// The number of orders in a long run, and the number of such runs.
 const LONG: u16 = 10_000;
 const ROUNDS: u64 = 5;
-/// From how many seeds the mistake is sought, and with how many orders a run. The number with which
-/// a simulator is quickest counts.
+/// The number of seeds from which to look for the bug, and the orders per run to try. Each simulator
+/// is reported with the number at which it is fastest.
 const SEEDS: u64 = 100;
 const ORDERS: [u16; 6] = [1, 3, 10, 20, 50, 100];
-/// More runs than any of them needs to find the mistake.
+/// More runs than any of them needs to find the bug.
 const ENOUGH: u64 = 10_000;
 
-/// What the customer and the shop do.
+/// The configuration of the customer and the shop.
 #[derive(Clone, Copy)]
 struct Work {
     /// How many tickets the customer buys.
     orders: u16,
-    /// Whether the shop looks once more, after it has waited for its backup.
+    /// Whether the shop checks again that the ticket is unsold after waiting for its backup.
     careful: bool,
 }
 
-/// What was seen of one run or several.
+/// The results of one or more runs.
 struct Seen {
     delivered: u64,
     sold_twice: bool,
 }
 
-/// Makes one run from a seed.
+/// Simulates one run with a seed.
 type Run = fn(Work, u64) -> Seen;
-/// Looks for a mistake from a seed on, and says whether it found one.
+/// Looks for the bug, starting at a seed. Returns whether it was found.
 type Find = fn(Work, u64) -> bool;
 
 const RUNS: [(&str, Run); 3] =
     [("turmoil", on_turmoil::run), ("madsim", on_madsim::run), ("splitbrain", on_splitbrain::run)];
 
-/// The first are those of `RUNS`.
+/// The first entries match those of `RUNS`.
 const FINDS: [(&str, Find); 5] = [
     ("turmoil", |work, seed| one_fails(on_turmoil::run, work, seed)),
     ("madsim", |work, seed| one_fails(on_madsim::run, work, seed)),
@@ -56,13 +56,12 @@ const FINDS: [(&str, Find); 5] = [
     ("splitbrain, explore()", |work, _| on_splitbrain::search(work)),
 ];
 
-/// Makes runs with that seed, the next, and so on, until one fails.
+/// Simulates runs with consecutive seeds until one fails.
 fn one_fails(run: Run, work: Work, seed: u64) -> bool {
     (seed..seed + ENOUGH).any(|seed| run(work, seed).sold_twice)
 }
 
-/// Measures all in turns, so that what else the machine does hits them alike. Returns the median of
-/// each.
+/// Measures the simulators in turn, so that other load affects them equally. Returns each median.
 fn medians<T: Copy>(all: &[(&str, T)], rounds: u64, measure: impl Fn(T, u64) -> f64) -> Vec<f64> {
     let mut measured = vec![Vec::new(); all.len()];
     for round in 0..rounds {

@@ -1,4 +1,4 @@
-//! What customer, shop and backup say to each other, and how it is written in a datagram.
+//! The messages between customer, shop and backup, and their encoding as datagrams.
 
 use splitbrain::data;
 

@@ -45,7 +45,7 @@ impl Net {
     }
 }
 
-/// Makes one run.
+/// Simulates one run.
 pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
     let mut config = madsim::Config::default();
     config.net.packet_loss_rate = 0.05;

@@ -81,12 +81,12 @@ fn scenario(Work { orders, careful }: Work) -> Scenario<Async<Tickets>> {
         ))
 }
 
-/// Makes one run.
+/// Simulates one run.
 pub fn run(work: Work, seed: u64) -> Seen {
     runs(work, seed, 1)
 }
 
-/// Makes that many runs, or fewer if a ticket is sold twice.
+/// Simulates the given number of runs, and stops early if a ticket is sold twice.
 pub fn runs(work: Work, seed: u64, runs: u64) -> Seen {
     let network = Plan {
         latency: Latency::Uniform { least: 1.ms(), most: 100.ms() },
@@ -98,7 +98,7 @@ pub fn runs(work: Work, seed: u64, runs: u64) -> Seen {
     Seen { delivered: simulation.tally.delivered, sold_twice: simulation.failure.is_some() }
 }
 
-/// Makes runs as a test does, in networks that it draws, and shortens the first that fails.
+/// Simulates as a test does: with random network settings, and shrinking the first failure.
 pub fn test(work: Work, seed: u64, runs: u64) -> bool {
     scenario(work).simulate(runs, seed).counterexample.is_some()
 }

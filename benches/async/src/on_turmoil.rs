@@ -50,18 +50,18 @@ fn node(name: &str) -> Node {
     (turmoil::lookup(name), PORT).into()
 }
 
-/// Makes one run.
+/// Simulates one run.
 pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
     let mut sim = turmoil::Builder::new()
         .rng_seed(seed)
         .simulation_duration(Duration::from_secs(1_000_000))
         .min_message_latency(Duration::from_millis(1))
         .max_message_latency(Duration::from_millis(100))
-        // A link that fails also loses what is on its way: at this rate 5 % of the messages.
+        // A link that fails also loses its messages in flight: at this rate 5 % of the messages.
         .fail_rate(0.028)
         .build();
     // Its latencies are exponential, cut off at the longest. With this curve their mean is that of
-    // even ones.
+    // a uniform distribution.
     sim.set_message_latency_curve(1.594);
     let watcher = Watcher::default();
     let seen = watcher.clone();

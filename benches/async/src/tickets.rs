@@ -24,15 +24,15 @@ pub async fn customer(net: Net, shop: Node, orders: u16) {
     }
 }
 
-/// What the tasks of the shop share.
+/// The state that the shop's tasks share.
 #[derive(Clone)]
 struct Shop {
-    /// Whether it looks once more, after it has waited for its backup.
+    /// Whether it checks again that the ticket is unsold after waiting for its backup.
     careful: bool,
     net: Net,
     backup: Node,
     sold: Arc<Mutex<BTreeSet<u16>>>,
-    /// Who waits until the backup has a ticket.
+    /// The tasks that wait for the backup, by ticket.
     waiting: Arc<Mutex<BTreeMap<u16, Vec<oneshot::Sender<()>>>>>,
 }
 

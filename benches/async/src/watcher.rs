@@ -1,5 +1,4 @@
-//! What a test on turmoil or madsim notes beside the service: messages, and whether a ticket is
-//! sold twice.
+//! Counts messages and detects a double sale, for the runs on turmoil and madsim.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Published async crates as they are on the registry, each run by splitbrain.
+//! Published async crates, each run unmodified under splitbrain.
 
 pub mod openraft;
 pub mod yamux;

@@ -1,4 +1,4 @@
-//! openraft 0.9.25 holds, and a store that forgets votes is found out.
+//! openraft 0.9.25 holds, and a store that forgets votes is caught.
 
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain_async_adapters::openraft::{Cluster, searched, stormy};

@@ -1,11 +1,10 @@
 //! openraft 0.9.14. A node that does not grant its vote answers with the highest vote it has seen,
-//! and a candidate takes its own vote in such an answer for a granted one. So a leader may lack
+//! and a candidate mistakes its own vote in such an answer for a grant. So a leader may lack
 //! committed entries.
-//! [The change that mended it](https://github.com/databendlabs/openraft/commit/94b1e843)
+//! [The fix](https://github.com/databendlabs/openraft/commit/94b1e843)
 //! is in 0.9.15.
 
-// The versions share the adapter. What a granted vote is was deprecated here, and is used again in
-// 0.9.15.
+// The versions share the adapter. The field for a granted vote is deprecated in this version only.
 #![allow(deprecated)]
 
 #[path = "../../src/openraft/mod.rs"]

@@ -1,7 +1,7 @@
-//! [openraft](https://docs.rs/openraft), a Raft in async Rust. It asks for a runtime, a network and
-//! a store, and gets those of a splitbrain node.
+//! [openraft](https://docs.rs/openraft), an async implementation of Raft. The adapter implements its
+//! runtime, network and storage traits on a splitbrain node.
 //!
-//! Not used: snapshots, and changes of the members.
+//! Not covered: snapshots and membership changes.
 
 mod network;
 mod runtime;
@@ -29,14 +29,13 @@ openraft::declare_raft_types!(
 /// A cluster of openraft nodes.
 #[data(Copy, Saved)]
 pub struct Cluster {
-    /// A mistake in the store: a vote is gone after a crash.
+    /// A planted bug in the store: it loses the vote in a crash.
     pub forgets_votes: bool,
-    /// Requests never time out. Where no message is lost, this leaves out much that makes no
-    /// difference.
+    /// Requests never time out. If no message is lost, this removes many irrelevant states.
     pub patient: bool,
 }
 
-/// What nodes say to each other.
+/// A message between nodes.
 #[data(Saved)]
 pub enum Message {
     Asks(Keyed<Request>),
@@ -44,12 +43,12 @@ pub enum Message {
     Answers(Keyed<Request>, Keyed<Answer>),
 }
 
-/// What a node tells the outside.
+/// An event for the invariants.
 #[data]
 pub enum Event {
-    /// It leads from now on.
+    /// It has become the leader.
     Leads,
-    /// It applies the entry at that place.
+    /// It applies the entry at this index.
     Applies { place: u64, entry: String },
     /// A client knows that its value is committed.
     Confirms(u32),
@@ -59,7 +58,7 @@ impl Service for Cluster {
     type Message = Message;
     type Input = u32;
     type Event = Event;
-    /// Nothing on the disk of a new node.
+    /// `None` on a new node.
     type Memory = Option<Keyed<Disk>>;
 
     fn after_crash(&self, crashed: &Self::Memory, _: &mut Outbox<Async<Self>>) -> Self::Memory {
@@ -93,9 +92,9 @@ async fn serve(net: Net<Cluster>, disk: Option<Keyed<Disk>>) {
     }
 }
 
-/// Made once: its defaults come from a parser of command lines. Every one and a half heartbeats a
-/// node looks whether it is time for an election. Timeouts are shorter than that, so that it is,
-/// unless there is a leader.
+/// Built once, because its defaults come from a command-line parser. A node checks its election
+/// timeout every 1.5 heartbeats. The timeout is shorter than that, so without a leader every check
+/// starts an election.
 static CONFIG: LazyLock<Arc<Config>> = LazyLock::new(|| {
     let config = Config {
         heartbeat_interval: 500,
@@ -117,7 +116,7 @@ async fn answer(raft: Raft<Types>, net: Net<Cluster>, to: NodeId, request: Keyed
     net.send(to, Message::Answers(request, Keyed::new(answer)));
 }
 
-/// Writes what clients ask for, many at a time.
+/// Handles client writes concurrently.
 async fn propose(raft: Raft<Types>, net: Net<Cluster>) {
     loop {
         let value = net.input().await;

@@ -1,4 +1,4 @@
-//! The network that openraft asks for: requests, and who waits for which answer.
+//! openraft's network traits: sends requests, and matches responses to their callers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,7 +25,7 @@ pub enum Request {
     Vote(VoteRequest<u64>),
 }
 
-/// All that it says, shorter than openraft does, whose own text leaves out the values.
+/// Prints every field briefly. openraft's own format is longer, and omits the values.
 impl fmt::Debug for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -77,18 +77,18 @@ impl Clone for Answer {
     }
 }
 
-/// Who waits for an answer: from which node, to which request. Requests have no numbers, since
-/// equal ones may have the same answer, and a number would set apart two nodes that are alike.
+/// The callers that wait for a response, by node and request. Requests have no ids: equal requests
+/// can share a response, and ids would distinguish states that are otherwise equal.
 type Waiting = BTreeMap<(NodeId, Keyed<Request>), oneshot::Sender<Answer>>;
 
-/// All nodes, as one of them sees them.
+/// One node's connections to the others.
 #[derive(Clone)]
 pub struct Peers {
     net: Net<Cluster>,
     waiting: Arc<Mutex<Waiting>>,
 }
 
-/// One of them.
+/// The connection to one node.
 pub struct Peer(Peers, NodeId);
 
 impl Peers {
@@ -98,7 +98,7 @@ impl Peers {
 
     pub fn answered(&self, by: NodeId, request: Keyed<Request>, answer: &Answer) {
         let waits = self.waiting.lock().unwrap().remove(&(by, request));
-        // Whoever waited may have given up.
+        // The caller may have timed out.
         let _ = waits.map(|waits| waits.send(answer.clone()));
     }
 }

@@ -1,4 +1,4 @@
-//! The runtime that openraft asks for: the tasks, the time and the chance of a splitbrain node.
+//! openraft's runtime trait, on the tasks, clock and random numbers of a splitbrain node.
 
 use std::future::Future;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
@@ -13,7 +13,7 @@ use splitbrain_async::tokio::{sync::oneshot, task, task_local, time};
 pub struct Node;
 
 task_local! {
-    /// Whether the tasks of this node wait for answers as long as these take.
+    /// Whether the tasks of this node wait for responses without a timeout.
     static PATIENT: bool;
 }
 

@@ -1,4 +1,4 @@
-//! What is checked of a cluster of three.
+//! Scenarios for a cluster of three nodes.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use splitbrain_async::Async;
 use super::store::{Disk, in_short};
 use super::{Cluster, Event};
 
-/// Who leads, and in which term. A term may have several leaders: the last one counts.
+/// A leader and its term. A term may have several leaders: the last one counts.
 #[data(Copy)]
 struct Lead(u64, u64);
 
@@ -21,7 +21,7 @@ impl fmt::Display for Lead {
     }
 }
 
-/// Three nodes, and what must hold of them.
+/// Three nodes, with the invariants.
 fn scenario(cluster: Cluster) -> Scenario<Async<Cluster>> {
     Async::scenario("openraft", cluster, 3)
         .invariant(Invariant::history(
@@ -75,7 +75,7 @@ pub fn stormy(cluster: Cluster) -> Scenario<Async<Cluster>> {
     scenario(cluster).storm(storm)
 }
 
-/// These nodes look for a leader, one after the other, and so many nodes crash. No message is lost.
+/// The given nodes start elections in turn, with a limited number of crashes. No message is lost.
 pub fn searched(cluster: Cluster, timeouts: &[u8], crashes: u16) -> Scenario<Async<Cluster>> {
     let turns = timeouts.iter().copied().map(NodeId).collect();
     let mut scenario = scenario(Cluster { patient: true, ..cluster });

@@ -1,5 +1,5 @@
-//! The store that openraft asks for: a log on the node's disk, and a machine that tells what it
-//! applies.
+//! openraft's storage traits: a log on the node's disk, and a state machine that emits each entry
+//! that it applies.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -33,7 +33,7 @@ impl fmt::Debug for Disk {
     }
 }
 
-/// An entry's number, and what a client wrote: `T1-N0-3: 7` is the third one, of n0 in term 1.
+/// Prints an entry's log id and value: `T1-N0-3: 7` is index 3, from n0 in term 1.
 pub fn in_short(entry: &Entry<Types>) -> String {
     match &entry.payload {
         EntryPayload::Normal(value) => format!("{}: {value}", entry.log_id),
@@ -42,7 +42,7 @@ pub fn in_short(entry: &Entry<Types>) -> String {
 }
 
 impl Disk {
-    /// The disk of a new node, on which openraft's first entry stands already: who the members are.
+    /// The disk of a new node. It already holds openraft's first entry, the membership.
     pub fn of(members: impl Iterator<Item = u64>) -> Disk {
         let members = Membership::new(vec![members.collect()], None);
         let payload = EntryPayload::Membership(members);
@@ -122,7 +122,7 @@ impl RaftLogStorage<Types> for Log {
     }
 }
 
-/// It tells what it applies, and begins anew after a crash.
+/// The state machine emits each entry that it applies, and is empty after a crash.
 pub struct Machine {
     net: Net<Cluster>,
     last: Option<LogId<u64>>,

@@ -1,5 +1,5 @@
 //! The adapter, the same for every version: one node sends letters to the other, each on a stream
-//! of its own, and closes the connection behind the last.
+//! of its own, and closes the connection after the last.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -93,7 +93,7 @@ async fn read(mut stream: Stream) -> Vec<u8> {
     letter
 }
 
-/// So many letters, asked for one after the other.
+/// A client asks for the given number of letters, one after the other.
 pub fn scenario(letters: u8) -> Scenario<Async<Post>> {
     Async::scenario("yamux", Post { letters }, 2)
         .names(&["sender", "receiver"])

@@ -1,4 +1,4 @@
-//! A connection that is closed forgets what it has not sent yet.
+//! Closing a connection discards unsent data.
 
 use yamux_0_13_3 as yamux;
 

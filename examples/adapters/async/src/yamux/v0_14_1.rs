@@ -1,4 +1,4 @@
-//! What was written arrives.
+//! All written data arrives.
 
 use yamux_0_14_1 as yamux;
 

@@ -1,4 +1,4 @@
-//! The connection that yamux asks for: what is written arrives, and in order.
+//! A reliable, ordered connection for yamux.
 
 use std::fmt;
 use std::io::Result;
@@ -11,7 +11,7 @@ use splitbrain::NodeId;
 use splitbrain::foreign::Keyed;
 use splitbrain_async::{Net, Service};
 
-/// What yamux writes at a time: a head, and what a stream says. Nothing ends the connection.
+/// A yamux frame: a header and a stream's data. An empty one ends the connection.
 #[derive(Clone)]
 pub struct Frame(Vec<u8>);
 
@@ -28,7 +28,7 @@ impl Frame {
         u32::from_be_bytes([self.0[4], self.0[5], self.0[6], self.0[7]])
     }
 
-    /// How long the data are; of other kinds the only thing that they say.
+    /// The length of the data. For other kinds of frame, their only value.
     fn length(&self) -> u32 {
         u32::from_be_bytes([self.0[8], self.0[9], self.0[10], self.0[11]])
     }
@@ -94,7 +94,7 @@ impl<S: Service<Message = Keyed<Frame>>> AsyncWrite for Wire<S> {
         self.writes.0.extend(bytes);
         if self.writes.is_whole() {
             let frame = std::mem::replace(&mut self.writes, Frame(Vec::new()));
-            // Pings measure real time, which no node may know.
+            // Pings measure real time, which would make the node nondeterministic.
             if frame.kind() != "ping" {
                 self.net.send(self.to, Keyed::new(frame));
             }
