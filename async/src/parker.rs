@@ -5,8 +5,8 @@
 //! the state to `NOTIFIED`, and signals the thread only if the state was `PARKED`. So changing
 //! `PARKED` to `EMPTY` keeps the thread asleep, and still records a wake-up.
 //!
-//! This depends on private details of tokio. [`Parker::current`] checks them before any write, and
-//! the test below fails if they change.
+//! This depends on private details of tokio. [`Parker::current`] checks how the word reacts to a
+//! wake-up before it is used, and the test below fails if the details change.
 
 use std::future::poll_fn;
 use std::sync::LazyLock;

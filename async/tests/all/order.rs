@@ -101,6 +101,27 @@ fn a_deadline_stays_where_it_is_however_often_it_is_awaited() {
 }
 
 #[test]
+fn a_trace_describes_only_the_departures_from_the_default_schedule() {
+    let trace = |first: &'static str| {
+        let check = |first: &mut Option<&str>, seen: &Observed<'_, Async<Program>>| match seen {
+            Observed::Event { event, .. } if first.take() == Some(**event) => broken("it is first"),
+            _ => Ok(()),
+        };
+        let mut scenario = Async::scenario("tasks", Program::Tasks, 1)
+            .client([(To::Any, 1)])
+            .invariant(Invariant::history("first", "Another task is first.", Some(first), check));
+        (scenario.protocol.orders, scenario.protocol.delays) = (1, 0);
+        scenario.explore().story().expect("a violation").steps_in_words().concat()
+    };
+    let (default, reordered) = (trace("first"), trace("second"));
+    assert!(!default.contains("choosing"), "{default}");
+    assert!(
+        reordered.contains("(choosing task 2 of order.rs:") && reordered.contains(" out of turn)"),
+        "{reordered}"
+    );
+}
+
+#[test]
 fn a_search_tries_as_many_orders_of_tasks_as_it_is_asked_to() {
     let mut scenario = Async::scenario("tasks", Program::Tasks, 1).client([(To::Any, 1)]);
     for (orders, once, twice) in [(0, false, false), (1, true, false), (2, true, true)] {

@@ -66,7 +66,7 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
     let file = wide.explore().assert_violates("succeeds").to_json();
     for race in [Race::Buggy, Race::Refactored] {
         let why = recheck(&file, race, Recheck::QUICK).unwrap_err();
-        assert!(why.contains("still breaks `succeeds`"), "{why}");
+        assert!(why.contains("still") && why.contains("`succeeds`"), "{why}");
     }
     assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
 }

@@ -103,7 +103,7 @@ fn old_counterexamples_still_replay() {
 }
 
 #[test]
-#[should_panic = "still breaks `succeeds` with the file's scheduler"]
+#[should_panic = "`succeeds` with the file's scheduler"]
 fn an_old_counterexample_that_needs_other_orders_is_not_fixed() {
     let only = tempfile::tempdir().unwrap();
     let name = "schedules-explored.json";

@@ -11,7 +11,7 @@ use splitbrain::NodeId;
 use splitbrain::foreign::Keyed;
 use splitbrain_async::{Net, Service};
 
-/// A yamux frame: a header and a stream's data. An empty one ends the connection.
+/// A yamux frame: a header and a stream's data. An empty one closes the connection.
 #[derive(Clone)]
 pub struct Frame(Vec<u8>);
 
