@@ -1,8 +1,8 @@
 //! Runs the function of a `spawn_blocking` on a thread that takes turns with its node.
 //!
-//! The node waits until the function returns or parks in one of tokio's `blocking_*` calls. A parked
-//! function continues only when the node polls its task. So only one of the two threads runs at a
-//! time, and the result does not depend on their speed.
+//! The node waits until the function returns or parks in one of tokio's `blocking_*` calls. A
+//! parked function continues only when the node polls its task. So only one of the two threads runs
+//! at a time, and the result does not depend on their speed.
 
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -1,16 +1,16 @@
 //! Model checking and simulation of async Rust with [`splitbrain`].
 //!
-//! A check explores or simulates the schedules of messages, timeouts, tasks and crashes, and reports
-//! a short counterexample. Tasks switch at awaits, and never run in parallel. The fields of
+//! A check explores or simulates the schedules of messages, timeouts, tasks and crashes, and
+//! reports a short counterexample. Tasks switch at awaits, and never run in parallel. The fields of
 //! [`Async`] bound a search.
 //!
-//! Every node runs a [`Service`]. It communicates through its [`Net`], and takes tasks and time from
-//! this crate's [`tokio`](mod@tokio) module. [`Async::scenario`] creates a scenario, to which you
-//! add clients, faults and invariants as for any protocol. [`serve`] runs the same service on tokio
-//! and real sockets.
+//! Every node runs a [`Service`]. It communicates through its [`Net`], and takes tasks and time
+//! from this crate's [`tokio`](mod@tokio) module. [`Async::scenario`] creates a scenario, to which
+//! you add clients, faults and invariants as for any protocol. [`serve`] runs the same service on
+//! tokio and real sockets.
 //!
-//! This counter reads its sum, waits for its backup, and then writes the new sum. A search finds the
-//! lost update:
+//! This counter reads its sum, waits for its backup, and then writes the new sum. A search finds
+//! the lost update:
 //!
 //! ```
 //! use std::sync::{Arc, atomic::{AtomicU8, Ordering::Relaxed}};

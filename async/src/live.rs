@@ -97,7 +97,8 @@ impl<S: Service> Live<S> {
     }
 }
 
-/// Replaces `known` with `next`. Returns the difference as [`Effects`] keeps it, and for the engine.
+/// Replaces `known` with `next`. Returns the difference as [`Effects`] keeps it, and for the
+/// engine.
 fn update(
     known: &mut Vec<Timer>,
     next: Vec<Timer>,

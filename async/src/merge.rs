@@ -2,8 +2,8 @@
 //!
 //! A search cannot inspect a future, but it can probe one: replay the node, apply some steps, and
 //! record the responses. Nodes with the same signature and the same responses to all probes form a
-//! class. Every step that one member takes is also applied to the others. If the results differ, the
-//! step becomes a new probe and the search restarts.
+//! class. Every step that one member takes is also applied to the others. If the results differ,
+//! the step becomes a new probe and the search restarts.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

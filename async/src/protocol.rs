@@ -19,8 +19,8 @@ use crate::tasks::{LONGEST_PAUSE, SPINS};
 use crate::watch;
 
 /// What searches and simulations both assume.
-const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that a \
-                           node gets no input before it first asks for one";
+const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that \
+                           a node gets no input before it first asks for one";
 
 /// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///

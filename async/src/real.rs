@@ -14,8 +14,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use crate::service::{Net, Output, Service, Sink};
 use crate::tasks::locked;
 
-/// The protocol that a [`Driver`] runs for [`serve`]. It forwards the service's messages and events,
-/// and stores its disk.
+/// The protocol that a [`Driver`] runs for [`serve`]. It forwards the service's messages and
+/// events, and stores its disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Real<S>(pub S);
 
@@ -174,7 +174,8 @@ where
     let node = driver.start(move |notice| match notice {
         Notice::Start { service, me, nodes, memory } => {
             let sink = sink.clone();
-            // A node that has stopped discards it. This may run in a destructor, and must not panic.
+            // A node that has stopped discards it. This may run in a destructor, and must not
+            // panic.
             let forward = move |output| {
                 let _ = sink.get().map(|node| node.put(output));
             };

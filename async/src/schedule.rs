@@ -200,8 +200,8 @@ impl Schedule {
         asks.then(|| self.bounded(n, |left| &mut left.orders))
     }
 
-    /// Picks the next of `n` runnable tasks. If the last of them has just yielded, only a simulation
-    /// picks it: in a search, a loop of yields would repeat that for every departure.
+    /// Picks the next of `n` runnable tasks. If the last of them has just yielded, only a
+    /// simulation picks it: in a search, a loop of yields would repeat that for every departure.
     pub(crate) fn task(&mut self, n: u32, last_yielded: bool) -> u32 {
         let n = n - u32::from(last_yielded);
         if last_yielded && self.disturbs() && self.noise(2) == 0 {

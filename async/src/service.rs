@@ -28,8 +28,8 @@ pub trait Service: Data {
     /// The contents of a node's disk. A new node starts with the default.
     type Memory: Data + Default;
 
-    /// Runs a node from its start or restart until it crashes. `memory` is the contents of its disk.
-    /// When the future completes, the node's other tasks are dropped.
+    /// Runs a node from its start or restart until it crashes. `memory` is the contents of its
+    /// disk. When the future completes, the node's other tasks are dropped.
     fn run(self, net: Net<Self>, memory: Self::Memory)
     -> impl Future<Output = ()> + Send + 'static;
 

@@ -154,8 +154,8 @@ impl Tasks {
     fn advance(&mut self, cause: Cause<'_>, script: Script) -> Result<(), Repeat> {
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
-            "a task was woken from outside of its node: by a thread, a real clock, or something that \
-             nodes share, and none of these can happen again in the same way"
+            "a task was woken from outside of its node: by a thread, a real clock, or something \
+             that nodes share, and none of these can happen again in the same way"
         );
         let is_event = !matches!(cause, Cause::Timer(RESUME));
         self.resumed = if is_event { 0 } else { self.resumed.saturating_add(1) };

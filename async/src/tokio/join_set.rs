@@ -97,7 +97,8 @@ impl<T: Send + 'static> JoinSet<T> {
         checked.add(start_blocking(&node, Location::caller(), call, checked.done()))
     }
 
-    /// Waits for the next task that finishes. Returns `None` if the set is empty. It is cancel safe.
+    /// Waits for the next task that finishes. Returns `None` if the set is empty. It is cancel
+    /// safe.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         poll_fn(|context| self.poll_join_next(context)).await
     }

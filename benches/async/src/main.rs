@@ -17,8 +17,8 @@ use cpu_time::ProcessTime;
 /// The number of orders in a long run, and the number of such runs.
 const LONG: u16 = 10_000;
 const ROUNDS: u64 = 5;
-/// The number of seeds from which to look for the bug, and the orders per run to try. Each simulator
-/// is reported with the number at which it is fastest.
+/// The number of seeds from which to look for the bug, and the orders per run to try. Each
+/// simulator is reported with the number at which it is fastest.
 const SEEDS: u64 = 100;
 const ORDERS: [u16; 6] = [1, 3, 10, 20, 50, 100];
 /// More runs than any of them needs to find the bug.

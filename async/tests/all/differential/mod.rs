@@ -1,7 +1,7 @@
 //! The same programs on tokio and in a check.
 //!
-//! Each program lists all outcomes that tokio allows. Runs on tokio must stay within the list, and a
-//! search must reach exactly the list. A program whose list depends on timing runs on a paused
+//! Each program lists all outcomes that tokio allows. Runs on tokio must stay within the list, and
+//! a search must reach exactly the list. A program whose list depends on timing runs on a paused
 //! clock, so no test depends on the speed of the machine.
 
 #![expect(clippy::duplicate_mod, reason = "the programs are compiled once for each `tokio`")]

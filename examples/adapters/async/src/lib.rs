@@ -9,7 +9,8 @@ pub mod figures;
 use openraft::{Cluster, searched, stormy};
 use yamux::{v0_13_3, v0_14_1};
 
-/// Checks all of them, and prints a row of the table in examples/adapters/README.md for each system.
+/// Checks all of them, and prints a row of the table in examples/adapters/README.md for each
+/// system.
 pub fn write_rows() {
     let cluster = Cluster { forgets_votes: false, patient: false };
     let mut two_elections = searched(cluster, &[0, 1], 0);

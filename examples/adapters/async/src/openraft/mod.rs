@@ -1,5 +1,5 @@
-//! [openraft](https://docs.rs/openraft), an async implementation of Raft. The adapter implements its
-//! runtime, network and storage traits on a splitbrain node.
+//! [openraft](https://docs.rs/openraft), an async implementation of Raft. The adapter implements
+//! its runtime, network and storage traits on a splitbrain node.
 //!
 //! Not covered: snapshots and membership changes.
 
