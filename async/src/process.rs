@@ -227,8 +227,8 @@ impl<S: Service> Process<S> {
             if effects != *was {
                 return Err(format!(
                     "when the same happened to a process again, it did something else: first \
-                     {was:?}, then {effects:?}. It may use real time, random numbers, threads, or the \
-                     order of a `HashMap`"
+                     {was:?}, then {effects:?}. It may use real time, random numbers, threads, \
+                     or the order of a `HashMap`"
                 ));
             }
         }
