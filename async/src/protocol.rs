@@ -1,4 +1,4 @@
-//! A service as a protocol, and its scenario.
+//! Adapts a service to [`Protocol`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,21 +7,22 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
 
-use crate::alike::Alike;
-use crate::live::{Begin, Happens};
+use crate::departures::{self, Departure};
+use crate::live::{Start, Stimulus};
+use crate::merge::Alike;
 use crate::process::Process;
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
-use crate::service::{Said, Service};
-use crate::sleeps::{RESUME, WORK, up_to};
-use crate::tasks::SPINS;
+use crate::service::{Output, Service};
+use crate::sleeps::{RESUME, WORK, span, up_to};
+use crate::tasks::{LONGEST_PAUSE, SPINS};
 use crate::watch;
 
 /// What searches and simulations both assume.
-const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that a \
-                           node gets no input before it first asks for one";
+const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that \
+                           a node gets no input before it first asks for one";
 
-/// A service as a protocol.
+/// The [`Protocol`] that runs a service, with the settings of its scheduler.
 ///
 /// `orders`, `delays` and `preemptions` bound a search, and its verdict prints them. A simulation
 /// samples all of these decisions, whatever the bounds are.
@@ -46,6 +47,15 @@ pub struct Async<S: Service> {
     /// an await that is ready, or an event arrives while a task can still run. The default is 0.
     #[serde(default)]
     pub preemptions: u32,
+    /// Whether a task can be preempted at an await that is ready. The default is `true`. It applies
+    /// to simulations, and to searches with `preemptions`.
+    ///
+    /// Such a preemption makes one of tokio's locks or channels return `Pending` although it is
+    /// ready, which tokio does only after 128 operations in one poll. Code that awaits the
+    /// operation cannot see the difference. Code that polls it once and moves on can, such as
+    /// `receiver.recv().now_or_never()`. Turn this off for such code.
+    #[serde(default = "on", skip_serializing_if = "is_on")]
+    pub preempt_ready_awaits: bool,
     /// Whether a step may stop before a `save` that other outputs follow, so that a crash can come
     /// there. The default is `true`. Turn it off for fewer states if no node crashes.
     #[serde(default)]
@@ -54,6 +64,14 @@ pub struct Async<S: Service> {
     scheduler: Scheduler,
     #[serde(skip)]
     alike: Alike<S>,
+}
+
+fn on() -> bool {
+    true
+}
+
+fn is_on(setting: &bool) -> bool {
+    *setting
 }
 
 /// The version of the scheduler. It gives the choices in a saved trace their meaning.
@@ -75,7 +93,7 @@ enum Scheduler {
 pub struct Ends(pub u16);
 
 impl<S: Service> Async<S> {
-    /// The service as a protocol. Most scenarios begin with [`Async::scenario`].
+    /// Wraps a service, with the default bounds. Most scenarios begin with [`Async::scenario`].
     ///
     /// # Panics
     /// When the environment variable `SPLITBRAIN_POLL_SECONDS` is set and is not a number.
@@ -88,21 +106,22 @@ impl<S: Service> Async<S> {
             orders: 0,
             delays: 2,
             preemptions: 0,
+            preempt_ready_awaits: true,
             crash_points: true,
             scheduler,
             alike,
         }
     }
 
-    /// A scenario of that many nodes that all run the service, on unordered links, with no inputs
-    /// and no faults. Its first invariant is that no node's tasks wait for each other for ever.
+    /// Creates a scenario in which `nodes` nodes run the service, with unordered links, no inputs
+    /// and no faults. Its first invariant, `tasks-go-on`, is that no node's tasks deadlock.
     ///
     /// # Panics
     /// When the cluster has no node, or more than 255.
     pub fn scenario(name: &str, service: S, nodes: usize) -> Scenario<Async<S>> {
         Scenario::new(name, Async::new(service), nodes).invariant(Invariant::node(
             "tasks-go-on",
-            "The tasks of a node never wait for each other for ever.",
+            "The tasks of a node do not deadlock.",
             |_, _, node: &Node<Async<S>>| match node.up && node.state.is_stuck() {
                 true => broken(node.state.waits_in_words()),
                 false => Ok(()),
@@ -110,76 +129,91 @@ impl<S: Service> Async<S> {
         ))
     }
 
-    /// Has searches take histories for one after which a node answers alike. There are often a
-    /// hundred times fewer states then. What a search finds is true; where it finds nothing, its
-    /// verdict names what was assumed: that nodes which have answered alike go on to.
+    /// Makes a search merge the histories after which a node behaves the same, which can greatly
+    /// reduce the number of states.
+    ///
+    /// Every counterexample is still real. A pass is not a proof: it assumes that nodes which have
+    /// behaved the same so far will keep doing so, and the verdict says that.
     pub fn merge(&mut self) {
-        self.alike = Alike::asking();
+        self.alike = Alike::enabled();
     }
 
     fn bounds(&self) -> Bounds {
         let Async { orders, delays, preemptions, .. } = *self;
         match self.scheduler {
             Scheduler::V1 => Bounds { orders, is_v1: true, ..Bounds::default() },
-            Scheduler::V2 => Bounds { orders, delays, preemptions, is_v1: false },
+            Scheduler::V2 => {
+                let has_full_budget = !self.preempt_ready_awaits;
+                Bounds { orders, delays, preemptions, has_full_budget, is_v1: false }
+            }
         }
     }
 
-    fn begin(&self, drawn: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
-        let begin = Arc::new(Begin {
+    fn launch(&self, randoms: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
+        let start = Arc::new(Start {
             service: self.service.clone(),
             me: out.me(),
             nodes: out.cluster() as u8,
             bounds: self.bounds(),
-            drawn,
+            randoms,
             memory,
         });
-        let mut process = Process::begin(begin.clone(), out.choices());
-        process.alike = self.alike.answers_of(&process);
-        self.carry_out(&mut process, &begin.memory, out);
+        let mut process = Process::start(start.clone(), out.choices());
+        process.class = self.alike.class_of(&process);
+        self.apply(&mut process, &start.memory, out);
         process
     }
 
-    fn happen(&self, process: &mut Process<S>, what: Happens<S>, out: &mut Outbox<Self>) {
+    fn handle(&self, process: &mut Process<S>, stimulus: Stimulus<S>, out: &mut Outbox<Self>) {
         if let Some(withheld) = process.withheld.take() {
-            say(&withheld.said, out);
+            release(&withheld.outputs, out);
             out.cancel_timer(Ends(RESUME));
             for timer in process.next_timers(moment(out)) {
                 out.set_timer(Ends(timer.id), timer.delay);
             }
             // The engines offer nothing else here, but a `RawNode` may be given anything.
-            if what == Happens::Ends(RESUME) {
+            if stimulus == Stimulus::Timer(RESUME) {
                 return;
             }
         }
-        let (disk, before) = (process.now.disk.clone(), process.alike.is_some());
-        let before = before.then(|| process.past());
-        let event = process.step(what, out.choices());
-        if let Some(before) = before {
-            let (what, _, did) = &*event;
-            process.alike = self.alike.answers_of(process);
-            self.alike.note(&before, &(what.clone(), out.choices().taken()), did, process);
+        // Continuing might never end. The timer only says that the node is not quiescent.
+        if process.summary.is_cut_off && stimulus == Stimulus::Timer(RESUME) {
+            return out.set_timer(Ends(RESUME), span(LONGEST_PAUSE));
         }
-        self.carry_out(process, &disk, out);
+        let (disk, before) = (process.summary.disk.clone(), process.class.is_some());
+        let before = before.then(|| process.snapshot());
+        let event = process.step(stimulus, out.choices());
+        if let Some(before) = before {
+            let (stimulus, _, effects) = &*event;
+            process.class = self.alike.class_of(process);
+            self.alike.record(
+                &before,
+                &(stimulus.clone(), out.choices().taken()),
+                effects,
+                process,
+            );
+        }
+        self.apply(process, &disk, out);
     }
 
-    /// Carries out the last step, which started with `disk`: all of it, or up to a `save`.
-    fn carry_out(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
+    /// Applies the effects of the last step, which started with `disk`: all, or up to a `save`.
+    fn apply(&self, process: &mut Process<S>, disk: &S::Memory, out: &mut Outbox<Self>) {
         for &(id, delay) in &process.timers {
             match delay {
                 Some(delay) => out.set_timer(Ends(id), delay),
                 None => out.cancel_timer(Ends(id)),
             }
         }
-        let said = &process.did_last().said;
-        let stops = if self.crash_points { saves::stops(disk, said) } else { Vec::new() };
+        let outputs = &process.last_effects().outputs;
+        let stops = if self.crash_points { saves::stops(disk, outputs) } else { Vec::new() };
         let stop = if stops.is_empty() { 0 } else { out.choose(stops.len() as u32 + 1) as usize };
         let Some(&(index, disk)) = stop.checked_sub(1).map(|stop| &stops[stop]) else {
-            return say(said, out);
+            return release(outputs, out);
         };
-        say(&said[..index], out);
-        let withheld = Withheld { disk: disk.clone(), said: said[index..].to_vec() };
+        release(&outputs[..index], out);
+        let withheld = Withheld { disk: disk.clone(), outputs: outputs[index..].to_vec() };
         process.withheld = Some(Arc::new(withheld));
+        process.departures.iter_mut().for_each(|all| all.push(Departure::SlowSave));
         // A random crash must have a chance to hit the save, so the first saves of a node are slow.
         // None outlasts a timer.
         let steps = u32::try_from(process.events.len()).unwrap_or(u32::MAX).max(1);
@@ -197,12 +231,12 @@ fn moment<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
     out.choices().moment().map(|at| Duration::from_micros(at.as_micros()))
 }
 
-fn say<S: Service>(said: &[Said<S>], out: &mut Outbox<Async<S>>) {
-    for said in said {
-        match said {
-            Said::Sends(to, message) => out.send(*to, message.clone()),
-            Said::Tells(event) => out.emit(event.clone()),
-            Said::Saves(_) => {}
+fn release<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
+    for output in outputs {
+        match output {
+            Output::Send(to, message) => out.send(*to, message.clone()),
+            Output::Emit(event) => out.emit(event.clone()),
+            Output::Save(_) => {}
         }
     }
 }
@@ -236,10 +270,12 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
     if preemptions == 0 {
         parts.push("no message while no task awaits one or has ever peeked for one".to_string());
     }
-    parts.push(format!("at most {SPINS} polls between two events"));
+    parts.push(format!(
+        "at most {SPINS} polls between two events, after which a node is not quiescent"
+    ));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("one sequence of random numbers".to_string());
-    parts.push("a node's clock says what its own sleeps took".to_string());
+    parts.push("a node's clock advances only by its own sleeps".to_string());
     parts.join("; ")
 }
 
@@ -251,16 +287,25 @@ impl<S: Service> Protocol for Async<S> {
     type Event = S::Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> Process<S> {
-        // No two nodes draw the same random numbers.
-        self.begin(u64::from(out.me().0) << 48, S::Memory::default(), out)
+        // No two nodes get the same random numbers.
+        self.launch(u64::from(out.me().0) << 48, S::Memory::default(), out)
     }
 
     fn restart(&self, crashed: &Process<S>, out: &mut Outbox<Self>) -> Process<S> {
-        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.now.unsaved[..] };
+        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.summary.unsaved[..] };
         let lost = if unsaved.is_empty() { 0 } else { out.choose(unsaved.len() as u32 + 1) };
         let disk = lost.checked_sub(1).map_or(crashed.disk(), |lost| &unsaved[lost as usize]);
+        let before = out.choices().taken();
         let memory = self.service.after_crash(disk, out);
-        self.begin(crashed.now.drawn, memory, out)
+        let has_chosen = out.choices().taken() != before;
+        let mut process = self.launch(crashed.summary.randoms, memory, out);
+        match &mut process.departures {
+            // Only their numbers can describe the choices of `after_crash`.
+            departures if has_chosen => *departures = None,
+            Some(departures) if lost > 0 => departures.insert(0, Departure::LostSave),
+            _ => {}
+        }
+        process
     }
 
     fn on_message(
@@ -270,15 +315,15 @@ impl<S: Service> Protocol for Async<S> {
         message: S::Message,
         out: &mut Outbox<Self>,
     ) {
-        self.happen(process, Happens::Message(from, message), out);
+        self.handle(process, Stimulus::Message(from, message), out);
     }
 
     fn on_timeout(&self, process: &mut Process<S>, Ends(id): Ends, out: &mut Outbox<Self>) {
-        self.happen(process, Happens::Ends(id), out);
+        self.handle(process, Stimulus::Timer(id), out);
     }
 
     fn on_input(&self, process: &mut Process<S>, input: S::Input, out: &mut Outbox<Self>) {
-        self.happen(process, Happens::Input(input), out);
+        self.handle(process, Stimulus::Input(input), out);
     }
 
     fn accepts(&self, _: NodeId, process: &Process<S>, _: &S::Input) -> bool {
@@ -290,19 +335,24 @@ impl<S: Service> Protocol for Async<S> {
         !process.takes_messages()
     }
 
+    fn describe_choices(&self, process: &Process<S>) -> Option<String> {
+        process.departures.as_deref().map(departures::in_words)
+    }
+
     fn is_work(&self, Ends(id): &Ends) -> bool {
         id & WORK != 0
     }
 
     fn leaves_out(&self) -> Option<String> {
-        let merged = self.alike.questions().map_or(String::new(), |many| {
-            format!("; assuming that nodes go on alike which answered {many} questions alike")
+        let merged = self.alike.probes().map_or(String::new(), |n| {
+            format!("; assuming that nodes with the same responses to {n} probes are equivalent")
         });
         Some(in_words(self.bounds(), self.crash_points) + &merged)
     }
 
     fn assumes(&self) -> Option<String> {
-        Some(ASSUMPTIONS.to_string())
+        let unpreempted = "; and that no task is preempted at an await that is ready";
+        Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { unpreempted })
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {
@@ -310,7 +360,7 @@ impl<S: Service> Protocol for Async<S> {
             return Some(self.clone());
         }
         // What merging has learned holds only for the scheduler that it was learned with.
-        let alike = self.alike.questions().map_or_else(Alike::default, |_| Alike::asking());
+        let alike = self.alike.probes().map_or_else(Alike::default, |_| Alike::enabled());
         Some(Async { service: self.service.clone(), alike, ..saved.clone() })
     }
 

@@ -14,8 +14,9 @@ use ::tokio::sync::oneshot;
 
 pub use super::join_set::JoinSet;
 use super::time::Alarm;
+use crate::blocking::Blocking;
 use crate::real::Owner;
-use crate::shared::{Shared, here};
+use crate::shared::{Shared, current_node};
 use crate::sleeps::Deadline;
 use crate::tasks::{Origin, Place, keep, locked};
 
@@ -188,18 +189,18 @@ pub(super) fn start_blocking<T: Send + 'static>(
     let abort = Arc::new(Abort::default());
     let own = abort.clone();
     let work = async move {
-        let node = here().expect("only its node polls a task");
+        let node = current_node().expect("only its node polls a task");
         let delay = node.inner().schedule.delay(2);
         // A slow function counts as started, and its effects come at its end or at its start.
         let output = match delay {
             0 if own.is_requested.load(Relaxed) => Err(JoinError::CANCELLED),
-            0 => Ok(function()),
+            0 => Ok(call(&node, at, function).await),
             1 => {
-                take_time(node, at).await;
-                Ok(function())
+                take_time(node.clone(), at).await;
+                Ok(call(&node, at, function).await)
             }
             _ => {
-                let output = function();
+                let output = call(&node, at, function).await;
                 take_time(node, at).await;
                 Ok(output)
             }
@@ -209,6 +210,25 @@ pub(super) fn start_blocking<T: Send + 'static>(
     };
     node.spawn(Box::pin(work), Origin { at, of: "" });
     AbortHandle(Either::Checked(abort))
+}
+
+/// Calls a blocking function, and lets other tasks run whenever it is parked.
+async fn call<T: Send + 'static>(
+    node: &Arc<Shared>,
+    at: Place,
+    function: impl FnOnce() -> T + Send + 'static,
+) -> T {
+    let blocking = Blocking::start(node, function);
+    loop {
+        if let Some(output) = blocking.wait() {
+            return output;
+        }
+        blocking.woken(at).await;
+        if node.inner().schedule.delay(1) > 0 {
+            take_time(node.clone(), at).await;
+        }
+        blocking.resume();
+    }
 }
 
 /// Waits for as long as a slow blocking function runs.
@@ -229,7 +249,7 @@ fn take_time(node: Arc<Shared>, at: Place) -> Alarm {
 pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
     future: F,
 ) -> JoinHandle<F::Output> {
-    let Some(node) = here() else {
+    let Some(node) = current_node() else {
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::spawn(owner.scope(future)));
     };
@@ -240,9 +260,10 @@ pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
 
 /// Runs a blocking function while the other tasks go on.
 ///
-/// In a check, messages and timers can reach the node before the function returns. But the function
-/// itself runs on the thread of the node, so it must not wait for a task: a `blocking_send` on a
-/// full channel never returns.
+/// In a check, the function takes turns with the node's tasks. Messages, timers and tasks can run
+/// before it starts, before its output is available, and while it waits in `blocking_send`,
+/// `blocking_recv` or `blocking_lock`. It must not wait for a task in any other way, such as on a
+/// channel of the standard library.
 ///
 /// # Panics
 /// Outside both a check and a tokio runtime.
@@ -250,7 +271,7 @@ pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
 pub fn spawn_blocking<T: Send + 'static>(
     function: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    let Some(node) = here() else {
+    let Some(node) = current_node() else {
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::task::spawn_blocking(owner.sync_scope(function)));
     };
@@ -262,7 +283,7 @@ pub fn spawn_blocking<T: Send + 'static>(
 
 /// Lets other tasks run, and lets messages and timers reach the node.
 pub async fn yield_now() {
-    let Some(node) = here() else { return ::tokio::task::yield_now().await };
+    let Some(node) = current_node() else { return ::tokio::task::yield_now().await };
     let mut has_yielded = false;
     poll_fn(|context| {
         if std::mem::replace(&mut has_yielded, true) {

@@ -1,7 +1,7 @@
 //! The same programs on tokio and in a check.
 //!
-//! Each program lists all outcomes that tokio allows. Runs on tokio must stay within the list, and a
-//! search must reach exactly the list. A program whose list depends on timing runs on a paused
+//! Each program lists all outcomes that tokio allows. Runs on tokio must stay within the list, and
+//! a search must reach exactly the list. A program whose list depends on timing runs on a paused
 //! clock, so no test depends on the speed of the machine.
 
 #![expect(clippy::duplicate_mod, reason = "the programs are compiled once for each `tokio`")]
@@ -223,6 +223,17 @@ fn events_arrive_during_blocking_work_yields_and_empty_sleeps() {
         case(name, Real, 2).has(&["sold 1", "sold 2"]);
     }
     case("blocking_timeout", Real, 0).has(&["in time", "elapsed"]);
+}
+
+#[test]
+fn a_blocking_function_can_wait_for_a_task() {
+    case("blocking_send", Real, 0).has(&["(Some(0), Some(1))"]);
+    Case { orders: 1, ..case("blocking_worker", Real, 1) }.has(&["sum 13"]);
+}
+
+#[test]
+fn a_preemption_does_not_make_a_sleep_pending_that_is_polled_once() {
+    Case { preemptions: 1, ..case("polled_once", Paused, 1) }.has(&["ready"]);
 }
 
 #[test]
