@@ -195,6 +195,7 @@ pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
+pub use scenario::refinement::Mapping;
 pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};

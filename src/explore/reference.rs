@@ -212,6 +212,7 @@ impl Plain<'_> {
         let scenario = self.scenario;
         let within = next.panicked.is_some() || scenario.includes(&next.world);
         self.findings.note(depth, shown);
+        self.unmoved.remove(&shown.moved);
         if within {
             self.findings.transitions += 1;
             if self.states.contains(&next) {

@@ -4,7 +4,6 @@ use std::any::Any;
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use splitbrain_invariants::{Broken, Held, broken};
@@ -119,7 +118,7 @@ pub enum InvariantKind {
     Converges,
     /// Created by [`Invariant::recovers`] or [`Invariant::recovers_despite_loss`].
     Recovers,
-    /// Created by [`Invariant::history`].
+    /// Created by [`Invariant::history`] or [`Scenario::refines`](crate::Scenario::refines).
     History,
 }
 
@@ -309,8 +308,21 @@ impl<P: Protocol> Invariant<P> {
     /// several inner ones. Quiescence and convergence are those of the outer protocol.
     ///
     /// # Panics
-    /// If this is a [`world`](Invariant::world) invariant: messages cannot be mapped back.
+    /// If it reads the messages in flight, like a [`world`](Invariant::world) invariant: messages
+    /// cannot be mapped back.
     pub fn seen_through<O: Embeds<P>>(self) -> Invariant<O> {
+        assert!(
+            !self.reads_messages(),
+            "`{}` reads the messages in flight, so it cannot be seen through an outer protocol",
+            self.name
+        );
+        self.lifted(inner_nodes)
+    }
+
+    /// Like [`seen_through`](Self::seen_through), with a function that converts the global state for
+    /// an invariant that reads the messages in flight.
+    pub(crate) fn lifted<O: Embeds<P>>(self, inner: fn(&World<O>) -> World<P>) -> Invariant<O> {
+        let inner = if self.reads_messages() { inner } else { inner_nodes };
         let scope = match self.scope {
             Scope::Node(check) => Scope::Node(Arc::new(move |outer: &O, me, node: &Node<O>| {
                 O::node_in(node).map_or(Ok(()), |node| check(outer.inner(), me, &node))
@@ -319,13 +331,23 @@ impl<P: Protocol> Invariant<P> {
             Scope::Quiet(check) => Scope::Quiet(look_through(check)),
             Scope::Settles(within, well) => Scope::Settles(within, look_through(well)),
             Scope::Recovers(rules, well) => Scope::Recovers(rules, look_through(well)),
-            Scope::World(_) => panic!(
-                "`{}` reads the messages in flight, so it cannot be seen through an outer protocol",
-                self.name
-            ),
-            Scope::History(monitor) => Scope::History(Box::new(Through::<O, P>::new(monitor))),
+            Scope::World(check) => {
+                Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
+            }
+            Scope::History(monitor) => Scope::History(Box::new(Through { monitor, inner })),
         };
         Invariant::of(self.name, self.sentence, scope)
+    }
+
+    /// Whether the check receives the messages in flight.
+    pub(crate) fn reads_messages(&self) -> bool {
+        matches!(self.scope, Scope::World(_)) || self.refinement() == Some(RefinementKind::World)
+    }
+
+    /// Returns what the invariant reads, if it is a refinement.
+    pub(crate) fn refinement(&self) -> Option<RefinementKind> {
+        let Scope::History(monitor) = &self.scope else { return None };
+        monitor.refinement()
     }
 
     /// Returns the kind of the invariant.
@@ -494,6 +516,11 @@ pub(super) fn nodes_in<O: Embeds<P>, P: Protocol>(outer: &Nodes<O>) -> Vec<Share
     inner
 }
 
+/// Returns the inner nodes as a global state without mailboxes.
+fn inner_nodes<O: Embeds<P>, P: Protocol>(outer: &World<O>) -> World<P> {
+    World { nodes: nodes_in(&outer.nodes), mail: Vec::new() }
+}
+
 /// Maps an observation to the inner protocol, if it concerns that protocol.
 fn observed_in<'a, O: Embeds<P>, P: Protocol>(outer: &Observed<'a, O>) -> Option<Observed<'a, P>> {
     Some(match *outer {
@@ -520,6 +547,22 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     /// Whether the monitor has state that can change.
     fn remembers(&self) -> bool;
     fn as_any(&self) -> &dyn Any;
+    /// Returns what the monitor reads, if it checks a refinement.
+    fn refinement(&self) -> Option<RefinementKind> {
+        None
+    }
+    /// Whether it has an [`abstract_state`](Monitor::abstract_state).
+    fn maps_states(&self) -> bool {
+        self.refinement().is_some_and(RefinementKind::maps_states)
+    }
+    /// Applies the refinement mapping, if it has one.
+    fn abstract_state(&self, _: &P, _: &World<P>) -> Option<Box<dyn AbstractState>> {
+        None
+    }
+    /// Observes an action of a transition system. Only [`RefinementKind::Actions`] needs this call.
+    fn see_action(&mut self, _: &P::Timer) -> Held {
+        Ok(())
+    }
 }
 
 /// A monitor and the function that feeds observations to it.
@@ -567,16 +610,13 @@ impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
 }
 
 /// A monitor of an inner protocol, lifted to the outer one.
-struct Through<O, P: Protocol> {
+struct Through<O: Protocol, P: Protocol> {
     monitor: Box<dyn Monitor<P>>,
-    outer: PhantomData<fn(&O)>,
+    /// Converts the global state for a refinement mapping.
+    inner: fn(&World<O>) -> World<P>,
 }
 
 impl<O: Embeds<P>, P: Protocol> Through<O, P> {
-    fn new(monitor: Box<dyn Monitor<P>>) -> Self {
-        Through { monitor, outer: PhantomData }
-    }
-
     /// Downcasts another state of the same monitor.
     fn downcast(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
@@ -584,7 +624,7 @@ impl<O: Embeds<P>, P: Protocol> Through<O, P> {
     }
 }
 
-impl<O, P: Protocol> Debug for Through<O, P> {
+impl<O: Protocol, P: Protocol> Debug for Through<O, P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.monitor.fmt(f)
     }
@@ -595,7 +635,7 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
         observed_in(observed).map_or(Ok(()), |observed| self.monitor.see(&observed))
     }
     fn copied(&self) -> Box<dyn Monitor<O>> {
-        Box::new(Through::<O, P>::new(self.monitor.copied()))
+        Box::new(Through { monitor: self.monitor.copied(), inner: self.inner })
     }
     fn compare(&self, other: &dyn Monitor<O>) -> Ordering {
         self.monitor.compare(Self::downcast(other))
@@ -608,6 +648,15 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
     }
     fn remembers(&self) -> bool {
         self.monitor.remembers()
+    }
+    fn refinement(&self) -> Option<RefinementKind> {
+        self.monitor.refinement()
+    }
+    fn abstract_state(&self, outer: &O, world: &World<O>) -> Option<Box<dyn AbstractState>> {
+        self.monitor.abstract_state(outer.inner(), &(self.inner)(world))
+    }
+    fn see_action(&mut self, action: &O::Timer) -> Held {
+        O::timer_in(action).map_or(Ok(()), |action| self.monitor.see_action(&action))
     }
     fn as_any(&self) -> &dyn Any {
         self

@@ -10,7 +10,7 @@ use crate::protocol::node::Node;
 use crate::protocol::step::Step;
 use crate::protocol::{Embeds, NodeId, Protocol};
 use crate::scenario::budget::Firing;
-use crate::scenario::invariant::{Invariant, Scope, nodes_in};
+use crate::scenario::invariant::{Invariant, nodes_in};
 use crate::scenario::storm::Storm;
 use crate::scenario::{Lane, Scenario, TimerRule, Timers, To};
 use crate::shape::clear;
@@ -172,13 +172,11 @@ fn rule_among_liars<P: Protocol>(rule: &TimerRule<P>) -> TimerRule<WithLiars<P>>
 }
 
 fn invariant_among_liars<P: Protocol>(invariant: &Invariant<P>) -> Invariant<WithLiars<P>> {
-    let Scope::World(check) = &invariant.scope else { return invariant.clone().seen_through() };
-    let check = Arc::clone(check);
-    let look = move |protocol: &WithLiars<P>, world: &World<WithLiars<P>>| {
-        let inner = World { nodes: nodes_in(&world.nodes), mail: world.mail.clone() };
-        check(&protocol.honest, &inner)
+    let inner = |world: &World<WithLiars<P>>| World {
+        nodes: nodes_in(&world.nodes),
+        mail: world.mail.clone(),
     };
-    Invariant::of(invariant.name, invariant.sentence, Scope::World(Arc::new(look)))
+    invariant.clone().lifted(inner)
 }
 
 fn step_among_liars<P: Protocol>(step: &Step<P>) -> Step<WithLiars<P>> {

@@ -3,6 +3,7 @@
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
+//! - `refinement`: mappings to a specification.
 //! - `calm`: the assumptions after faults stop.
 //! - `storm`: the fault and workload settings of a simulation.
 //! - `liars`: Byzantine nodes.
@@ -16,6 +17,7 @@ pub(crate) mod document;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
 pub(crate) mod liars;
+pub(crate) mod refinement;
 pub(crate) mod replica;
 pub(crate) mod rules;
 pub(crate) mod states;
@@ -491,7 +493,7 @@ impl<P: Protocol> Scenario<P> {
     /// assumption, the state constraint, or a recovery check on set links that cannot lose them
     /// all.
     pub(crate) fn looks_at_mail(&self) -> bool {
-        self.has_invariant(InvariantKind::World)
+        self.invariants.iter().any(Invariant::reads_messages)
             || self.offers_by_mail()
             || !self.patience.is_empty()
             || self.has_world_boundary()

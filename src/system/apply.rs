@@ -179,7 +179,7 @@ impl<P: Protocol> World<P> {
     }
 
     /// Puts the messages that a handler sent into their receivers' mailboxes, in order.
-    fn post(&mut self, scenario: &Scenario<P>, me: NodeId, out: &Outbox<P>) {
+    pub(super) fn post(&mut self, scenario: &Scenario<P>, me: NodeId, out: &Outbox<P>) {
         for (to, message) in &out.sends {
             let mail = &mut self.mail[to.index()];
             Arc::make_mut(mail).put(scenario.links, me, message.clone());

@@ -19,6 +19,7 @@ pub(crate) mod calm;
 pub(crate) mod checks;
 pub(crate) mod labels;
 pub(crate) mod monitors;
+pub(crate) mod refinement;
 pub(crate) mod replay;
 pub(crate) mod settle;
 pub(crate) mod situation;

@@ -12,6 +12,8 @@ pub(crate) struct Shown {
     pub(crate) goals: Vec<usize>,
     /// The marks that the handler hit.
     pub(crate) marks: Vec<&'static str>,
+    /// The indices of the monitors whose refinement mapping changed its value.
+    pub(crate) moved: Vec<usize>,
     /// The first panic of a goal.
     pub(crate) panicked: Option<Panicked>,
     /// The index of the monitor or goal that is running. Goals are numbered after the monitors.

@@ -12,8 +12,10 @@ use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::budget::{Bound, Ledger};
 use crate::scenario::invariant::{Goal, Invariant, NO_PANIC, Scope, Sign, Violation, Watch};
+use crate::scenario::refinement::RefinementKind;
 use crate::system::checks::asked_now;
 use crate::system::monitors::{Audience, Shown};
+use crate::system::refinement::{MappedStates, see_action};
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::AnyProtocol;
 
@@ -154,6 +156,7 @@ impl<P: Protocol> Situation<P> {
     ) -> Shown {
         out.choices.chooser = Chooser::Script(step.choices.clone());
         let mut shown = Shown::default();
+        let before = scenario.maps_states().then(|| self.mapped(scenario));
         if let Err(panicked) = self.world.apply(scenario, step, out) {
             self.panicked = Some((step.node, panicked));
             return shown;
@@ -169,7 +172,23 @@ impl<P: Protocol> Situation<P> {
         }
         self.panicked = shown.panicked.take().map(|panicked| (step.node, panicked));
         shown.marks.extend_from_slice(&out.marks);
+        if let Act::Timeout(action) = &step.act
+            && scenario.has_refinement(RefinementKind::Actions)
+        {
+            see_action(Arc::make_mut(&mut self.watches).as_mut_slice(), action);
+        }
+        if let Some(before) = before {
+            let results = before.check_step(&self.mapped(scenario));
+            if !results.broken.is_empty() {
+                results.mark(Arc::make_mut(&mut self.watches).as_mut_slice());
+            }
+            shown.moved = results.moved;
+        }
         shown
+    }
+
+    fn mapped(&self, scenario: &Scenario<P>) -> MappedStates {
+        MappedStates::of(&scenario.protocol, &self.world, &self.watches)
     }
 
     /// Returns every invariant that is violated in this state. `changed` is the node whose step led

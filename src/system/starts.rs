@@ -13,6 +13,7 @@ use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::budget::Ledger;
 use crate::system::monitors::{Audience, Shown};
+use crate::system::refinement::check_initial_state;
 use crate::system::situation::{Situation, first_watches};
 use crate::system::untyped::AnyProtocol;
 
@@ -168,7 +169,10 @@ impl<P: Protocol> Start<P> {
             audience.hear(me, node, out);
         });
         let (world, panicked) = match started {
-            Ok(world) => (world, None),
+            Ok(world) => {
+                check_initial_state(scenario, &world, &mut watches);
+                (world, None)
+            }
             Err(panicked) => {
                 note(panicked.0, &out);
                 (World { nodes: Vec::new(), mail: Vec::new() }, Some(panicked))

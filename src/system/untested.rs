@@ -21,10 +21,16 @@ impl<P: Protocol> Unmoved<P> {
         Unmoved { first, left }
     }
 
-    /// Removes the monitors that have left their initial state.
+    /// Removes the monitors that have left their initial state. A refinement mapping counts as moved
+    /// only when its abstract state changes, which [`remove`](Self::remove) records.
     pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
         let first = &self.first;
-        self.left.retain(|&at| watches[at] == first[at]);
+        self.left.retain(|&at| watches[at] == first[at] || first[at].monitor.maps_states());
+    }
+
+    /// Removes these monitors.
+    pub(crate) fn remove(&mut self, moved: &[usize]) {
+        self.left.retain(|at| !moved.contains(at));
     }
 }
 
@@ -39,13 +45,18 @@ pub(crate) fn untested<P: Protocol>(
     if scenario.invariants.is_empty() {
         untested.push("there is no invariant: only goals and panics were checked".to_string());
     }
-    if scenario.goals.is_empty() && scenario.storm.progress.is_none() {
+    // A refinement that never moves makes the verdict vacuous, like a goal that is never reached.
+    let refines = |name| scenario.find_invariant(name).is_some_and(|it| it.refinement().is_some());
+    if scenario.goals.is_empty()
+        && scenario.storm.progress.is_none()
+        && !scenario.histories().any(refines)
+    {
         let hint =
             "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
         untested.push(hint.to_string());
     }
     let idle = scenario.histories().enumerate().filter(|(at, _)| unmoved.contains(at));
-    let idle: Vec<&str> = idle.map(|(_, name)| name).collect();
+    let idle: Vec<&str> = idle.map(|(_, name)| name).filter(|name| !refines(name)).collect();
     match &idle[..] {
         [] => {}
         [one] => untested.push(format!("perhaps not tested: {one} (its monitor recorded nothing)")),

@@ -28,6 +28,7 @@ use crate::protocol::shared::Shared;
 use crate::protocol::step::Act;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::invariant::{Invariant, Scope, Watch};
+use crate::scenario::refinement::RefinementKind;
 use crate::system::checks::asked_now;
 use crate::system::monitors::{Audience, Shown};
 use crate::system::situation::is_sighted;
@@ -109,6 +110,10 @@ impl Follower<'_> {
     /// Returns whether a run of this search determines everything that `invariant` can read. It
     /// does not say when other nodes' clocks tick, or when messages are lost or duplicated.
     fn determines_inputs_of(&self, invariant: &Invariant<AnyProtocol>) -> bool {
+        if invariant.refinement().is_some_and(|kind| kind != RefinementKind::Events) {
+            // Only its history variable would be tracked, and not the steps of the specification.
+            return false;
+        }
         let (scenario, faults) = (self.scenario, self.faults);
         let loses = scenario.faults.drops > 0 || faults.in_order && faults.loses;
         let knows_messages = scenario.links == Links::Set || !(loses || faults.duplicates);

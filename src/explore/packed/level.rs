@@ -24,6 +24,7 @@ use crate::explore::packed::large::archive::Archive;
 use crate::explore::packed::large::window::OpenWindow;
 use crate::explore::packed::merge::Batch;
 use crate::explore::packed::parents::Parents;
+use crate::explore::packed::refinement::StepCheck;
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::tables::{Miss, Tables};
 use crate::explore::packed::team::{Worker, together};
@@ -58,6 +59,8 @@ pub(super) struct Core<'a> {
     /// The initial states, each with the index of its start and its ids.
     pub(super) first: Vec<(usize, Vec<u32>)>,
     pub(super) checked_parts: CheckedParts,
+    /// The check of the refinement mappings, if there are any.
+    pub(super) step_check: Option<Box<StepCheck>>,
     /// The goals on the nodes that were not reached yet.
     pub(super) goals_open: Vec<usize>,
     pub(super) findings: Findings<StepNumbers>,
@@ -156,6 +159,7 @@ impl<'a> Core<'a> {
             parents: Parents::of_search(first.len()),
             first,
             checked_parts: CheckedParts::new(scenario),
+            step_check: StepCheck::of(scenario),
             goals_open: goals_of_nodes(scenario),
             findings,
             noted: Vec::new(),

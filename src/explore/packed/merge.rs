@@ -106,6 +106,7 @@ impl Core<'_> {
         let (mut at, mut stored, mut past_boundary) = (first, 0, 0);
         let mut begin = 0;
         let mut ended = false;
+        let checks_steps = self.step_check.is_some() && !self.is_bottom(depth);
         'batch: for worker in team.iter() {
             let Worker { candidates, news, stand_for, .. } = worker;
             let mut news = news.iter().map(|&new| new as usize).peekable();
@@ -113,6 +114,9 @@ impl Core<'_> {
             for &until in &candidates.ends {
                 let until = begin + until;
                 let before = stored;
+                if checks_steps {
+                    self.check_steps(visited, values, at)?;
+                }
                 let arrival = |place: usize, stored: Option<usize>| Arrival {
                     from: at,
                     key: candidates.keys[place - begin],
@@ -209,8 +213,8 @@ impl Core<'_> {
         at: usize,
     ) {
         // Sleep sets are unsound with a constraint on global states, because the other order of two
-        // steps may leave the constraint.
-        match self.scenario.has_world_boundary() {
+        // steps may leave the constraint. A refinement mapping must see both orders.
+        match self.scenario.has_world_boundary() || self.step_check.is_some() {
             true => visited.asleep.push(&Sleep::none()),
             false => visited.asleep.push(&candidates.sleep[at]),
         }

@@ -15,6 +15,7 @@
 //!   parent. [`tree`] compresses wide keys, [`index`](mod@index) finds keys, [`found_states`]
 //!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
 //! - [`check`]: which states need their invariants and goals evaluated.
+//! - [`refinement`]: checking refinement mappings on every step.
 //! - [`candidates`] and [`level`]: expanding a level in batches; [`merge`]: committing a batch.
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
@@ -42,6 +43,7 @@ mod merge;
 mod obsolete_messages;
 mod parents;
 mod place;
+mod refinement;
 mod rows;
 mod search;
 mod sleep;

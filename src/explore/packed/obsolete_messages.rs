@@ -15,6 +15,7 @@ use crate::protocol::mail::Links;
 use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::InvariantKind;
+use crate::scenario::refinement::RefinementKind;
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
 
 /// Returns why obsolete messages must be kept in this scenario, if something other than their
@@ -26,6 +27,7 @@ pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
         (scenario.has_world_boundary(), "the state constraint reads messages in flight"),
         (scenario.offers_by_mail(), "clients depend on messages in flight"),
         (scenario.has_invariant(InvariantKind::World), "an invariant reads messages in flight"),
+        (scenario.has_refinement(RefinementKind::World), "a mapping reads messages in flight"),
         (scenario.waits_for_quiet().is_some(), "an invariant applies to quiescent states"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];

@@ -16,6 +16,7 @@ use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
+use crate::scenario::refinement::RefinementKind;
 use crate::system::calm::numbered::NumberedParts;
 use crate::system::calm::{Recovery, Show};
 use crate::system::replay::{Replay, replay};
@@ -46,6 +47,12 @@ impl<'a> Search<'a> for Packed<'a> {
     ) -> Result<Self, String> {
         if scenario.timers.len() > 240 {
             return Err("it has more than 240 rules for timers".to_string());
+        }
+        if scenario.has_refinement(RefinementKind::Actions) {
+            return Err("a refinement observes the actions of a transition system".to_string());
+        }
+        if scenario.maps_states() && limits.needs_keys() {
+            return Err("a refinement mapping is checked in a single process".to_string());
         }
         let discards = !limits.full && must_stay(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
@@ -143,6 +150,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let values = &self.values;
         let mut unmoved = Unmoved::first(self.scenario);
         values.watches.iter().for_each(|watches| unmoved.look(watches));
+        unmoved.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.moved));
         self.core.findings.unmoved = unmoved.left;
         self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;
         if wants_coverage {

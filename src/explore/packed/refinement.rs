@@ -1,0 +1,148 @@
+//! Checks refinement mappings on every step of the packed search.
+//!
+//! Other checks run only in new states. A mapping constrains steps, including those into known
+//! states, so each expanded state is expanded once more for this check. The mapping is evaluated
+//! once for each combination of the parts that it reads, and the specification once for each pair of
+//! abstract states.
+
+use std::cell::RefCell;
+
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+
+use crate::explore::packed::candidates::Finder;
+use crate::explore::packed::expand::{Expander, ExpansionResult};
+use crate::explore::packed::key::Word;
+use crate::explore::packed::level::Core;
+use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::tables::{Pairs, Tables};
+use crate::explore::packed::values::Values;
+use crate::explore::packed::visited::Visited;
+use crate::scenario::invariant::Violation;
+use crate::scenario::refinement::RefinementKind;
+use crate::system::refinement::MappedStates;
+use crate::system::untyped::AnyScenario;
+
+/// The number of entries at which the caches are cleared.
+const MOST_CACHED: usize = 1 << 20;
+
+/// The check of the mappings, with its caches.
+#[derive(Default)]
+pub(super) struct StepCheck {
+    reads_messages: bool,
+    expander: Expander,
+    /// The parts of states that the mappings read.
+    parts: Pairs,
+    /// By the id of such parts: their index in `mapped`.
+    mapped_to: Vec<usize>,
+    mapped: IndexSet<MappedStates, FxBuildHasher>,
+    /// The pairs of indices in `mapped` that were checked.
+    checked: IndexSet<(usize, usize), FxBuildHasher>,
+    /// The monitors whose abstract state has changed in some step.
+    pub(super) moved: Vec<usize>,
+}
+
+impl StepCheck {
+    /// Returns `None` if the scenario has no mapping of states.
+    pub(super) fn of(scenario: &AnyScenario) -> Option<Box<StepCheck>> {
+        let reads_messages = scenario.has_refinement(RefinementKind::World);
+        scenario.maps_states().then(|| Box::new(StepCheck { reads_messages, ..Default::default() }))
+    }
+
+    fn limit_caches(&mut self) {
+        if self.mapped_to.len().max(self.checked.len()) >= MOST_CACHED {
+            let (reads_messages, moved) = (self.reads_messages, std::mem::take(&mut self.moved));
+            *self = StepCheck { reads_messages, moved, ..StepCheck::default() };
+        }
+    }
+
+    /// Returns the index of the abstract states of the state with these ids, or `None` after a
+    /// panic.
+    fn index_of(&mut self, tables: &Tables, values: &Values<'_>, ids: &[u32]) -> Option<usize> {
+        let [slots @ .., ledger, watches] = ids else {
+            unreachable!("a state has budget usage and monitors");
+        };
+        if tables.panicked[*ledger as usize] {
+            return None;
+        }
+        let reads_messages = self.reads_messages;
+        let parts = slots.iter().zip(&tables.places).map(|(&slot, place)| match reads_messages {
+            true => slot,
+            false => place.heads[slot as usize].local,
+        });
+        let (id, is_new) = self.parts.intern(parts.chain([*watches]));
+        if is_new {
+            let here = values.situation(ids, reads_messages);
+            let mapped = MappedStates::of(&values.scenario.protocol, &here.world, &here.watches);
+            self.mapped_to.resize(self.mapped_to.len().max(id as usize + 1), 0);
+            self.mapped_to[id as usize] = self.mapped.insert_full(mapped).0;
+        }
+        Some(self.mapped_to[id as usize])
+    }
+
+    /// Returns the violations of a step between abstract states, unless it was checked before.
+    fn violations(&mut self, scenario: &AnyScenario, from: usize, to: usize) -> Vec<Violation> {
+        if from == to || !self.checked.insert((from, to)) {
+            return Vec::new();
+        }
+        let results = self.mapped[from].check_step(&self.mapped[to]);
+        for at in results.moved {
+            if !self.moved.contains(&at) {
+                self.moved.push(at);
+            }
+        }
+        let mut violations = Vec::new();
+        for (at, broken) in results.broken {
+            let invariant = scenario.histories().nth(at).expect("a monitor").to_string();
+            violations.push(Violation { invariant, reason: broken.to_string() });
+        }
+        violations
+    }
+}
+
+impl Core<'_> {
+    /// Checks every step from the expanded state `at`.
+    ///
+    /// # Errors
+    /// Fails if the tables lack one of its steps.
+    #[cold]
+    pub(super) fn check_steps<W: Word>(
+        &mut self,
+        visited: &Visited<W>,
+        values: &Values<'_>,
+        at: usize,
+    ) -> Result<(), String> {
+        let Some(check) = &mut self.step_check else { return Ok(()) };
+        check.limit_caches();
+        let (layout, here) = (&visited.layout, visited.keys.get(at));
+        let successors = RefCell::new(Vec::new());
+        let collect = |key, _| {
+            successors.borrow_mut().push(key);
+            false
+        };
+        let mut sink = Finder { wanted: &collect, found: None };
+        let awake = (here, Sleep::none());
+        if check.expander.expand(&self.tables, layout, awake, false, &mut sink)
+            == ExpansionResult::Short
+        {
+            return Err("a step that the refinement mapping must see was skipped".to_string());
+        }
+        layout.unpack(here, &mut self.ids);
+        let Some(from) = check.index_of(&self.tables, values, &self.ids) else { return Ok(()) };
+        let mut found = Vec::new();
+        for key in successors.take() {
+            layout.unpack(key, &mut self.ids);
+            if let Some(to) = check.index_of(&self.tables, values, &self.ids) {
+                for violation in check.violations(self.scenario, from, to) {
+                    found.push((violation, key));
+                }
+            }
+        }
+        for (violation, key) in found {
+            if self.findings.is_new(&violation) {
+                self.find(visited, violation, (at, key));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,539 @@
+//! Refinement: every behaviour of a scenario is one that a specification allows.
+//!
+//! A refinement is a history invariant. For trace inclusion, its monitor is the set of states that
+//! the specification may be in. For a mapping, its monitor is the history variable, and the engines
+//! also compare the [`AbstractState`]s before and after every step (`system/refinement.rs`).
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use splitbrain_invariants::{Held, broken};
+
+use crate::protocol::cluster::{Nodes, World};
+use crate::protocol::node::mistaken;
+use crate::protocol::transitions::Transitions;
+use crate::protocol::{Data, Protocol};
+use crate::scenario::Scenario;
+use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
+
+/// How an implementation `P` corresponds to a specification `S`; see [`Scenario::refines`].
+///
+/// | Constructor | The function receives | and returns |
+/// |---|---|---|
+/// | [`state`](Mapping::state) | the state of a transition system | a state of `S` |
+/// | [`nodes`](Mapping::nodes) | all nodes | a state of `S` |
+/// | [`history`](Mapping::history) | all nodes and a history variable | a state of `S` |
+/// | [`world`](Mapping::world) | all nodes and the messages in flight | a state of `S` |
+/// | [`world_and_history`](Mapping::world_and_history) | all three | a state of `S` |
+/// | [`events`](Mapping::events) | an input, event, crash or restart | an action of `S`, if any |
+/// | [`actions`](Mapping::actions) | an action of a transition system | an action of `S`, if any |
+#[doc(alias("refinement mapping", "abstraction function", "INSTANCE"))]
+pub struct Mapping<P: Protocol, S: Transitions> {
+    name: &'static str,
+    sentence: &'static str,
+    form: MappingForm<P, S>,
+}
+
+enum MappingForm<P: Protocol, S: Transitions> {
+    /// A function of the state of a transition system.
+    State(fn(&P, &P::State) -> S::State),
+    /// Creates the monitor for a specification.
+    Monitor(Box<dyn FnOnce(S) -> Box<dyn Monitor<P>>>),
+}
+
+/// What a refinement reads.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum RefinementKind {
+    /// A mapping of the state of a transition system.
+    State,
+    /// A mapping of the nodes and the history variable.
+    Nodes,
+    /// A mapping that also reads the messages in flight.
+    World,
+    /// Trace inclusion on what monitors observe.
+    Events,
+    /// Trace inclusion on the actions of a transition system.
+    Actions,
+}
+
+impl RefinementKind {
+    /// Whether it maps each state to an [`AbstractState`].
+    pub(crate) fn maps_states(self) -> bool {
+        matches!(self, RefinementKind::State | RefinementKind::Nodes | RefinementKind::World)
+    }
+}
+
+impl<P: Protocol, S: Transitions> Mapping<P, S> {
+    fn of(form: MappingForm<P, S>) -> Self {
+        let sentence = "Every behaviour is one that the specification allows.";
+        Mapping { name: "refinement", sentence, form }
+    }
+
+    fn of_states<H: Data>(
+        kind: RefinementKind,
+        (history, record): (H, fn(&mut H, &Observed<'_, P>)),
+        map: impl Fn(&P, &World<P>, &H) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
+            Box::new(StateMapping { kind, spec: Arc::new(spec), history, record, map: Arc::new(map) })
+        })))
+    }
+
+    fn of_traces(visible: Visible<P, S>, is_visible: fn(&S::Action) -> bool) -> Self {
+        Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
+            let possible = with_hidden_steps(&spec, is_visible, spec.first());
+            Box::new(TraceInclusion { spec: Arc::new(spec), visible, is_visible, possible })
+        })))
+    }
+
+    /// Creates a mapping from all nodes, including those that are down.
+    pub fn nodes(map: fn(&P, &Nodes<P>) -> S::State) -> Self {
+        Mapping::of_states(RefinementKind::Nodes, ((), |(), _| {}), move |protocol, world, ()| {
+            map(protocol, &world.nodes)
+        })
+    }
+
+    /// Creates a mapping from the nodes and the messages in flight. Exploration then keeps obsolete
+    /// messages.
+    pub fn world(map: fn(&P, &World<P>) -> S::State) -> Self {
+        Mapping::of_states(RefinementKind::World, ((), |(), _| {}), move |protocol, world, ()| {
+            map(protocol, world)
+        })
+    }
+
+    /// Creates a mapping from the nodes and a history variable, which remembers what the nodes
+    /// forget. It starts as `history`, and `record` updates it with each [`Observed`] of a step
+    /// before `map` is called.
+    ///
+    /// The variable is part of the explored state, so keep it small.
+    #[doc(alias("auxiliary variable", "ghost state"))]
+    pub fn history<H: Data>(
+        history: H,
+        record: fn(&mut H, &Observed<'_, P>),
+        map: fn(&P, &Nodes<P>, &H) -> S::State,
+    ) -> Self {
+        Mapping::of_states(RefinementKind::Nodes, (history, record), move |protocol, world, it| {
+            map(protocol, &world.nodes, it)
+        })
+    }
+
+    /// Like [`history`](Mapping::history), but `map` also sees the messages in flight.
+    pub fn world_and_history<H: Data>(
+        history: H,
+        record: fn(&mut H, &Observed<'_, P>),
+        map: fn(&P, &World<P>, &H) -> S::State,
+    ) -> Self {
+        Mapping::of_states(RefinementKind::World, (history, record), map)
+    }
+
+    /// Checks trace inclusion, which needs no mapping of states: the specification must be able to
+    /// take the visible actions in the order in which they happen.
+    ///
+    /// `action_of` returns the action that an input, event, crash or restart stands for, or `None`
+    /// if it is not visible. `is_visible` says which actions of the specification are visible. It
+    /// may take the others at any time, any number of times.
+    ///
+    /// # Panics
+    /// The check panics if `action_of` returns an action that is not visible, or if hidden actions
+    /// lead to more than 100,000 states at once.
+    #[doc(alias = "trace inclusion")]
+    pub fn events(
+        action_of: fn(&Observed<'_, P>) -> Option<S::Action>,
+        is_visible: fn(&S::Action) -> bool,
+    ) -> Self {
+        Mapping::of_traces(Visible::Events(action_of), is_visible)
+    }
+
+    /// Sets the name and the description of the invariant. The default name is `refinement`, so a
+    /// second refinement of a scenario needs this.
+    #[must_use]
+    pub fn named(self, name: &'static str, sentence: &'static str) -> Self {
+        Mapping { name, sentence, ..self }
+    }
+}
+
+impl<T: Transitions, S: Transitions> Mapping<T, S> {
+    /// Creates a mapping from the state of a transition system, like `INSTANCE S WITH …` in TLA+.
+    pub fn state(map: fn(&T, &T::State) -> S::State) -> Self {
+        Mapping::of(MappingForm::State(map))
+    }
+
+    /// Like [`events`](Mapping::events), for a transition system: `action_of` receives each action
+    /// that it takes.
+    ///
+    /// # Panics
+    /// As for [`events`](Mapping::events).
+    pub fn actions(
+        action_of: fn(&T::Action) -> Option<S::Action>,
+        is_visible: fn(&S::Action) -> bool,
+    ) -> Self {
+        Mapping::of_traces(Visible::Actions(action_of), is_visible)
+    }
+}
+
+impl<P: Protocol, S: Transitions> Debug for Mapping<P, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Mapping").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Adds the invariant `refinement`: the scenario implements the specification `spec`.
+    ///
+    /// With a mapping of states, each initial state must map to an initial state of `spec`. Each
+    /// step must map to one step of `spec`, or leave the mapped state unchanged. With
+    /// [`Mapping::events`], the visible events must form a trace of `spec`.
+    ///
+    /// Exploration, simulation, shrinking and replay all check it. If no step ever changes the
+    /// state of the specification, the verdict is vacuous. A verdict that says "safety only" does
+    /// not cover the specification's [fairness](Transitions::fairness).
+    ///
+    /// ```
+    /// use splitbrain::{Enabled, Mapping, Scenario, Transitions, data};
+    ///
+    /// /// Counts from 0 to `limit`, by `step` at a time.
+    /// #[data(Saved)]
+    /// struct Counter { step: u8, limit: u8 }
+    ///
+    /// impl Transitions for Counter {
+    ///     type State = u8;
+    ///     type Action = String;
+    ///
+    ///     fn first(&self) -> Vec<u8> {
+    ///         vec![0]
+    ///     }
+    ///
+    ///     fn next(&self, count: &u8, enabled: &mut Enabled<'_, Self>) {
+    ///         if *count < self.limit {
+    ///             enabled.add("Add", |count| *count += self.step);
+    ///         }
+    ///     }
+    /// }
+    ///
+    /// let scenario = |step| {
+    ///     let hours = Counter { step: 1, limit: 3 };
+    ///     Scenario::of("minutes", Counter { step, limit: 180 })
+    ///         .refines(hours, Mapping::state(|_, minutes| minutes / 60))
+    /// };
+    /// scenario(20).explore().assert_holds();
+    /// scenario(90).explore().assert_violates("refinement"); // It skips an hour.
+    /// ```
+    #[doc(alias("implements", "INSTANCE", "refinement"))]
+    pub fn refines<S: Transitions>(self, spec: S, mapping: Mapping<P, S>) -> Self {
+        let Mapping { name, sentence, form } = mapping;
+        let monitor: Box<dyn Monitor<P>> = match form {
+            MappingForm::State(map) => Box::new(StateMapping::<P, S, ()> {
+                kind: RefinementKind::State,
+                spec: Arc::new(spec),
+                history: (),
+                record: |(), _| {},
+                map: Arc::new(move |system, world, ()| map(system, &world.nodes[0].state)),
+            }),
+            MappingForm::Monitor(monitor) => monitor(spec),
+        };
+        self.invariant(Invariant::of(name, sentence, Scope::History(monitor)))
+    }
+
+    /// Whether the scenario has a refinement that maps states.
+    pub(crate) fn maps_states(&self) -> bool {
+        self.invariants.iter().any(|it| it.refinement().is_some_and(RefinementKind::maps_states))
+    }
+
+    /// Whether the scenario has a refinement of this kind.
+    pub(crate) fn has_refinement(&self, kind: RefinementKind) -> bool {
+        self.invariants.iter().any(|it| it.refinement() == Some(kind))
+    }
+}
+
+/// A type-erased state of a specification.
+pub(crate) trait AbstractState: Any + Send + Sync {
+    /// Checks that this is an initial state.
+    fn check_initial(&self) -> Held;
+    /// Checks that one step leads from this state to `next`.
+    fn check_step(&self, next: &dyn AbstractState) -> Held;
+    fn same(&self, other: &dyn AbstractState) -> bool;
+    fn digest(&self, hasher: &mut dyn Hasher);
+}
+
+impl PartialEq for dyn AbstractState {
+    fn eq(&self, other: &Self) -> bool {
+        self.same(other)
+    }
+}
+
+impl Eq for dyn AbstractState {}
+
+impl Hash for dyn AbstractState {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.digest(hasher);
+    }
+}
+
+struct SpecState<S: Transitions> {
+    spec: Arc<S>,
+    state: S::State,
+}
+
+impl<S: Transitions> SpecState<S> {
+    fn state_in(other: &dyn AbstractState) -> &S::State {
+        &(other as &dyn Any).downcast_ref::<Self>().expect("states of one specification").state
+    }
+}
+
+impl<S: Transitions> AbstractState for SpecState<S> {
+    fn check_initial(&self) -> Held {
+        let (state, initial) = (&self.state, self.spec.first());
+        if initial.contains(state) {
+            return Ok(());
+        }
+        let initial = initial.iter().map(|it| (format!("{it:?}"), format!("{it:?}")));
+        broken(format!(
+            "the initial state maps to {state:?}, which is not an initial state of the \
+             specification; closest initial states: {}",
+            closest(&format!("{state:?}"), initial.collect())
+        ))
+    }
+
+    fn check_step(&self, next: &dyn AbstractState) -> Held {
+        let (before, after) = (&self.state, Self::state_in(next));
+        let steps = self.spec.successors(before);
+        if steps.iter().any(|(_, allowed)| allowed == after) {
+            return Ok(());
+        }
+        let steps = steps.iter().filter(|(_, next)| next != before).map(|(action, next)| {
+            (format!("{next:?}"), format!("{} to {next:?}", self.spec.in_words(action)))
+        });
+        broken(format!(
+            "the last step changes the abstract state from {before:?} to {after:?}, which the \
+             specification does not allow; closest allowed steps: {}",
+            closest(&format!("{after:?}"), steps.collect())
+        ))
+    }
+
+    fn same(&self, other: &dyn AbstractState) -> bool {
+        self.state == *Self::state_in(other)
+    }
+
+    fn digest(&self, mut hasher: &mut dyn Hasher) {
+        self.state.hash(&mut hasher);
+    }
+}
+
+type MapsWorld<P, H, T> = dyn Fn(&P, &World<P>, &H) -> T + Send + Sync;
+
+/// The monitor of a mapping of states. Its own state is the history variable.
+#[derive(Clone)]
+struct StateMapping<P: Protocol, S: Transitions, H> {
+    kind: RefinementKind,
+    spec: Arc<S>,
+    history: H,
+    record: fn(&mut H, &Observed<'_, P>),
+    map: Arc<MapsWorld<P, H, S::State>>,
+}
+
+impl<P: Protocol, S: Transitions, H: Data> Debug for StateMapping<P, S, H> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.history.fmt(f)
+    }
+}
+
+/// Downcasts another state of the same monitor.
+fn downcast<P: Protocol, M: Monitor<P>>(other: &dyn Monitor<P>) -> &M {
+    other.as_any().downcast_ref().expect("monitors of one invariant")
+}
+
+impl<P: Protocol, S: Transitions, H: Data> Monitor<P> for StateMapping<P, S, H> {
+    fn see(&mut self, observed: &Observed<'_, P>) -> Held {
+        (self.record)(&mut self.history, observed);
+        Ok(())
+    }
+    fn copied(&self) -> Box<dyn Monitor<P>> {
+        Box::new(self.clone())
+    }
+    fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
+        self.history.cmp(&downcast::<P, Self>(other).history)
+    }
+    fn same(&self, other: &dyn Monitor<P>) -> bool {
+        self.history == downcast::<P, Self>(other).history
+    }
+    fn digest(&self, mut hasher: &mut dyn Hasher) {
+        self.history.hash(&mut hasher);
+    }
+    fn remembers(&self) -> bool {
+        true
+    }
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+    fn refinement(&self) -> Option<RefinementKind> {
+        Some(self.kind)
+    }
+    fn abstract_state(&self, protocol: &P, world: &World<P>) -> Option<Box<dyn AbstractState>> {
+        let state = (self.map)(protocol, world, &self.history);
+        Some(Box::new(SpecState { spec: Arc::clone(&self.spec), state }))
+    }
+}
+
+/// What trace inclusion observes, and the action of the specification that each stands for.
+#[derive(Clone)]
+enum Visible<P: Protocol, S: Transitions> {
+    Events(fn(&Observed<'_, P>) -> Option<S::Action>),
+    Actions(fn(&P::Timer) -> Option<S::Action>),
+}
+
+/// The monitor of trace inclusion: the subset construction, performed as the actions happen.
+#[derive(Clone)]
+struct TraceInclusion<P: Protocol, S: Transitions> {
+    spec: Arc<S>,
+    visible: Visible<P, S>,
+    is_visible: fn(&S::Action) -> bool,
+    /// The states that the specification may be in after the visible actions so far.
+    possible: Arc<BTreeSet<S::State>>,
+}
+
+/// The most states that trace inclusion tracks at once.
+const MOST_POSSIBLE: usize = 100_000;
+
+/// Returns `states`, and all that hidden actions lead to from them.
+fn with_hidden_steps<S: Transitions>(
+    spec: &S,
+    is_visible: fn(&S::Action) -> bool,
+    mut states: Vec<S::State>,
+) -> Arc<BTreeSet<S::State>> {
+    let mut reached = BTreeSet::new();
+    while let Some(state) = states.pop() {
+        if reached.contains(&state) {
+            continue;
+        }
+        // Listing the actions is much cheaper than evaluating their effects.
+        if !spec.enabled(&state).iter().all(is_visible) {
+            let hidden = spec.successors(&state).into_iter().filter(|(it, _)| !is_visible(it));
+            states.extend(hidden.map(|(_, next)| next));
+        }
+        reached.insert(state);
+        if reached.len() > MOST_POSSIBLE {
+            mistaken(&format!(
+                "the specification may be in more than {MOST_POSSIBLE} states at once: bound its \
+                 hidden actions, make more of them visible, or write a mapping of states"
+            ));
+        }
+    }
+    Arc::new(reached)
+}
+
+impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
+    fn take(&mut self, action: &S::Action) -> Held {
+        if !(self.is_visible)(action) {
+            mistaken(&format!(
+                "the mapping returns the action {action:?}, which its `is_visible` calls hidden"
+            ));
+        }
+        let steps = self.possible.iter().flat_map(|state| self.spec.successors(state));
+        let next: Vec<_> = steps.filter(|(it, _)| it == action).map(|(_, next)| next).collect();
+        if next.is_empty() {
+            return broken(self.refusal(action));
+        }
+        self.possible = with_hidden_steps(&*self.spec, self.is_visible, next);
+        Ok(())
+    }
+
+    /// Explains why the specification cannot take `action`.
+    fn refusal(&self, action: &S::Action) -> String {
+        let enabled = self.possible.iter().flat_map(|state| self.spec.enabled(state));
+        let allowed: BTreeSet<_> = enabled.filter(self.is_visible).collect();
+        let allowed = allowed.iter().map(|it| (self.spec.in_words(it), self.spec.in_words(it)));
+        let shown = self.possible.iter().take(SHOWN).map(|state| format!("{state:?}"));
+        let mut states = shown.collect::<Vec<_>>().join(" or ");
+        if self.possible.len() > SHOWN {
+            states += &format!(" or {} more", self.possible.len() - SHOWN);
+        }
+        let action = self.spec.in_words(action);
+        format!(
+            "the last step stands for {action}, which the specification does not allow in the \
+             abstract state {}; closest allowed steps: {}",
+            if states.is_empty() { "(it has no initial state)" } else { &states },
+            closest(&action, allowed.collect())
+        )
+    }
+}
+
+impl<P: Protocol, S: Transitions> Debug for TraceInclusion<P, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.possible.fmt(f)
+    }
+}
+
+impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
+    fn see(&mut self, observed: &Observed<'_, P>) -> Held {
+        let Visible::Events(action_of) = self.visible else { return Ok(()) };
+        action_of(observed).map_or(Ok(()), |action| self.take(&action))
+    }
+    fn see_action(&mut self, action: &P::Timer) -> Held {
+        let Visible::Actions(action_of) = self.visible else { return Ok(()) };
+        action_of(action).map_or(Ok(()), |action| self.take(&action))
+    }
+    fn copied(&self) -> Box<dyn Monitor<P>> {
+        Box::new(self.clone())
+    }
+    fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
+        self.possible.cmp(&downcast::<P, Self>(other).possible)
+    }
+    fn same(&self, other: &dyn Monitor<P>) -> bool {
+        self.possible == downcast::<P, Self>(other).possible
+    }
+    fn digest(&self, mut hasher: &mut dyn Hasher) {
+        self.possible.hash(&mut hasher);
+    }
+    fn remembers(&self) -> bool {
+        true
+    }
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+    fn refinement(&self) -> Option<RefinementKind> {
+        Some(match self.visible {
+            Visible::Events(_) => RefinementKind::Events,
+            Visible::Actions(_) => RefinementKind::Actions,
+        })
+    }
+}
+
+/// The number of alternatives that a failure shows.
+const SHOWN: usize = 3;
+
+/// Lists the alternatives that are most like `wanted`. Each is given as the text to compare and the
+/// text to show.
+#[inline]
+fn closest(wanted: &str, mut alternatives: Vec<(String, String)>) -> String {
+    if alternatives.is_empty() {
+        return "none".to_string();
+    }
+    alternatives.sort_by_cached_key(|(text, _)| distance(wanted, text));
+    let shown: Vec<&str> = alternatives.iter().take(SHOWN).map(|(_, it)| it.as_str()).collect();
+    match alternatives.len() - shown.len() {
+        0 => shown.join("; "),
+        more => format!("{} (and {more} more)", shown.join("; ")),
+    }
+}
+
+/// Returns the edit distance between two texts, counted in names and numbers.
+#[inline]
+fn distance(one: &str, other: &str) -> usize {
+    let [mut one, mut other] = [one, other].map(|text| {
+        let words = text.split(|it: char| !it.is_alphanumeric());
+        words.filter(|word| !word.is_empty()).collect::<Vec<_>>()
+    });
+    // Large states mostly agree, and the distance takes quadratic time.
+    let prefix = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
+    one.drain(..prefix);
+    other.drain(..prefix);
+    while !one.is_empty() && one.last() == other.last() {
+        one.pop();
+        other.pop();
+    }
+    strsim::generic_levenshtein(&one, &other)
+}
