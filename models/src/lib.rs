@@ -36,7 +36,6 @@ pub mod parts;
 pub mod paxos;
 pub mod phi_accrual;
 pub mod primary_backup;
-pub mod raft;
 pub mod raft_textbook;
 pub mod replicated_lock;
 pub mod swim;
@@ -45,6 +44,8 @@ pub mod two_phase_commit;
 pub mod write_ahead_log;
 
 use splitbrain::catalog::Catalog;
+#[doc(inline)]
+pub use splitbrain_raft as raft;
 
 /// Every model.
 pub fn catalog() -> Catalog {

@@ -26,12 +26,12 @@ pub mod detector;
 pub mod dots;
 pub mod in_order;
 pub mod layout;
-pub mod machine;
 pub mod membership;
-pub mod named;
 pub mod phi_accrual;
 pub mod quorum;
-pub mod segments;
 pub mod table;
 pub mod version_vector;
 pub mod view;
+
+#[doc(inline)]
+pub use splitbrain_raft::parts::{machine, named, segments};

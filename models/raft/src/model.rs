@@ -20,7 +20,7 @@ impl Listed for RaftModel {
         source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
                  (Extended Version), 2014; sessions: Ongaro, Consensus: Bridging Theory and \
                  Practice, 2014, §6.3",
-        prose: include_str!("mod.rs"),
+        prose: include_str!("lib.rs"),
         picture: Some(("rivals", "suffix-replaced")),
         parameters: PARAMETERS,
         scenarios: SCENARIOS,

@@ -32,7 +32,7 @@
 //! behind an option.
 //!
 //! **Your own Raft** will send different AppendEntries requests than this one. Check it against
-//! [`raft_textbook`](crate::raft_textbook).
+//! the `raft_textbook` model.
 //!
 //! Not modelled:
 //! - Changes of members, log compaction, and reads that bypass the log: `raft_membership` and
@@ -47,6 +47,8 @@
 //! - Session expiry (dissertation §6.3): there are few clients, and they are never forgotten.
 //! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
+#![warn(missing_docs)]
+
 mod bugs;
 mod election;
 pub mod extensions;
@@ -55,6 +57,7 @@ mod log;
 mod members;
 pub mod membership;
 mod model;
+pub mod parts;
 mod replication;
 mod scenarios;
 mod state;

@@ -1,0 +1,119 @@
+//! Runs the checks of `splitbrain check raft`, but builds only the engine and Raft.
+//!
+//! `check-raft` explores and simulates the correct protocol. `check-raft BUG` enables a known bug
+//! and prints a counterexample. The exit codes are those of the command line.
+
+use std::error::Error;
+use std::io::{self, Write};
+use std::process::ExitCode;
+#[expect(clippy::disallowed_types, reason = "the time is only printed")]
+use std::time::Instant;
+
+use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::engine::Undisturbed;
+use splitbrain::explore::Limits;
+use splitbrain::simulate::Campaign;
+use splitbrain::{Evidence, Verdict};
+use splitbrain_raft::RaftModel;
+
+const MODEL: &dyn AnyModel = &RaftModel;
+
+/// The number of runs and the seed of each simulation, as in `splitbrain check`.
+const RUNS: u64 = 1_000;
+const SEED: u64 = 1;
+
+/// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.
+const SEVERITY: [u8; 4] = [0, 4, 3, 1];
+
+type Result<T> = std::result::Result<T, Box<dyn Error>>;
+
+fn main() -> ExitCode {
+    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
+    let out = &mut io::stdout();
+    let result = match &arguments[..] {
+        [] => check_all(out),
+        [flag] if flag == "-h" || flag == "--help" => help(out),
+        [bug] => find_bug(&bug.to_string_lossy(), out),
+        _ => Err("expected at most one argument, the name of a known bug; see --help".into()),
+    };
+    ExitCode::from(result.unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        2
+    }))
+}
+
+fn help(out: &mut dyn Write) -> Result<u8> {
+    writeln!(out, "Usage: check-raft [BUG]\n")?;
+    writeln!(out, "Checks Raft, or enables one of these bugs and prints a counterexample:")?;
+    for bug in MODEL.bugs() {
+        writeln!(out, "  {:<24} violates {}", bug.name, bug.invariant)?;
+    }
+    Ok(0)
+}
+
+/// Checks every scenario that takes seconds, and returns the most severe exit code.
+fn check_all(out: &mut dyn Write) -> Result<u8> {
+    let scenarios = |engine| MODEL.scenarios().iter().filter(move |info| info.engine == engine);
+    let (mut verdicts, mut bounds) = (Vec::new(), Vec::new());
+    for info in scenarios(Engine::Explore).chain(scenarios(Engine::Simulate)) {
+        let request = Request { scenario: info.name.to_string(), ..Request::default() };
+        #[expect(clippy::disallowed_types, reason = "the time is only printed")]
+        let started = Instant::now();
+        let (verdict, size, lines) = if info.engine == Engine::Explore {
+            let limits = Limits { threads: threads(), ..Limits::default() };
+            let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
+            (report.verdict, format!("{} states", report.states), report.system.bounds)
+        } else {
+            let campaign = Campaign { threads: threads(), ..Campaign::new(RUNS, SEED) };
+            let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
+            (report.verdict, format!("{} steps", report.tally.steps), report.system.assumptions)
+        };
+        let seconds = started.elapsed().as_secs_f64();
+        writeln!(out, "{:<12} {size:>15} {seconds:>5.1} s  {verdict}", info.name)?;
+        verdicts.push(verdict);
+        bounds.push((info.name, lines));
+    }
+    let held = verdicts.iter().filter(|verdict| verdict.holds()).count();
+    writeln!(out, "\n{held} of {} checks hold. Bounds and assumptions:", verdicts.len())?;
+    print_bounds(&bounds, out)?;
+    writeln!(out, "\nTo see a counterexample: cargo run --bin check-raft forgot-vote")?;
+
+    let severity = |code: &u8| SEVERITY.iter().position(|known| known == code);
+    Ok(verdicts.iter().map(Verdict::exit_code).max_by_key(severity).ok_or("nothing to check")?)
+}
+
+/// Prints each bound once, after the scenarios that it applies to.
+fn print_bounds(bounds: &[(&str, Vec<String>)], out: &mut dyn Write) -> Result<()> {
+    for (name, lines) in bounds {
+        writeln!(out, "{name:<12} {}", lines.join("; "))?;
+    }
+    Ok(())
+}
+
+/// Explores the scenario that exposes a bug, and prints the counterexample.
+fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
+    let bug = MODEL.bug(name)?;
+    writeln!(out, "{name}: {}\n", bug.about)?;
+    let (scenario, only) = (bug.explored.0.to_string(), Some(bug.invariant.to_string()));
+    let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
+    let limits = Limits { only, threads: threads(), ..Limits::default() };
+    let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
+    let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
+    if let Some(found) = found {
+        writeln!(out, "{}", found.story.to_text())?;
+    }
+    // A search that misses a known bug is never a pass.
+    let verdict = match report.verdict {
+        Verdict::Holds { covered } => {
+            let omitted = vec![splitbrain::Omission::Unchecked("the bug was not found".into())];
+            Evidence { omitted, covered, ..Evidence::default() }.verdict()
+        }
+        verdict => verdict,
+    };
+    writeln!(out, "{verdict}")?;
+    Ok(verdict.exit_code())
+}
+
+fn threads() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
