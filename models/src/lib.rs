@@ -47,7 +47,9 @@ use splitbrain::catalog::Catalog;
 #[doc(inline)]
 pub use splitbrain_raft as raft;
 
-/// Every model.
+/// Returns a catalog of all models.
+// Inlined so that the caller compiles the models' cold code (see `Adapter`).
+#[inline]
 pub fn catalog() -> Catalog {
     Catalog::new()
         .with(raft::RaftModel)

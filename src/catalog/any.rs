@@ -82,17 +82,17 @@ pub trait AnyModel: Send + Sync {
     /// Returns `self`, so that the provided methods can call code that is compiled only once.
     #[doc(hidden)]
     fn itself(&self) -> &dyn AnyModel {
-        unreachable!("only models that stand for themselves are asked")
+        unreachable!("only an implementation of `Model` can be built")
     }
     /// Builds the requested scenario with its types erased.
     #[doc(hidden)]
     fn system(&self, _: &Ask<'_>) -> Result<AnyScenario, String> {
-        unreachable!("only models that stand for themselves are asked")
+        unreachable!("only an implementation of `Model` can be built")
     }
     /// Returns the serializer of the protocol's values.
     #[doc(hidden)]
     fn files(&self) -> Box<dyn Files> {
-        unreachable!("only models that stand for themselves are asked")
+        unreachable!("only an implementation of `Model` can be built")
     }
 
     /// Describes the invariants, goals and bounds of the requested scenario.
@@ -287,10 +287,10 @@ impl<M: Model> AnyModel for M {
         self
     }
     fn system(&self, ask: &Ask<'_>) -> Result<AnyScenario, String> {
-        Ok(self.build(ask)?.saved_system().into_owned())
+        Ok(self.build(ask)?.saved_system_via(self.adapter()))
     }
     fn files(&self) -> Box<dyn Files> {
-        Box::new(Of::<M::Protocol>::new())
+        Box::new(Of(self.adapter()))
     }
     fn as_it_stood(
         &self,

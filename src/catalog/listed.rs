@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::catalog::{Ask, BugInfo, Equivalent, Model, Parameter, ScenarioInfo};
+use crate::catalog::{Adapter, Ask, BugInfo, Equivalent, Model, Parameter, ScenarioInfo};
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
@@ -15,6 +15,12 @@ pub trait Listed: Send + Sync + 'static {
     type Protocol: Saved;
     /// The model's catalog entry.
     const INFO: ModelInfo<Self::Protocol>;
+
+    /// Returns the code through which the engines call the protocol. Overriding it changes only
+    /// which crate compiles that code; see [`Adapter`].
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 /// The catalog entry of a model. The methods of [`Model`] document the fields.
@@ -112,6 +118,9 @@ impl<M: Listed> Model for M {
     }
     fn build(&self, ask: &Ask<'_>) -> Result<Scenario<M::Protocol>, String> {
         (M::INFO.build)(ask)
+    }
+    fn adapter(&self) -> Adapter<M::Protocol> {
+        <M as Listed>::adapter()
     }
 }
 

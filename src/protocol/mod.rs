@@ -720,6 +720,23 @@ impl<P: Protocol> Outbox<P> {
         self.marks.push(line);
     }
 
+    /// Returns whether `bug` is the `enabled` one, and if so [marks](Self::mark) it by its `name`.
+    ///
+    /// Call it only where the bug changes the behavior, as the last operand of a condition:
+    /// `is_free || out.triggers(self.bug, Bug::DoubleVote, Bug::name)`.
+    pub fn triggers<B: PartialEq>(
+        &mut self,
+        enabled: Option<B>,
+        bug: B,
+        name: impl FnOnce(B) -> &'static str,
+    ) -> bool {
+        let is_enabled = enabled.as_ref() == Some(&bug);
+        if is_enabled {
+            self.mark(name(bug));
+        }
+        is_enabled
+    }
+
     /// Runs a handler of an [embedded](Embeds) protocol, whose cluster is the first `nodes` nodes.
     ///
     /// Its messages and timers are wrapped and added to this outbox. Choices, the clock and marks

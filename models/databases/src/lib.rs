@@ -16,11 +16,14 @@ pub mod viewstamped;
 use splitbrain::catalog::Catalog;
 
 /// Returns a catalog of all models in this crate.
+#[inline]
 pub fn catalog() -> Catalog {
     added_to(Catalog::new())
 }
 
 /// Appends the models of this crate to `catalog`.
+// Inlined so that the caller compiles the models' cold code (see `Adapter`).
+#[inline]
 pub fn added_to(catalog: Catalog) -> Catalog {
     catalog
         .with(viewstamped::ViewstampedModel)

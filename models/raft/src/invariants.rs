@@ -1,8 +1,12 @@
 //! Raft's safety properties (Figure 3), durability, linearizability, and goals.
 
-use splitbrain::invariants::{Agreement, LeaderCompleteness, Specification};
+use std::borrow::Cow;
+
+use splitbrain::invariants::{Agreement, Specification};
 use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Span, broken};
 
+pub(super) use super::figure_3::leader_elected;
+use super::figure_3::{self, RaftLike};
 use super::log::{Entry, Index, Payload};
 use super::state::{Event, Input, Term};
 use super::{Raft, State};
@@ -21,19 +25,29 @@ pub(super) fn all<S: StateMachine>(machine: S) -> Vec<Invariant<Raft<S>>> {
     ]
 }
 
+impl<S: StateMachine> RaftLike for Raft<S> {
+    type Entry = Entry<S::Operation>;
+
+    fn elected(event: &Event<S>) -> Option<Term> {
+        if let Event::Elected { term } = event { Some(*term) } else { None }
+    }
+
+    fn committed<'a>(
+        event: &'a Event<S>,
+        server: &State<S>,
+    ) -> Option<(Index, Cow<'a, Self::Entry>, Term)> {
+        let Event::Applied { index, entry } = event else { return None };
+        server.leads().then_some((*index, Cow::Borrowed(entry), server.term))
+    }
+
+    fn has_entry(server: &State<S>, index: Index, entry: &Self::Entry) -> bool {
+        index <= server.log.base().index || server.log.at(index) == Some(entry)
+    }
+}
+
 /// *Election safety*: at most one leader is elected in a term.
 pub fn election_safety<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::history(
-        "election-safety",
-        "At most one leader is elected in a term.",
-        Agreement::<Term, NodeId>::new(),
-        |leaders, observed| match observed {
-            Observed::Event { node, event: Event::Elected { term }, .. } => {
-                leaders.agree_named("term", "leader", *term, *node)
-            }
-            _ => Ok(()),
-        },
-    )
+    figure_3::election_safety()
 }
 
 /// *Leader append-only*: a leader never overwrites or deletes entries of its log.
@@ -144,30 +158,9 @@ pub fn is_stored_alike<S: StateMachine>(
     })
 }
 
-/// *Leader completeness*: what is committed in a term is in the log of every leader of a later one.
-///
-/// A leader may learn of its election after a later leader has already committed entries. It need
-/// not have those.
+/// *Leader completeness*: an entry committed in one term is in the log of every later leader.
 pub fn leader_completeness<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::history(
-        "leader-completeness",
-        "An entry committed in one term is in the log of every leader of a later term.",
-        LeaderCompleteness::<Index, Entry<S::Operation>, Term>::new(),
-        |committed, observed| match observed {
-            Observed::Event { event: Event::Applied { index, entry }, state, .. }
-                if state.leads() =>
-            {
-                committed.commit(index, entry, &state.term);
-                Ok(())
-            }
-            Observed::Event { node, event: Event::Elected { term }, state } => {
-                committed.lead(node, term, |index, entry| {
-                    *index <= state.log.base().index || state.log.at(*index) == Some(entry)
-                })
-            }
-            _ => Ok(()),
-        },
-    )
+    figure_3::leader_completeness()
 }
 
 /// *State machine safety*: no two servers apply different entries at the same index.
@@ -280,13 +273,6 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
             _ => Ok(()),
         },
     )
-}
-
-/// Some server leads.
-pub(super) fn leader_elected<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("leader-elected", "A leader is elected.", |event| {
-        matches!(event, Event::Elected { .. })
-    })
 }
 
 /// A leader answers a client.

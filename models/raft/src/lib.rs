@@ -52,6 +52,7 @@
 mod bugs;
 mod election;
 pub mod extensions;
+pub mod figure_3;
 mod invariants;
 mod log;
 mod members;

@@ -1,6 +1,6 @@
 //! Raft in the catalog: its parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::bugs::BUGS;
 use super::{Raft, scenarios};
@@ -27,6 +27,11 @@ impl Listed for RaftModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

@@ -193,7 +193,7 @@ impl Protocol for Chain {
         match (state, message) {
             (State::Master(master), Message::CaughtUp(epoch)) => *epoch < master.layout.epoch,
             (State::Master(master), Message::Join(life)) => {
-                *life <= master.admitted[from.index()] && !self.has(Bug::NoLives)
+                *life <= master.admitted[from.index()] && self.bug != Some(Bug::NoLives)
             }
             (State::Server(server), message) => {
                 message.layout().is_some_and(|layout| layout.epoch < server.layout.epoch)
@@ -210,7 +210,7 @@ impl Protocol for Chain {
         let State::Server(server) = crashed else { unreachable!("the master is replicated") };
         let mut server = Server { life: server.life.next(), ..server.clone() };
         server.history.forget_early();
-        if self.has(Bug::KeepsOldChainAfterRestart) && server.standing == Standing::Member {
+        if self.bug == Some(Bug::KeepsOldChainAfterRestart) && server.standing == Standing::Member {
             out.mark(Bug::KeepsOldChainAfterRestart.name());
             return State::Server(server);
         }
@@ -228,7 +228,7 @@ impl Chain {
         if life <= master.admitted[server.index()] {
             // This request was already handled. If the server was removed since, it has a new
             // incarnation; otherwise it is serving, and only it may report that it stopped.
-            if !self.has(Bug::NoLives) {
+            if self.bug != Some(Bug::NoLives) {
                 return;
             }
             out.mark(Bug::NoLives.name());
@@ -257,7 +257,7 @@ impl Chain {
             return;
         }
         let sequence = server.history.append(update);
-        if self.has(Bug::AckNotTail) && !self.acts_as_tail(server, out.me()) {
+        if self.bug == Some(Bug::AckNotTail) && !self.acts_as_tail(server, out.me()) {
             out.mark(Bug::AckNotTail.name());
             out.emit(Event::Updated { request: update, total: sequence.0 });
         }
@@ -273,7 +273,7 @@ impl Chain {
                 let (layout, sequence) = (server.layout.clone(), Sequence(number));
                 out.send(successor, Message::Forward { layout, sequence, update });
             }
-            if new > 0 && self.has(Bug::CleanWhenSent) {
+            if new > 0 && self.bug == Some(Bug::CleanWhenSent) {
                 out.mark(Bug::CleanWhenSent.name());
                 server.clean = server.history.last();
             }
@@ -303,7 +303,7 @@ impl Chain {
             return;
         }
         server.clean = clean;
-        if self.has(Bug::CraqDirtySet) && !server.is_clean() {
+        if self.bug == Some(Bug::CraqDirtySet) && !server.is_clean() {
             out.mark(Bug::CraqDirtySet.name());
             server.clean = server.history.last();
         }
@@ -315,7 +315,7 @@ impl Chain {
         if server.is_clean() {
             return answer(query, server.clean, out);
         }
-        if self.has(Bug::CraqDirtyRead) {
+        if self.bug == Some(Bug::CraqDirtyRead) {
             out.mark(Bug::CraqDirtyRead.name());
             return answer(query, server.history.last(), out);
         }
@@ -328,12 +328,9 @@ impl Chain {
     /// Returns whether this server is the tail, by the layout it knows.
     fn acts_as_tail(&self, server: &Server, me: NodeId) -> bool {
         let last = server.layout.last() == Some(me);
-        let clings = self.has(Bug::StaleLayout) && server.standing == Standing::Member && last;
+        let clings =
+            self.bug == Some(Bug::StaleLayout) && server.standing == Standing::Member && last;
         clings || server.is_tail(me)
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 
     /// Returns the layout at first.

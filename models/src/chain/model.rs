@@ -1,6 +1,6 @@
 //! The chain in the catalog: its parameters and scenarios by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -28,6 +28,11 @@ impl Listed for ChainModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

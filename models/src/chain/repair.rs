@@ -15,7 +15,7 @@ impl Chain {
         if layout.epoch <= server.layout.epoch {
             return;
         }
-        if self.has(Bug::EarlyTail) && self.names(layout.joining.as_slice(), server, me) {
+        if self.bug == Some(Bug::EarlyTail) && self.names(layout.joining.as_slice(), server, me) {
             out.mark(Bug::EarlyTail.name());
             let epoch = layout.epoch;
             return self.adopt(server, &Layout { epoch, ..layout.joined() }, out);
@@ -28,7 +28,7 @@ impl Chain {
 
     /// Returns whether these are this server, in this life.
     pub(super) fn names(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
-        let same = |life| life == server.life || self.has(Bug::NoLives);
+        let same = |life| life == server.life || self.bug == Some(Bug::NoLives);
         replicas.iter().any(|replica| replica.server == me && same(replica.life))
     }
 
@@ -53,7 +53,7 @@ impl Chain {
         if server.is_clean() && !joins {
             return;
         }
-        if self.has(Bug::NoResend) && !joins {
+        if self.bug == Some(Bug::NoResend) && !joins {
             return out.mark(Bug::NoResend.name());
         }
         let after = if joins { Sequence::default() } else { server.clean };
@@ -113,7 +113,7 @@ impl Chain {
         out: &mut Outbox<Self>,
     ) -> usize {
         let early = sequence > server.history.last().next();
-        if early && self.has(Bug::NoSequence) && !server.history.taken().contains(&update) {
+        if early && self.bug == Some(Bug::NoSequence) && !server.history.taken().contains(&update) {
             out.mark(Bug::NoSequence.name());
             server.history.append(update);
             return 1;
@@ -134,7 +134,7 @@ impl Chain {
         let new =
             numbered.map(|(number, update)| server.history.offer(number, update)).sum::<usize>();
         if new == 0 && server.clean > after {
-            match self.has(Bug::NoReclean) {
+            match self.bug == Some(Bug::NoReclean) {
                 true => out.mark(Bug::NoReclean.name()),
                 false => acknowledge(server, out),
             }

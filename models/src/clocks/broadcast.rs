@@ -47,7 +47,7 @@ impl Member {
 
     /// Delivers a received broadcast and those waiting for it, or buffers it.
     pub(super) fn hear(&mut self, protocol: &Clocks, arrived: Held, out: &mut Out) {
-        if self.has_had(&arrived) && !protocol.has(Bug::DeliversAgain) {
+        if self.has_had(&arrived) && protocol.bug != Some(Bug::DeliversAgain) {
             return;
         }
         if !self.may_deliver(protocol, &arrived, out) {
@@ -59,7 +59,7 @@ impl Member {
         }
         self.deliver(&arrived, out);
         while let Some(at) = self.held.iter().position(|held| self.is_due(held)) {
-            if protocol.has(Bug::NoRecheck) {
+            if protocol.bug == Some(Bug::NoRecheck) {
                 return out.mark(Bug::NoRecheck.name());
             }
             let next = self.held.remove(at);

@@ -157,7 +157,7 @@ impl Protocol for Clocks {
         let State::Process(process) = crashed else {
             unreachable!("no scenario lets a member of a broadcast crash")
         };
-        if self.has(Bug::ClockForgotten) && process.events > 0 {
+        if self.bug == Some(Bug::ClockForgotten) && process.events > 0 {
             out.mark(Bug::ClockForgotten.name());
             let State::Process(fresh) = self.start(out) else { unreachable!("it is a process") };
             // The numbers of events are the monitor's, and go on.
@@ -182,13 +182,13 @@ impl Clocks {
             Clock::Hybrid(clock) => {
                 let (now, before) = (out.now(), clock.stamp());
                 let mut stamp = clock.tick(now);
-                if self.has(Bug::EqualNoBump) && stamp.physical == before.physical {
+                if self.bug == Some(Bug::EqualNoBump) && stamp.physical == before.physical {
                     out.mark(Bug::EqualNoBump.name());
                     stamp = before;
                     *clock = clock.showing(stamp);
                 }
                 let goes_on = stamp.physical > before.physical && before != HybridStamp::default();
-                if self.has(Bug::CounterGoesOn) && goes_on {
+                if self.bug == Some(Bug::CounterGoesOn) && goes_on {
                     out.mark(Bug::CounterGoesOn.name());
                     stamp.counter = before.counter + 1;
                     *clock = clock.showing(stamp);
@@ -204,7 +204,7 @@ impl Clocks {
         let received = match (&mut process.clock, stamp) {
             (Clock::Lamport(clock), Stamp::Lamport(stamp)) => {
                 let behind = clock.time() < stamp.time;
-                if self.has(Bug::NoMax) && behind {
+                if self.bug == Some(Bug::NoMax) && behind {
                     out.mark(Bug::NoMax.name());
                     clock.tick();
                 } else {
@@ -217,7 +217,7 @@ impl Clocks {
                     let found = self.judge(&stamp, clock.vector(), out);
                     out.emit(Event::Judges { sent, own, found });
                 }
-                if self.has(Bug::NoMerge) && !clock.vector().includes(&stamp) {
+                if self.bug == Some(Bug::NoMerge) && !clock.vector().includes(&stamp) {
                     out.mark(Bug::NoMerge.name());
                     clock.tick();
                 } else {
@@ -261,17 +261,17 @@ impl Clocks {
         out: &mut Outbox<Self>,
     ) -> Option<HybridStamp> {
         let (now, before) = (out.now(), clock.stamp());
-        if self.has(Bug::Unwired) && sent.physical >= before.physical.max(now) {
+        if self.bug == Some(Bug::Unwired) && sent.physical >= before.physical.max(now) {
             out.mark(Bug::Unwired.name());
             return Some(clock.tick(now));
         }
-        if self.has(Bug::IgnoresNow) && now > before.physical.max(sent.physical) {
+        if self.bug == Some(Bug::IgnoresNow) && now > before.physical.max(sent.physical) {
             out.mark(Bug::IgnoresNow.name());
             return clock.receive(before.physical.max(sent.physical), sent).ok();
         }
         let mut stamp = match clock.receive(now, sent) {
             Ok(stamp) => stamp,
-            Err(_) if self.has(Bug::NoDriftGuard) => {
+            Err(_) if self.bug == Some(Bug::NoDriftGuard) => {
                 out.mark(Bug::NoDriftGuard.name());
                 let believed = HybridLogicalClock::unguarded().showing(before).receive(now, sent);
                 *clock = clock.showing(believed.ok()?);
@@ -280,7 +280,7 @@ impl Clocks {
             Err(_) => return None,
         };
         let heard_of = stamp.physical == sent.physical && stamp.physical > before.physical.max(now);
-        if self.has(Bug::CounterReset) && heard_of {
+        if self.bug == Some(Bug::CounterReset) && heard_of {
             out.mark(Bug::CounterReset.name());
             stamp.counter = 0;
             *clock = clock.showing(stamp);
@@ -302,7 +302,7 @@ impl Clocks {
             clock.tick();
         }
         let (time, mut node) = (clock.time(), out.me());
-        if self.has(Bug::NoTieBreak) {
+        if self.bug == Some(Bug::NoTieBreak) {
             out.mark(Bug::NoTieBreak.name());
             node = NodeId(0);
         }
@@ -320,7 +320,7 @@ impl Clocks {
             other.iter().any(|(node, _)| one.get(node) == 0)
         };
         let related = sent.compare(own);
-        if self.has(Bug::MissingEntry)
+        if self.bug == Some(Bug::MissingEntry)
             && related != Causality::Concurrent
             && (lacks_one_of(sent, own) || lacks_one_of(own, sent))
         {
@@ -328,9 +328,5 @@ impl Clocks {
             return Causality::Concurrent;
         }
         related
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }

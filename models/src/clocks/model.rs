@@ -1,6 +1,8 @@
 //! Logical clocks in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Equivalent, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Equivalent, Listed, ModelInfo, Parameter, ScenarioInfo,
+};
 
 use super::bugs::BUGS;
 use super::{Clocks, scenarios};
@@ -28,6 +30,11 @@ impl Listed for ClocksModel {
         equivalents: EQUIVALENTS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

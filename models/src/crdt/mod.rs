@@ -199,7 +199,7 @@ impl Protocol for Replication {
         match self.exchange {
             Exchange::States => {
                 out.send(to, Message::State(state.copy.clone()));
-                if self.has(Bug::EarlyCollection) {
+                if self.bug == Some(Bug::EarlyCollection) {
                     self.collect(&mut state.copy.value, out);
                 }
             }
@@ -211,7 +211,7 @@ impl Protocol for Replication {
                     Due::Everything => state.copy.clone(),
                 };
                 out.send(to, Message::Delta(message, end));
-                if self.has(Bug::DeltaNoAck) {
+                if self.bug == Some(Bug::DeltaNoAck) {
                     out.mark(Bug::DeltaNoAck.name());
                     state.deltas.acknowledge(to, end, &peers);
                 }
@@ -230,7 +230,7 @@ impl Protocol for Replication {
             Message::State(theirs) => drop(self.learn(state, from, &theirs, out)),
             Message::Delta(theirs, upto) => {
                 if self.learn(state, from, &theirs, out) {
-                    if self.has(Bug::DeltaResetOnMerge) {
+                    if self.bug == Some(Bug::DeltaResetOnMerge) {
                         self.forget_deltas(state, out);
                     }
                     state.deltas.push(theirs);
@@ -267,7 +267,7 @@ impl Protocol for Replication {
             Memory::Disk => State { deltas: crashed.deltas.after_crash(), ..crashed.clone() },
             Memory::Nothing => {
                 let mut state = State::fresh(self.kind, out.me(), crashed.life + 1);
-                if self.has(Bug::IdReuse) {
+                if self.bug == Some(Bug::IdReuse) {
                     out.mark(Bug::IdReuse.name());
                     state.copy.value = state.copy.value.fork(out.me().into());
                 }
@@ -287,7 +287,7 @@ impl Replication {
         out: &mut Outbox<Self>,
     ) -> bool {
         let before = state.copy.value.clone();
-        if self.has(Bug::CopyReplaced) && !theirs.past.includes(&state.copy.past) {
+        if self.bug == Some(Bug::CopyReplaced) && !theirs.past.includes(&state.copy.past) {
             out.mark(Bug::CopyReplaced.name());
             state.copy = theirs.clone();
             state.copy.value = theirs.value.fork(ReplicaId::in_life(out.me(), state.life));
@@ -300,10 +300,6 @@ impl Replication {
             out.emit(Event::Learned(from));
         }
         news
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

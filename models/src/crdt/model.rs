@@ -1,6 +1,6 @@
 //! Replicated types in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::bugs::BUGS;
 use super::{Replication, scenarios};
@@ -27,6 +27,11 @@ impl Listed for CrdtModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

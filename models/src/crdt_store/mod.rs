@@ -182,7 +182,7 @@ impl Protocol for Replica {
 
     fn on_timeout(&self, store: &mut Store, timer: Timer, out: &mut Outbox<Self>) {
         let Timer::AntiEntropy = timer;
-        match self.has(Bug::GossipsOnce) {
+        match self.bug == Some(Bug::GossipsOnce) {
             true => out.mark(Bug::GossipsOnce.name()),
             false => set_timer(out),
         }
@@ -242,7 +242,7 @@ impl Protocol for Replica {
             return crashed.clone();
         }
         let mut store = Store { life: crashed.life + 1, ..Store::default() };
-        if self.has(Bug::DigestOutlivesData) && !crashed.seen.is_empty() {
+        if self.bug == Some(Bug::DigestOutlivesData) && !crashed.seen.is_empty() {
             out.mark(Bug::DigestOutlivesData.name());
             store.seen.clone_from(&crashed.seen);
         }
@@ -260,11 +260,11 @@ impl Replica {
     fn take_in(&self, store: &mut Store, from: NodeId, entries: Entries, out: &mut Outbox<Self>) {
         let me = ReplicaId::in_life(out.me(), store.life);
         let before = store.seen.clone();
-        if self.has(Bug::StoreReplaced) {
+        if self.bug == Some(Bug::StoreReplaced) {
             self.replace(store, &entries, out);
         }
         // As in a store that is one last-writer-wins register: the one with more updates stands.
-        let theirs_stands = self.has(Bug::WholeMapLww) && {
+        let theirs_stands = self.bug == Some(Bug::WholeMapLww) && {
             let seen: DotContext =
                 entries.values().flat_map(|theirs| theirs.version.dots()).collect();
             out.mark(Bug::WholeMapLww.name());
@@ -274,7 +274,7 @@ impl Replica {
             self.see(&mut store.seen, &theirs.version, out);
             let Some(mine) = store.entries.get_mut(&key) else {
                 let mut entry = theirs;
-                if self.has(Bug::MergeKeepsRemoteId) {
+                if self.bug == Some(Bug::MergeKeepsRemoteId) {
                     out.mark(Bug::MergeKeepsRemoteId.name());
                 } else {
                     let taken_over = Arc::make_mut(&mut entry);
@@ -288,7 +288,7 @@ impl Replica {
                 continue;
             }
             let mine = Arc::make_mut(mine);
-            if !self.has(Bug::WholeMapLww) {
+            if self.bug != Some(Bug::WholeMapLww) {
                 self.merge(&mut mine.value, &theirs.value, out);
             } else if theirs_stands {
                 mine.value = theirs.value.fork(me);
@@ -305,7 +305,7 @@ impl Replica {
         if let (AnyCrdt::LwwRegister(here), AnyCrdt::LwwRegister(there)) = (&*mine, theirs) {
             let time = |of: &LwwRegister<u8>| of.written.map(|(stamp, _)| stamp.at);
             let tie = here.written != there.written && time(here) == time(there);
-            if tie && self.has(Bug::LwwTie) {
+            if tie && self.bug == Some(Bug::LwwTie) {
                 return out.mark(Bug::LwwTie.name());
             }
         }
@@ -325,7 +325,7 @@ impl Replica {
     /// Records that these updates were seen.
     fn see(&self, seen: &mut DotContext, version: &DotContext, out: &mut Outbox<Self>) {
         seen.merge(version);
-        if self.has(Bug::VersionVectorGap) {
+        if self.bug == Some(Bug::VersionVectorGap) {
             for dot in version.dots() {
                 let earlier = (1..dot.number).map(|number| Dot { number, ..dot });
                 let gap: Vec<Dot> = earlier.filter(|one| !seen.contains(*one)).collect();
@@ -335,10 +335,6 @@ impl Replica {
                 });
             }
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

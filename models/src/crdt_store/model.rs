@@ -1,6 +1,6 @@
 //! The store in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::bugs::BUGS;
 use super::{Replica, scenarios};
@@ -26,6 +26,11 @@ impl Listed for CrdtStoreModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

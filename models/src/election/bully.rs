@@ -103,7 +103,7 @@ impl Member {
         *self = Member::Electing;
         out.broadcast(Message::Election.into());
         out.cancel_timer(Timer::Coordinator);
-        if protocol.has(Bug::BullyFalseTimeout) {
+        if protocol.bug == Some(Bug::BullyFalseTimeout) {
             out.set_timer(Timer::Guess, 10.ms()..20.ms());
         } else {
             out.set_timer(Timer::Answer, 500.ms()..600.ms());
@@ -126,7 +126,7 @@ impl Member {
             (Member::Normal { coordinator }, Message::Election) => {
                 let leads = *coordinator == out.me();
                 out.send(from, Message::Answer.into());
-                if leads && protocol.has(Bug::BullyOnlyAnswers) {
+                if leads && protocol.bug == Some(Bug::BullyOnlyAnswers) {
                     return out.mark(Bug::BullyOnlyAnswers.name());
                 }
                 self.elect(protocol, out);
@@ -137,7 +137,7 @@ impl Member {
             }
             (Member::Electing, Message::Answer) => {
                 self.wait(None, out);
-                if protocol.has(Bug::BullyOkThenCrash) {
+                if protocol.bug == Some(Bug::BullyOkThenCrash) {
                     out.mark(Bug::BullyOkThenCrash.name());
                     out.cancel_timer(Timer::Coordinator);
                 }
@@ -147,7 +147,7 @@ impl Member {
             (_, Message::Coordinator) if self.takes(from, out.me()) => self.obey(from, out),
             // It is late: a higher one has taken over since, or is about to.
             (_, Message::Coordinator) => {
-                if protocol.has(Bug::BullyStaleCoordinator) {
+                if protocol.bug == Some(Bug::BullyStaleCoordinator) {
                     out.mark(Bug::BullyStaleCoordinator.name());
                     self.obey(from, out);
                 }

@@ -282,12 +282,6 @@ impl Protocol for Election {
     }
 }
 
-impl Election {
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-}
-
 /// Returns the leadership status of a live node.
 fn live_standing(at: usize, node: &Node<Election>) -> Option<(NodeId, Standing)> {
     let me = NodeId::at(at);

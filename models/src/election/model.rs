@@ -1,6 +1,6 @@
 //! Elections in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -29,6 +29,11 @@ impl Listed for ElectionModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

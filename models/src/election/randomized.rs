@@ -140,7 +140,10 @@ impl Member {
     /// An active node looks at a token: the four cases of the paper.
     fn compare(&mut self, protocol: &Election, own: Lot, token: Token, out: &mut Out) {
         let home = usize::from(token.hop) == out.cluster();
-        if protocol.has(Bug::RandNoRound) && token.lot.id == own.id && !(home && token.unique) {
+        if protocol.bug == Some(Bug::RandNoRound)
+            && token.lot.id == own.id
+            && !(home && token.unique)
+        {
             out.mark(Bug::RandNoRound.name());
             self.lead(out);
         } else if home && token.unique {

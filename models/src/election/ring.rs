@@ -146,7 +146,7 @@ impl Member {
     fn consider(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
         let me = out.me();
         let mut nobodys = self.skips(protocol, candidate, out);
-        if nobodys && protocol.has(Bug::RingInitiatorCrash) {
+        if nobodys && protocol.bug == Some(Bug::RingInitiatorCrash) {
             out.mark(Bug::RingInitiatorCrash.name());
             nobodys = false;
         }
@@ -162,10 +162,10 @@ impl Member {
             self.elect(protocol, self.epoch.next(), out);
         } else if !self.participant {
             self.stand(protocol, out);
-        } else if protocol.has(Bug::RingNoParticipant) {
+        } else if protocol.bug == Some(Bug::RingNoParticipant) {
             out.mark(Bug::RingNoParticipant.name());
             self.stand(protocol, out);
-        } else if protocol.has(Bug::RingPassesLower) && !nobodys {
+        } else if protocol.bug == Some(Bug::RingPassesLower) && !nobodys {
             out.mark(Bug::RingPassesLower.name());
             self.pass_on(protocol, candidate, out);
         } else {

@@ -47,6 +47,7 @@ mod bugs;
 mod invariants;
 mod scenarios;
 mod state;
+pub(crate) mod store;
 pub(crate) mod uses;
 
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
@@ -83,7 +84,7 @@ impl Protocol for Lock {
     fn start(&self, out: &mut Outbox<Self>) -> State {
         match out.me() {
             SERVICE => State::Service(Service::default()),
-            last if last == store(out) => State::Store(Store::default()),
+            last if last == store::node(out) => State::Store(Store::default()),
             _ => State::Client(Client::default()),
         }
     }
@@ -138,11 +139,11 @@ impl Protocol for Lock {
                 client.answered(of, Event::Found(newest), out);
             }
             (State::Store(store), Message::Write(fence)) => {
-                let answer = self.take_write(store, fence, out);
+                let answer = store.write(fence, self.bug, out);
                 out.send(from, answer);
             }
             (State::Store(store), Message::Read(fence)) => {
-                let answer = self.take_read(store, fence, out);
+                let answer = store.read(fence, self.bug, out);
                 out.send(from, answer);
             }
             (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
@@ -189,17 +190,11 @@ impl Protocol for Lock {
             (Stance::Holding { .. }, Input::Renew) => {
                 out.send(SERVICE, Message::Renew(client.token));
             }
-            (Stance::Holding { ends, asked, value, .. }, Input::Write) => {
-                let (asked, open) = (asked + 1, Some(Request::Write));
-                client.stance = Stance::Holding { ends, asked, open, value };
-                let fence = client.send_request(asked, Request::Write, out);
-                out.emit(Event::Writes(fence));
-            }
-            (Stance::Holding { ends, asked, value, .. }, Input::Read) => {
-                let (asked, open) = (asked + 1, Some(Request::Read));
-                client.stance = Stance::Holding { ends, asked, open, value };
-                client.send_request(asked, Request::Read, out);
-                out.emit(Event::Reads);
+            (Stance::Holding { ends, asked, value, .. }, Input::Write | Input::Read) => {
+                let request = if input == Input::Write { Request::Write } else { Request::Read };
+                let asked = asked + 1;
+                client.stance = Stance::Holding { ends, asked, open: Some(request), value };
+                store::invoke(request, Fence { token: client.token, number: asked }, out);
             }
             (stance, input) => unreachable!("a client that is {stance:?} takes no {input:?}"),
         }
@@ -216,12 +211,12 @@ impl Protocol for Lock {
         match crashed {
             State::Service(service) => {
                 let mut issued = service.issued;
-                if self.has(Bug::TokenReset) && issued > Token::default() {
+                if self.bug == Some(Bug::TokenReset) && issued > Token::default() {
                     out.mark(Bug::TokenReset.name());
                     issued = Token::default();
                 }
                 let mut lease = service.lease;
-                if self.has(Bug::LeaseForgotten) && lease.is_some() {
+                if self.bug == Some(Bug::LeaseForgotten) && lease.is_some() {
                     out.mark(Bug::LeaseForgotten.name());
                     lease = None;
                 }
@@ -235,6 +230,26 @@ impl Protocol for Lock {
     }
 }
 
+impl store::UsesStore for Lock {
+    const RETRY: Timer = Timer::Retry;
+
+    fn message(message: Message) -> Message {
+        message
+    }
+
+    fn event(event: Event) -> Event {
+        event
+    }
+
+    fn as_event(event: &Event) -> Option<Event> {
+        Some(*event)
+    }
+
+    fn as_client(state: &State) -> Option<Client> {
+        if let State::Client(client) = state { Some(*client) } else { None }
+    }
+}
+
 /// The service.
 impl Lock {
     /// Hands the lock to the first that waits if it is free or its lease has expired. `asker` is
@@ -244,10 +259,10 @@ impl Lock {
         let now = out.now();
         if let Some(lease) = service.lease {
             let is_over = !lease.lasts(now);
-            if is_over && self.has(Bug::NeverExpires) {
+            if is_over && self.bug == Some(Bug::NeverExpires) {
                 out.mark(Bug::NeverExpires.name());
             }
-            if !is_over || self.has(Bug::NeverExpires) {
+            if !is_over || self.bug == Some(Bug::NeverExpires) {
                 return out.set_timer(Timer::Expire, 100.ms()..200.ms());
             }
             out.emit(Event::Expired(lease.token));
@@ -274,7 +289,7 @@ impl Lock {
                 lease.until = until;
                 out.send(from, Message::Renewed { token, until });
             }
-            Some(_) | None if self.has(Bug::RenewAfterExpiry) => {
+            Some(_) | None if self.bug == Some(Bug::RenewAfterExpiry) => {
                 out.mark(Bug::RenewAfterExpiry.name());
                 out.send(from, Message::Renewed { token, until });
             }
@@ -287,7 +302,7 @@ impl Lock {
     fn release(&self, service: &mut Service, token: Token, out: &mut Outbox<Self>) {
         let Some(lease) = service.lease else { return };
         if lease.token != token {
-            if !self.has(Bug::ReleaseNotOwner) {
+            if self.bug != Some(Bug::ReleaseNotOwner) {
                 return;
             }
             out.mark(Bug::ReleaseNotOwner.name());
@@ -307,7 +322,7 @@ impl Lock {
         }
         let mut ends = self.belief_ends(until, out);
         let now = out.now();
-        if now >= ends && self.has(Bug::ReturnAfterExpiry) {
+        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
             ends = now + self.lease - self.skew;
         }
@@ -323,7 +338,7 @@ impl Lock {
     /// Returns the local tick at which a client stops relying on a lease that lasts `until` a tick
     /// of the service's clock, allowing for the maximum skew.
     fn belief_ends(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
-        if self.has(Bug::ClockSkew) && self.skew > 0 {
+        if self.bug == Some(Bug::ClockSkew) && self.skew > 0 {
             out.mark(Bug::ClockSkew.name());
             return until;
         }
@@ -345,18 +360,6 @@ impl Client {
         }
     }
 
-    /// Sends a request to the store, and again after a while. A copy changes nothing there.
-    fn send_request(&self, number: u8, request: Request, out: &mut Outbox<Lock>) -> Fence {
-        let fence = Fence { token: self.token, number };
-        let message = match request {
-            Request::Write => Message::Write(fence),
-            Request::Read => Message::Read(fence),
-        };
-        out.send(store(out), message);
-        out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
-        fence
-    }
-
     /// Asks again. Request, grant or answer may be lost, or the service may have crashed with its
     /// queue.
     fn retry(&mut self, out: &mut Outbox<Lock>) {
@@ -364,7 +367,7 @@ impl Client {
             Stance::Waiting => ask(out),
             Stance::Holding { ends, .. } if out.now() >= ends => self.give_up(out),
             Stance::Holding { asked, open: Some(request), .. } => {
-                self.send_request(asked, request, out);
+                store::send(request, Fence { token: self.token, number: asked }, out);
             }
             stance => unreachable!("a client that is {stance:?} has nothing to ask again"),
         }
@@ -394,55 +397,8 @@ impl Client {
     }
 }
 
-/// The store.
-impl Lock {
-    /// Takes a write unless it is late, and answers. A copy of the newest one is answered as the
-    /// first was.
-    fn take_write(&self, store: &mut Store, fence: Fence, out: &mut Outbox<Self>) -> Message {
-        if fence == store.newest {
-            return Message::Written(fence);
-        }
-        if store.is_late(fence) {
-            let same_lease = fence.token == store.heard;
-            match self.bug {
-                Some(Bug::NoFencing) => out.mark(Bug::NoFencing.name()),
-                Some(Bug::TokenGe) if same_lease => out.mark(Bug::TokenGe.name()),
-                _ => {
-                    out.emit(Event::Fenced(fence));
-                    return Message::Refused(fence);
-                }
-            }
-        }
-        *store = Store { newest: fence, heard: fence.token };
-        out.emit(Event::Stored(fence));
-        Message::Written(fence)
-    }
-
-    /// Answers a read unless it is stale. From now on older writes are stale, because the reader
-    /// builds on the value and would overwrite them.
-    fn take_read(&self, store: &mut Store, fence: Fence, out: &mut Outbox<Self>) -> Message {
-        if self.has(Bug::ReadsUnfenced) && fence.token != store.heard {
-            out.mark(Bug::ReadsUnfenced.name());
-        } else if store.is_late(fence) {
-            return Message::Refused(fence);
-        } else {
-            store.heard = fence.token;
-        }
-        Message::Value { of: fence, newest: store.newest }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-}
-
 /// Asks the service for the lock, and again after a while.
 fn ask(out: &mut Outbox<Lock>) {
     out.send(SERVICE, Message::Acquire);
-    out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
-}
-
-/// Returns the node that is the store.
-fn store(out: &Outbox<Lock>) -> NodeId {
-    NodeId::at(out.cluster() - 1)
+    store::set_retry(out);
 }

@@ -1,6 +1,6 @@
 //! The scenarios: clusters, workloads, faults and bounds under which the lock is checked.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{ClientId, Clocks, Faults, Firing, Goal, Invariant, NodeId, Scenario, To, Units};
@@ -34,6 +34,11 @@ impl Listed for LockModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
@@ -237,8 +242,8 @@ fn workload(ask: &Ask<'_>) -> Vec<Input> {
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Lock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
-        invariants::tokens_never_decrease(),
-        invariants::mutual_exclusion(),
+        uses::tokens_never_decrease(),
+        uses::mutual_exclusion(),
     ];
     // A service that stays down serves nobody.
     if ask.get("crashes") == 0 || ask.get("restarts") > 0 || ask.scenario == "crash" {
@@ -260,12 +265,12 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Lock>> {
     let doubled = some("duplicates") && ask.get("writes") > 1;
     let crashes = |at: &str| ask.scenario == at && some("crashes");
     let reachable = [
-        (true, invariants::acquired()),
+        (true, uses::acquired()),
         (contested && run_out, invariants::lease_expired()),
         (passed_on, invariants::waiter_served()),
-        (some("writes") && passed_on || doubled, invariants::write_fenced()),
-        (some("renews") && (run_out || some("ticks")), invariants::renewed()),
-        (some("reads") && some("writes") && passed_on, invariants::handed_over()),
+        (some("writes") && passed_on || doubled, uses::write_fenced()),
+        (some("renews") && (run_out || some("ticks")), uses::renewed()),
+        (some("reads") && some("writes") && passed_on, uses::handed_over()),
         (crashes("crash") && contested && run_out, invariants::passed_on_after_crash()),
         (crashes("restart") && some("restarts"), invariants::lease_survives_restart()),
     ];
@@ -280,7 +285,7 @@ fn storm(clients: u8) -> Storm<Lock> {
         .clients(clients, request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))
         .counts("leases run out", |event| matches!(event, Event::Expired(_)))
-        .progress(invariants::acquired())
+        .progress(uses::acquired())
 }
 
 /// What a client of the simulator asks, over and over.

@@ -1,19 +1,35 @@
-//! How clients use the protected store, and its invariants, independent of the lock service.
+//! The invariants and goals of the clients and the store, which apply to any lock service.
 
-use splitbrain::invariants::{Linearizable, Specification};
-use splitbrain::{Broken, Invariant, NodeId, Observed, Protocol, data};
+use splitbrain::invariants::{Linearizable, Monotonic, Specification};
+use splitbrain::{Broken, Goal, Invariant, NodeId, Nodes, Observed, broken, data};
 
-use super::Fence;
+use super::store::UsesStore;
+use super::{Client, Event, Fence, Token};
 
-/// A protocol whose clients use the store under the lock.
-pub(crate) trait UsesStore: Protocol {
-    /// What one of them does with the store, or learns of it.
-    fn used(observed: &Observed<'_, Self>) -> Option<(NodeId, Use)>;
+/// Converts an observation to a step of an operation on the store, if it is one.
+fn used<P: UsesStore>(observed: &Observed<'_, P>) -> Option<(NodeId, Use)> {
+    let (node, event, state) = match observed {
+        Observed::Event { node, event, state } => (*node, event, state),
+        Observed::Crash { node, .. } => return Some((*node, Use::Leaves)),
+        Observed::Input { .. } | Observed::Restart { .. } => return None,
+    };
+    let used = match P::as_event(event)? {
+        Event::Reads => Use::Asks(Asked::Read),
+        Event::Writes(fence) => {
+            Use::Asks(Asked::Write { fence, over: P::as_client(state)?.value() })
+        }
+        Event::Found(newest) => Use::Learns(FencedOutput::Holds(newest)),
+        Event::Wrote => Use::Learns(FencedOutput::Written),
+        Event::Abandons => Use::Leaves,
+        Event::Stored(fence) => Use::Takes(fence),
+        _ => return None,
+    };
+    Some((node, used))
 }
 
 /// What a client does with the store, or learns of it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Use {
+enum Use {
     /// It asks for this.
     Asks(Asked),
     /// It has this answer.
@@ -26,7 +42,7 @@ pub(crate) enum Use {
 
 /// What a client asks of the store.
 #[data(Copy)]
-pub(crate) enum Asked {
+enum Asked {
     /// Which write did you take last?
     Read,
     /// Take this write.
@@ -98,7 +114,7 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
         "The store behaves as a linearizable register that accepts writes in fencing order.",
         Linearizable::<FencedRegister, NodeId>::default(),
         |store, observed| {
-            let Some((node, used)) = P::used(observed) else { return Ok(()) };
+            let Some((node, used)) = used(observed) else { return Ok(()) };
             match used {
                 Use::Asks(Asked::Read) => store.invoke(node, FencedOperation::Read),
                 Use::Asks(Asked::Write { fence, .. }) => {
@@ -155,7 +171,7 @@ pub(crate) fn updates_add_up<P: UsesStore>() -> Invariant<P> {
         "Read-modify-write updates made under the lock appear atomic, and none is lost.",
         Linearizable::<SharedValue, NodeId>::default(),
         |value, observed| {
-            let Some((node, used)) = P::used(observed) else { return Ok(()) };
+            let Some((node, used)) = used(observed) else { return Ok(()) };
             match used {
                 Use::Asks(asked) => value.invoke(node, asked),
                 Use::Learns(answer) => {
@@ -183,4 +199,80 @@ pub(crate) fn updates_add_up<P: UsesStore>() -> Invariant<P> {
             Ok(())
         },
     )
+}
+
+/// The store accepts writes only in fencing order.
+pub(crate) fn tokens_never_decrease<P: UsesStore>() -> Invariant<P> {
+    Invariant::history(
+        "tokens-never-decrease",
+        "The store accepts no write older than one that it has accepted: tokens never decrease, \
+         nor do one holder's sequence numbers.",
+        Monotonic::<(), Fence>::new(),
+        |writes, observed| {
+            let Observed::Event { event, .. } = observed else { return Ok(()) };
+            let Some(Event::Stored(fence)) = P::as_event(event) else { return Ok(()) };
+            let newest = writes.last(&()).copied().unwrap_or_default();
+            writes
+                .observe((), fence)
+                .map_err(|_| Broken::new(format!("the store takes {fence} after it took {newest}")))
+        },
+    )
+}
+
+/// At most one client at a time believes that it holds the lock, each by its own clock.
+pub(crate) fn mutual_exclusion<P: UsesStore>() -> Invariant<P> {
+    Invariant::nodes(
+        "mutual-exclusion",
+        "At any moment at most one client believes, by its own clock, that it holds the lock.",
+        |_, nodes| {
+            let mut believers = believers::<P>(nodes);
+            match (believers.next(), believers.next()) {
+                (Some((one, first)), Some((other, second))) => broken(format!(
+                    "{one} (token {}) and {other} (token {}) both believe to hold the lock",
+                    first.token, second.token
+                )),
+                _ => Ok(()),
+            }
+        },
+    )
+}
+
+/// Returns the running clients that believe, by their own clocks, that they hold the lock.
+pub(crate) fn believers<P: UsesStore>(nodes: &Nodes<P>) -> impl Iterator<Item = (NodeId, Client)> {
+    nodes.iter().enumerate().filter_map(|(at, node)| {
+        let client = P::as_client(&node.state)?;
+        (node.up && client.believes(node.clock?)).then(|| (NodeId::at(at), client))
+    })
+}
+
+/// A client acquires the lock.
+pub(crate) fn acquired<P: UsesStore>() -> Goal<P> {
+    // The description is part of saved violation reasons, so it must not change.
+    Goal::event("acquired", "A client takes up the lock.", |event| {
+        matches!(P::as_event(event), Some(Event::Acquired(_)))
+    })
+}
+
+/// The store rejects a stale write.
+pub(crate) fn write_fenced<P: UsesStore>() -> Goal<P> {
+    Goal::event("write-fenced", "The store rejects a late write.", |event| {
+        matches!(P::as_event(event), Some(Event::Fenced(_)))
+    })
+}
+
+/// A renewal extends a lease.
+pub(crate) fn renewed<P: UsesStore>() -> Goal<P> {
+    Goal::event("lease-renewed", "A client learns that its lease was renewed.", |event| {
+        matches!(P::as_event(event), Some(Event::Prolonged(_)))
+    })
+}
+
+/// A read returns a write of an earlier holder.
+pub(crate) fn handed_over<P: UsesStore>() -> Goal<P> {
+    Goal::seen("value-handed-over", "A client reads what another holder wrote.", |_, observed| {
+        let Observed::Event { event, state, .. } = observed else { return false };
+        let Some(Event::Found(fence)) = P::as_event(event) else { return false };
+        P::as_client(state)
+            .is_some_and(|it| Token::default() < fence.token && fence.token < it.token)
+    })
 }

@@ -130,7 +130,7 @@ impl Protocol for MultiLeader {
         let peers: Vec<NodeId> = out.peers().collect();
         let peer = out.pick(&peers);
         out.send(peer, Message::Digest(leader.seen.clone()));
-        match self.has(Bug::ExchangesOnce) {
+        match self.bug == Some(Bug::ExchangesOnce) {
             true => out.mark(Bug::ExchangesOnce.name()),
             false => out.set_timer(Timer::Exchange, 200.ms()..400.ms()),
         }
@@ -181,12 +181,14 @@ impl MultiLeader {
         let me = out.me();
         let Draft { editor, mut context, mut items } = draft;
         let mut number = leader.seen.get(me) + 1;
-        if self.has(Bug::CheckThenSet) && number > context.get(me) + 1 {
+        if self.bug == Some(Bug::CheckThenSet) && number > context.get(me) + 1 {
             out.mark(Bug::CheckThenSet.name());
             number = context.get(me) + 1;
         }
         let versions = &leader.values[usize::from(key)];
-        if self.has(Bug::ContextAtSave) && versions.iter().any(|one| !is_in(one.dot, &context)) {
+        if self.bug == Some(Bug::ContextAtSave)
+            && versions.iter().any(|one| !is_in(one.dot, &context))
+        {
             out.mark(Bug::ContextAtSave.name());
             context = leader.seen.clone();
         }
@@ -208,7 +210,7 @@ impl MultiLeader {
             return;
         }
         if !leader.seen.includes(&update.after) {
-            if !self.has(Bug::Order) {
+            if self.bug != Some(Bug::Order) {
                 out.emit(Event::Misses(update.dot));
                 return out.send(from, Message::Pull(leader.seen.clone()));
             }
@@ -224,7 +226,7 @@ impl MultiLeader {
     fn version(&self, update: &Update, out: &mut Out) -> Version {
         let mut version = update.version();
         // A clock that goes by itself: it counts the writes of its own leader.
-        if self.has(Bug::WallClocks) && version.time != update.dot.number {
+        if self.bug == Some(Bug::WallClocks) && version.time != update.dot.number {
             out.mark(Bug::WallClocks.name());
             version.time = update.dot.number;
         }
@@ -237,7 +239,7 @@ impl MultiLeader {
         if dots.is_empty() {
             return;
         }
-        if self.has(Bug::UnionMerge) {
+        if self.bug == Some(Bug::UnionMerge) {
             out.mark(Bug::UnionMerge.name());
             leader.seen.merge(seen);
             for (ours, theirs) in leader.values.iter_mut().zip(values) {
@@ -260,7 +262,7 @@ impl MultiLeader {
         }
         let last = |one: &&Version| (one.time, one.dot.by);
         let winner = match self.resolution {
-            Resolution::LastWriter if self.has(Bug::LwwTie) => {
+            Resolution::LastWriter if self.bug == Some(Bug::LwwTie) => {
                 let time = versions.iter().map(|one| one.time).max();
                 let mut latest = versions.iter().filter(|one| Some(one.time) == time);
                 // Of equal times that which was there before: its own, or else any.
@@ -271,7 +273,7 @@ impl MultiLeader {
                 own.or(latest.next())
             }
             Resolution::LastWriter => versions.iter().max_by_key(last),
-            Resolution::Custom if self.has(Bug::RuleDrops) => {
+            Resolution::Custom if self.bug == Some(Bug::RuleDrops) => {
                 out.mark(Bug::RuleDrops.name());
                 versions.first()
             }
@@ -279,7 +281,7 @@ impl MultiLeader {
         };
         let Some(winner) = winner.cloned() else { return };
         let lost = versions.iter().filter(|one| **one != winner).map(|one| one.dot);
-        match self.has(Bug::LwwLostUpdate) {
+        match self.bug == Some(Bug::LwwLostUpdate) {
             true => out.mark(Bug::LwwLostUpdate.name()),
             false => lost.for_each(|dot| out.emit(Event::Loses(dot))),
         }
@@ -294,10 +296,6 @@ impl MultiLeader {
             Resolution::Custom => versions.first().map_or(Vec::new(), |one| one.items.clone()),
             Resolution::Siblings | Resolution::LastWriter => Vec::new(),
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

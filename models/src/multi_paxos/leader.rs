@@ -15,7 +15,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         let first = state.executed.next();
         state.promised = state.promised.next_for(out.me());
         state.role = Role::Candidate { promises: Vec::new(), reported: Slots::new() };
-        if self.has(Bug::StaleLeaderBallot) && has_led {
+        if self.bug == Some(Bug::StaleLeaderBallot) && has_led {
             out.mark(Bug::StaleLeaderBallot.name());
             return self.take_over(state, state.accepted.from(first), out);
         }
@@ -43,7 +43,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             if reported.get(slot).is_some_and(|known| known.ballot >= proposal.ballot) {
                 continue;
             }
-            if self.has(Bug::IgnorePromisedLog) && from != out.me() {
+            if self.bug == Some(Bug::IgnorePromisedLog) && from != out.me() {
                 out.mark(Bug::IgnorePromisedLog.name());
                 continue;
             }
@@ -74,7 +74,7 @@ impl<S: StateMachine> MultiPaxos<S> {
                 continue;
             }
             let mut known = reported.get(slot);
-            if self.has(Bug::NoopOverwrites) && known.is_some() && !own.has(slot) {
+            if self.bug == Some(Bug::NoopOverwrites) && known.is_some() && !own.has(slot) {
                 out.mark(Bug::NoopOverwrites.name());
                 known = None;
             }

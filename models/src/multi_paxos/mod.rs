@@ -124,7 +124,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             }
             Some(ballot) if ballot > state.promised => {
                 let asks_to_promise = matches!(message, Message::Prepare { .. });
-                if self.has(Bug::OnlyAsPromised) && !asks_to_promise {
+                if self.bug == Some(Bug::OnlyAsPromised) && !asks_to_promise {
                     out.mark(Bug::OnlyAsPromised.name());
                     return hear_of_leader(state, out);
                 }
@@ -162,7 +162,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             (role, Message::Preempted { by }) => {
                 if by <= state.promised {
                     // It was asked under a ballot that this replica has given up.
-                } else if self.has(Bug::AdoptsForeignBallot)
+                } else if self.bug == Some(Bug::AdoptsForeignBallot)
                     && matches!(role, Role::Candidate { .. })
                 {
                     out.mark(Bug::AdoptsForeignBallot.name());
@@ -209,7 +209,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 let (ballot, executed) = (state.promised, state.executed);
                 out.broadcast(Message::Heartbeat { ballot, executed });
                 for (slot, Pending { value, accepted_by }) in pending.iter() {
-                    if self.has(Bug::AcceptSentOnce) {
+                    if self.bug == Some(Bug::AcceptSentOnce) {
                         out.mark(Bug::AcceptSentOnce.name());
                         continue;
                     }
@@ -316,7 +316,7 @@ impl<S: StateMachine> MultiPaxos<S> {
     ) {
         let mut slot = slot;
         let end = state.accepted.last().next();
-        if self.has(Bug::AppendAtLast) && slot > end {
+        if self.bug == Some(Bug::AppendAtLast) && slot > end {
             out.mark(Bug::AppendAtLast.name());
             slot = end;
         }
@@ -331,7 +331,7 @@ impl<S: StateMachine> MultiPaxos<S> {
     fn acknowledge(&self, state: &State<S>, leader: NodeId, slot: Slot, out: &mut Out<S>) {
         let ballot = state.promised;
         out.send(leader, Message::Accepted { ballot, slot });
-        if self.has(Bug::GappedCumulativeAck) {
+        if self.bug == Some(Bug::GappedCumulativeAck) {
             for hole in (1..slot.0).map(Slot).filter(|slot| !state.accepted.has(*slot)) {
                 out.mark(Bug::GappedCumulativeAck.name());
                 out.send(leader, Message::Accepted { ballot, slot: hole });
@@ -369,7 +369,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             return Some(next);
         }
         let beyond = state.chosen.last();
-        if self.has(Bug::ExecuteGap) && beyond > next {
+        if self.bug == Some(Bug::ExecuteGap) && beyond > next {
             out.mark(Bug::ExecuteGap.name());
             return Some(beyond);
         }
@@ -391,9 +391,5 @@ impl<S: StateMachine> MultiPaxos<S> {
             let Request { client, serial, .. } = request;
             out.emit(Event::Replied { client, serial, output });
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }

@@ -1,6 +1,6 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Act, ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units};
@@ -31,6 +31,11 @@ impl Listed for PaxosModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<Paxos>, String> {

@@ -233,7 +233,7 @@ impl Detection {
         let now = self.time(watcher, out);
         let at = out.now();
         let peer = &mut watcher.peers[from.index() - 1];
-        if self.has(Bug::OutageInWindow)
+        if self.bug == Some(Bug::OutageInWindow)
             && let (Some(last), Some(longest)) = (peer.history.last, self.settings.longest_sample)
             && now.saturating_sub(last) > longest
         {
@@ -241,7 +241,7 @@ impl Detection {
         }
         peer.history.heartbeat(&self.in_force(), now);
         out.emit(Event::Heard { of: from, at });
-        if !self.has(Bug::NeverTrustsAgain) && std::mem::take(&mut peer.suspected) {
+        if self.bug != Some(Bug::NeverTrustsAgain) && std::mem::take(&mut peer.suspected) {
             out.emit(Event::Trusts(from));
         }
     }
@@ -253,10 +253,10 @@ impl Detection {
         for (peer, of) in watcher.peers.iter_mut().zip((1..).map(NodeId)) {
             let phi = self.phi(&mut peer.history, now, out);
             out.emit(Event::Looked { of, at, phi });
-            let stays = peer.suspected && self.has(Bug::NeverTrustsAgain);
+            let stays = peer.suspected && self.bug == Some(Bug::NeverTrustsAgain);
             let suspected = stays || phi >= self.settings.threshold;
             if suspected != peer.suspected {
-                if self.has(Bug::NeverTrustsAgain) {
+                if self.bug == Some(Bug::NeverTrustsAgain) {
                     // This is its last word of that node.
                     out.mark(Bug::NeverTrustsAgain.name());
                 }
@@ -270,7 +270,7 @@ impl Detection {
     /// The watcher's time: the latest that its wall clock has shown.
     fn time(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) -> u64 {
         let wall = out.now().saturating_sub(watcher.set_back);
-        watcher.latest = match self.has(Bug::ClockBack) {
+        watcher.latest = match self.bug == Some(Bug::ClockBack) {
             true => wall,
             false => watcher.latest.max(wall),
         };
@@ -283,7 +283,7 @@ impl Detection {
         let phi = history.phi(&settings, now);
         let last = history.last.unwrap_or(now);
         let mut mark = |bug: Bug, is_made: bool| {
-            let made = is_made && self.has(bug);
+            let made = is_made && self.bug == Some(bug);
             if made {
                 out.mark(bug.name());
             }
@@ -315,9 +315,5 @@ impl Detection {
             Some(Bug::Underflow | Bug::ClockBack | Bug::SilenceSampled | Bug::NeverTrustsAgain)
             | None => right,
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }

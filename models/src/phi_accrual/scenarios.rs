@@ -1,6 +1,6 @@
 //! The detector in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{ClientId, Clocks, Faults, Firing, Goal, NodeId, Scenario, To, Units};
 
@@ -27,6 +27,11 @@ impl Listed for PhiAccrualModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {

@@ -197,7 +197,7 @@ impl Protocol for PrimaryBackup {
             Message::Transfer { view, .. }
             | Message::Forward { view, .. }
             | Message::Confirm { view, .. } => {
-                view.number < server.view.number && !self.has(Bug::NoViewCheck)
+                view.number < server.view.number && self.bug != Some(Bug::NoViewCheck)
             }
             Message::Acknowledge { view, .. } | Message::Confirmed { view, .. } => {
                 *view < server.view.number
@@ -248,7 +248,7 @@ impl PrimaryBackup {
         };
         let Some(next) = service.view.next(&service.alive, heirs) else { return };
         if !service.acknowledged {
-            if !self.has(Bug::ViewBeforeAck) {
+            if self.bug != Some(Bug::ViewBeforeAck) {
                 return;
             }
             out.mark(Bug::ViewBeforeAck.name());
@@ -259,10 +259,6 @@ impl PrimaryBackup {
         for member in [&view.primary].into_iter().chain(&view.backups) {
             out.send(*member, Message::View(view.clone()));
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 
     /// Returns the view at first.

@@ -1,6 +1,6 @@
 //! Primary and backup in the catalog: parameters and scenarios by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::bugs::BUGS;
 use super::{PrimaryBackup, scenarios};
@@ -25,6 +25,11 @@ impl Listed for PrimaryBackupModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

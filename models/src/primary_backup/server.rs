@@ -46,7 +46,7 @@ impl PrimaryBackup {
     fn answer(&self, server: &mut Server, out: &mut Outbox<Self>) {
         // An acknowledgement under another view may speak of more than this primary has.
         let mut safe = self.safe(server).min(server.history.last());
-        if self.has(Bug::AckBeforeBackup) && safe < server.history.last() {
+        if self.bug == Some(Bug::AckBeforeBackup) && safe < server.history.last() {
             out.mark(Bug::AckBeforeBackup.name());
             safe = server.history.last();
         }
@@ -88,7 +88,7 @@ impl PrimaryBackup {
         } else {
             let lacks = last < server.history.last();
             let mut held = last;
-            if lacks && self.has(Bug::TransferRace) {
+            if lacks && self.bug == Some(Bug::TransferRace) {
                 out.mark(Bug::TransferRace.name());
                 held = server.history.last();
             } else {
@@ -109,7 +109,7 @@ impl PrimaryBackup {
         if awaited.is_empty() {
             return report(server, query, out);
         }
-        if self.has(Bug::OldPrimaryReads) {
+        if self.bug == Some(Bug::OldPrimaryReads) {
             out.mark(Bug::OldPrimaryReads.name());
             return report(server, query, out);
         }
@@ -183,7 +183,7 @@ impl PrimaryBackup {
     /// Returns whether what was sent under the view of that number concerns the server: it is in no
     /// newer one.
     pub(super) fn minds(&self, server: &Server, number: u32, out: &mut Outbox<Self>) -> bool {
-        if number < server.view.number && self.has(Bug::NoViewCheck) {
+        if number < server.view.number && self.bug == Some(Bug::NoViewCheck) {
             out.mark(Bug::NoViewCheck.name());
             return true;
         }
@@ -222,7 +222,10 @@ impl PrimaryBackup {
         out: &mut Outbox<Self>,
     ) {
         let early = sequence > server.history.last().next();
-        if early && self.has(Bug::UnorderedApply) && !server.history.taken().contains(&update) {
+        if early
+            && self.bug == Some(Bug::UnorderedApply)
+            && !server.history.taken().contains(&update)
+        {
             out.mark(Bug::UnorderedApply.name());
             server.history.append(update);
             return;
@@ -234,7 +237,7 @@ impl PrimaryBackup {
     /// backups have not acknowledged.
     pub(super) fn repeat(&self, server: &mut Server, out: &mut Outbox<Self>) {
         if !server.leads(out.me()) {
-            if self.has(Bug::SplitBrain) && server.ready {
+            if self.bug == Some(Bug::SplitBrain) && server.ready {
                 out.mark(Bug::SplitBrain.name());
                 let (number, primary) = (server.view.number + 1, out.me());
                 let backups = server.view.backups.iter().copied();
@@ -243,7 +246,7 @@ impl PrimaryBackup {
             }
             return out.send(SERVICE, Message::Ping(server.view.number));
         }
-        match self.has(Bug::TransferOnce) && !server.has_transferred() {
+        match self.bug == Some(Bug::TransferOnce) && !server.has_transferred() {
             true => out.mark(Bug::TransferOnce.name()),
             false => self.transfer(server, out),
         }

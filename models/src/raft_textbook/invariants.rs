@@ -1,10 +1,14 @@
 //! What must hold (Figure 3), and what scenarios must be seen to reach.
 
-use splitbrain::invariants::{Agreement, LeaderCompleteness};
+use std::borrow::Cow;
+
+use splitbrain::invariants::Agreement;
 use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
 use super::{Entry, Event, RaftTextbook, Server};
 use crate::parts::segments::Segments;
+pub(super) use crate::raft::figure_3::leader_elected;
+use crate::raft::figure_3::{RaftLike, election_safety, leader_completeness};
 use crate::raft::{Index, Term};
 
 pub(super) fn all() -> [Invariant<RaftTextbook>; 5] {
@@ -17,18 +21,25 @@ pub(super) fn all() -> [Invariant<RaftTextbook>; 5] {
     ]
 }
 
-fn election_safety() -> Invariant<RaftTextbook> {
-    Invariant::history(
-        "election-safety",
-        "At most one leader is elected in a term.",
-        Agreement::<Term, NodeId>::new(),
-        |leaders, observed| match observed {
-            Observed::Event { node, event: Event::Elected { term }, .. } => {
-                leaders.agree_named("term", "leader", *term, *node)
-            }
-            _ => Ok(()),
-        },
-    )
+impl RaftLike for RaftTextbook {
+    /// `None` if a bug commits an index beyond the end of the log.
+    type Entry = Option<Entry>;
+
+    fn elected(event: &Event) -> Option<Term> {
+        if let Event::Elected { term } = event { Some(*term) } else { None }
+    }
+
+    fn committed<'a>(
+        event: &'a Event,
+        server: &Server,
+    ) -> Option<(Index, Cow<'a, Option<Entry>>, Term)> {
+        let Event::Applied { index, .. } = event else { return None };
+        server.leads().then(|| (*index, Cow::Owned(server.entry(*index).cloned()), server.term))
+    }
+
+    fn has_entry(server: &Server, index: Index, entry: &Option<Entry>) -> bool {
+        server.entry(index) == entry.as_ref()
+    }
 }
 
 fn log_matching() -> Invariant<RaftTextbook> {
@@ -94,24 +105,6 @@ fn same_term_behind_a_difference(one: &Server, other: &Server) -> Option<Index> 
     behind.find(|index| one.term_at(*index) == other.term_at(*index))
 }
 
-fn leader_completeness() -> Invariant<RaftTextbook> {
-    Invariant::<RaftTextbook>::history(
-        "leader-completeness",
-        "An entry committed in one term is in the log of every leader of a later term.",
-        LeaderCompleteness::<Index, Option<Entry>, Term>::new(),
-        |committed, observed| match observed {
-            Observed::Event { event: Event::Applied { index, .. }, state, .. } if state.leads() => {
-                committed.commit(index, &state.entry(*index).cloned(), &state.term);
-                Ok(())
-            }
-            Observed::Event { node, event: Event::Elected { term }, state } => {
-                committed.lead(node, term, |index, entry| state.entry(*index) == entry.as_ref())
-            }
-            _ => Ok(()),
-        },
-    )
-}
-
 fn state_machine_safety() -> Invariant<RaftTextbook> {
     Invariant::history(
         "state-machine-safety",
@@ -141,12 +134,6 @@ fn leader_in_the_end() -> Invariant<RaftTextbook> {
             }
         },
     )
-}
-
-pub(super) fn leader_elected() -> Goal<RaftTextbook> {
-    Goal::event("leader-elected", "A leader is elected.", |event| {
-        matches!(event, Event::Elected { .. })
-    })
 }
 
 pub(super) fn command_applied() -> Goal<RaftTextbook> {

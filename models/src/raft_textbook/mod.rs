@@ -208,7 +208,8 @@ impl Protocol for RaftTextbook {
     /// Term, vote and log survive.
     fn restart(&self, crashed: &Server, out: &mut Out) -> Server {
         wait_for_leader(out);
-        let forgets = crashed.voted_for.is_some() && self.errs(Bug::ForgotVote, out);
+        let forgets =
+            crashed.voted_for.is_some() && out.triggers(self.bug, Bug::ForgotVote, Bug::name);
         let voted_for = crashed.voted_for.filter(|_| !forgets);
         let commit = if self.durable_commit { crashed.commit } else { Index(0) };
         Server { voted_for, commit, role: Role::Follower, ..crashed.clone() }
@@ -295,7 +296,8 @@ impl RaftTextbook {
         out: &mut Out,
     ) -> bool {
         let granted = server.voted_for.is_none_or(|other| other == candidate)
-            && (end >= server.end() || self.errs(Bug::NoElectionRestriction, out));
+            && (end >= server.end()
+                || out.triggers(self.bug, Bug::NoElectionRestriction, Bug::name));
         if granted {
             server.voted_for = Some(candidate);
             wait_for_leader(out);
@@ -327,7 +329,9 @@ impl RaftTextbook {
         out: &mut Out,
     ) -> Message {
         let own = server.term_at(prev_index);
-        if !own.is_some_and(|own| own == prev_term || self.errs(Bug::NoPrevCheck, out)) {
+        if !own.is_some_and(|own| {
+            own == prev_term || out.triggers(self.bug, Bug::NoPrevCheck, Bug::name)
+        }) {
             return Message::Rejected { term: server.term };
         }
         let before = prev_index.0 as usize;
@@ -337,19 +341,10 @@ impl RaftTextbook {
             entries.range(known, entries.len()).for_each(|entry| server.log.push(entry.clone()));
         }
         let (matched, (_, last)) = (Index((before + entries.len()) as u32), server.end());
-        let overreaches = matched < commit.min(last) && self.errs(Bug::CommitBeyondMatch, out);
+        let overreaches =
+            matched < commit.min(last) && out.triggers(self.bug, Bug::CommitBeyondMatch, Bug::name);
         server.commit_up_to(commit.min(if overreaches { last } else { matched }), out);
         Message::Appended { term: server.term, matched }
-    }
-
-    /// Returns whether `bug` is enabled, and if so marks the step. Call it only where the bug
-    /// changes the behavior.
-    fn errs(&self, bug: Bug, out: &mut Out) -> bool {
-        let errs = self.bug == Some(bug);
-        if errs {
-            out.mark(bug.name());
-        }
-        errs
     }
 }
 

@@ -1,6 +1,6 @@
 //! The scenarios for the textbook Raft.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Act, ClientId, Faults, Firing, Links, NodeId, Scenario, Step, To, Units};
 
@@ -29,6 +29,11 @@ impl Listed for RaftTextbookModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {

@@ -1,11 +1,11 @@
-//! The clients, and the store.
+//! The clients.
 
-use splitbrain::{ClientId, NodeId, Outbox, Units};
+use splitbrain::{ClientId, NodeId, Outbox};
 
 use super::machine::{Answer, Command};
 use super::state::{Asked, Client, Event, Holding, Message, Timer};
 use super::{Bug, ReplicatedLock};
-use crate::lock::{self, Fence, Store, Token};
+use crate::lock::{self, Fence, Token, store};
 use crate::parts::machine::{Request, Serial};
 
 impl Client {
@@ -54,27 +54,27 @@ impl ReplicatedLock {
         let request = self.request(client, command, out);
         out.emit(Event::Asks(request.clone()));
         out.send(client.server, Message::Ask(request));
-        wait(out);
+        store::set_retry(out);
     }
 
     /// Asks again whatever is not answered; the service at the next server. Request or answer may
     /// be lost, or the server does not lead, or is gone.
     pub(super) fn ask_again(&self, client: &mut Client, out: &mut Outbox<Self>) {
         if let Some(asked) = client.asked {
-            match self.has(Bug::AsksOneServer) {
+            match self.bug == Some(Bug::AsksOneServer) {
                 true => out.mark(Bug::AsksOneServer.name()),
                 false => {
                     client.server = NodeId::at((client.server.index() + 1) % self.servers());
                 }
             }
             out.send(client.server, Message::Ask(self.request(client, asked.command, out)));
-            wait(out);
+            store::set_retry(out);
         }
         if let Some(Holding { ends, requests, open: Some(open), .. }) = client.holding {
             if out.now() >= ends {
                 return client.give_up(out);
             }
-            self.send_to_store(client, requests, open, out);
+            store::send(open, Fence { token: client.token, number: requests }, out);
         }
     }
 
@@ -125,7 +125,7 @@ impl ReplicatedLock {
     fn take_up(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
         let mut ends = self.belief_ends(since);
         let now = out.now();
-        if now >= ends && self.has(Bug::ReturnAfterExpiry) {
+        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
             ends = self.belief_ends(now);
         }
@@ -152,74 +152,6 @@ impl ReplicatedLock {
     ) {
         let holding = client.holding.as_mut().expect("only holders ask the store");
         (holding.requests, holding.open) = (holding.requests + 1, Some(open));
-        let number = holding.requests;
-        let fence = self.send_to_store(client, number, open, out);
-        out.emit(match open {
-            lock::Request::Write => Event::Writes(fence),
-            lock::Request::Read => Event::Reads,
-        });
+        store::invoke(open, Fence { token: client.token, number: holding.requests }, out);
     }
-
-    /// Sends a request to the store, and again after a while. A copy changes nothing there.
-    fn send_to_store(
-        &self,
-        client: &Client,
-        number: u8,
-        open: lock::Request,
-        out: &mut Outbox<Self>,
-    ) -> Fence {
-        let fence = Fence { token: client.token, number };
-        let message = match open {
-            lock::Request::Write => Message::Write(fence),
-            lock::Request::Read => Message::Read(fence),
-        };
-        out.send(super::store(out), message);
-        wait(out);
-        fence
-    }
-
-    /// The store takes a write unless it is late, and answers. A copy of the newest one is answered
-    /// as the first was.
-    pub(super) fn take_write(
-        &self,
-        store: &mut Store,
-        fence: Fence,
-        out: &mut Outbox<Self>,
-    ) -> Message {
-        if fence == store.newest {
-            return Message::Written(fence);
-        }
-        if store.is_late(fence) {
-            if !self.has(Bug::NoFencing) {
-                out.emit(Event::Fenced(fence));
-                return Message::Refused(fence);
-            }
-            out.mark(Bug::NoFencing.name());
-        }
-        *store = Store { newest: fence, heard: fence.token };
-        out.emit(Event::Stored(fence));
-        Message::Written(fence)
-    }
-
-    /// The store answers a read unless it is late, and from now on older writes are.
-    pub(super) fn take_read(
-        &self,
-        store: &mut Store,
-        fence: Fence,
-        out: &mut Outbox<Self>,
-    ) -> Message {
-        if self.has(Bug::ReadsUnfenced) && fence.token != store.heard {
-            out.mark(Bug::ReadsUnfenced.name());
-        } else if store.is_late(fence) {
-            return Message::Refused(fence);
-        } else {
-            store.heard = fence.token;
-        }
-        Message::Value { of: fence, newest: store.newest }
-    }
-}
-
-/// Waits for an answer, for a while.
-fn wait(out: &mut Outbox<ReplicatedLock>) {
-    out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
 }

@@ -1,13 +1,13 @@
 //! The invariants and goals of the replicated lock and of Raft inside it.
 
-use splitbrain::invariants::{Agreement, Monotonic};
-use splitbrain::{Broken, ClientId, Goal, Invariant, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::invariants::Agreement;
+use splitbrain::{ClientId, Goal, Invariant, NodeId, Observed, Units, broken};
 
 use super::machine::{Answer, Command, LockMachine};
 use super::state::{Client, Event, State};
 use super::{ReplicatedLock, SERVICE};
-use crate::lock::uses::{Asked, Use, UsesStore};
-use crate::lock::{Fence, FencedOutput, Token};
+use crate::lock::Token;
+use crate::lock::uses::believers;
 use crate::parts::machine::Replies;
 use crate::parts::segments::Segments;
 use crate::raft;
@@ -41,43 +41,6 @@ pub(super) fn one_holder_per_token() -> Held {
     )
 }
 
-/// The store never goes back.
-pub(super) fn tokens_never_decrease() -> Held {
-    Invariant::history(
-        "tokens-never-decrease",
-        "The store accepts no write older than one that it has accepted: tokens never decrease, \
-         nor do one holder's sequence numbers.",
-        Monotonic::<(), Fence>::new(),
-        |writes, observed| match observed {
-            Observed::Event { event: Event::Stored(fence), .. } => {
-                let newest = writes.last(&()).copied().unwrap_or_default();
-                writes.observe((), *fence).map_err(|_| {
-                    Broken::new(format!("the store takes {fence} after it took {newest}"))
-                })
-            }
-            _ => Ok(()),
-        },
-    )
-}
-
-/// At most one client at a time believes that it holds the lock, each by its own clock.
-pub(super) fn mutual_exclusion() -> Held {
-    Invariant::nodes(
-        "mutual-exclusion",
-        "At any moment at most one client believes, by its own clock, that it holds the lock.",
-        |_, nodes| {
-            let mut believers = believers(nodes);
-            match (believers.next(), believers.next()) {
-                (Some((one, first)), Some((other, second))) => broken(format!(
-                    "{one} (token {}) and {other} (token {}) both believe to hold the lock",
-                    first.token, second.token
-                )),
-                _ => Ok(()),
-            }
-        },
-    )
-}
-
 /// Nobody waits forever.
 pub(super) fn answered_in_the_end() -> Held {
     Invariant::converges(
@@ -93,16 +56,6 @@ pub(super) fn answered_in_the_end() -> Held {
             }
         },
     )
-}
-
-/// Returns the clients that believe that they hold the lock, at their own clocks.
-fn believers(nodes: &Nodes<ReplicatedLock>) -> impl Iterator<Item = (NodeId, &Client)> {
-    nodes.iter().enumerate().filter_map(|(at, node)| match (&node.state, node.clock) {
-        (State::Client(client), Some(now)) if node.up && client.believes(now) => {
-            Some((NodeId::at(at), client))
-        }
-        _ => None,
-    })
 }
 
 /// The service is linearizable: a lock on one machine would answer the same. Expiries are commands
@@ -129,37 +82,6 @@ pub(super) fn linearizability() -> Held {
             _ => Ok(()),
         },
     )
-}
-
-impl UsesStore for ReplicatedLock {
-    fn used(observed: &Observed<'_, ReplicatedLock>) -> Option<(NodeId, Use)> {
-        let (node, event, state) = match observed {
-            Observed::Event { node, event, state } => (*node, event, state),
-            Observed::Crash { node, .. } => return Some((*node, Use::Leaves)),
-            Observed::Input { .. } | Observed::Restart { .. } => return None,
-        };
-        let used = match (event, state) {
-            (Event::Reads, _) => Use::Asks(Asked::Read),
-            (Event::Writes(fence), State::Client(client)) => {
-                let over = client.holding.and_then(|holding| holding.value);
-                Use::Asks(Asked::Write { fence: *fence, over })
-            }
-            (Event::Found(newest), _) => Use::Learns(FencedOutput::Holds(*newest)),
-            (Event::Wrote, _) => Use::Learns(FencedOutput::Written),
-            (Event::Abandons, _) => Use::Leaves,
-            (Event::Stored(fence), _) => Use::Takes(*fence),
-            _ => return None,
-        };
-        Some((node, used))
-    }
-}
-
-/// A client acquires the lock.
-pub(super) fn acquired() -> Goal<ReplicatedLock> {
-    // The description is part of saved violation reasons, so it must not change.
-    Goal::event("acquired", "A client takes up the lock.", |event| {
-        matches!(event, Event::Acquired(_))
-    })
 }
 
 /// The service ends a lease that has expired.
@@ -200,20 +122,6 @@ pub(super) fn passed_on_after_failover() -> Goal<ReplicatedLock> {
                 && believers(nodes).any(|(_, client)| client.token > Token(1))
         },
     )
-}
-
-/// A late write is turned away.
-pub(super) fn write_fenced() -> Goal<ReplicatedLock> {
-    Goal::event("write-fenced", "The store rejects a late write.", |event| {
-        matches!(event, Event::Fenced(_))
-    })
-}
-
-/// A renewal moves the end of a lease.
-pub(super) fn renewed() -> Goal<ReplicatedLock> {
-    Goal::event("lease-renewed", "A client learns that its lease was renewed.", |event| {
-        matches!(event, Event::Prolonged(_))
-    })
 }
 
 /// An expiry comes too late for a stretch that was renewed.
@@ -257,15 +165,4 @@ pub(super) fn grant_survives_restart() -> Goal<ReplicatedLock> {
             _ => false,
         },
     )
-}
-
-/// A read sees a write of an earlier holder.
-pub(super) fn handed_over() -> Goal<ReplicatedLock> {
-    Goal::seen("value-handed-over", "A client reads what another holder wrote.", |_, observed| {
-        matches!(
-            observed,
-            Observed::Event { event: Event::Found(fence), state: State::Client(client), .. }
-                if Token::default() < fence.token && fence.token < client.token
-        )
-    })
 }

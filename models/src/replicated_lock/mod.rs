@@ -67,10 +67,11 @@ mod machine;
 mod scenarios;
 mod server;
 mod state;
+mod store;
 
 use splitbrain::{ClientId, Embeds, NodeId, Outbox, Protocol, data};
 
-use crate::lock::{Input, Request, Store};
+use crate::lock::{self, Input, Request, Store};
 use crate::raft::{self, Raft};
 
 pub use bugs::Bug;
@@ -111,15 +112,6 @@ impl ReplicatedLock {
     fn servers(&self) -> usize {
         usize::from(self.servers)
     }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-}
-
-/// Returns the node that is the store.
-fn store(out: &Outbox<ReplicatedLock>) -> NodeId {
-    NodeId::at(out.cluster() - 1)
 }
 
 impl Protocol for ReplicatedLock {
@@ -135,7 +127,7 @@ impl Protocol for ReplicatedLock {
                 let (raft, _) = out.embed(self.servers(), |inner| self.raft.start(inner));
                 State::Server(Box::new(Server { raft, count: None }))
             }
-            last if last == store(out) => State::Store(Store::default()),
+            last if last == lock::store::node(out) => State::Store(Store::default()),
             _ => State::Client(Client::new()),
         }
     }
@@ -169,11 +161,11 @@ impl Protocol for ReplicatedLock {
                 client.learn(of, Event::Found(newest), out);
             }
             (State::Store(store), Message::Write(fence)) => {
-                let answer = self.take_write(store, fence, out);
+                let answer = store.write(fence, self.store_bug(), out);
                 out.send(from, answer);
             }
             (State::Store(store), Message::Read(fence)) => {
-                let answer = self.take_read(store, fence, out);
+                let answer = store.read(fence, self.store_bug(), out);
                 out.send(from, answer);
             }
             (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),

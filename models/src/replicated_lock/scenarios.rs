@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::explore::{Limits, way};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
@@ -38,6 +38,11 @@ impl Listed for ReplicatedLockModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
@@ -353,8 +358,8 @@ fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
-        invariants::tokens_never_decrease(),
-        invariants::mutual_exclusion(),
+        uses::tokens_never_decrease(),
+        uses::mutual_exclusion(),
         invariants::linearizability(),
     ];
     if ask.get("reads") > 0 {
@@ -371,16 +376,16 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
     let passed_on = ask.get("clients") > 1 && (run_out || some("releases"));
     let failover = ask.get("turns") > 9;
     let reachable = [
-        (ask.get("from") < 2, invariants::acquired()),
+        (ask.get("from") < 2, uses::acquired()),
         (run_out, invariants::lease_expired()),
         (passed_on, invariants::passed_on()),
         (passed_on && failover, invariants::passed_on_after_failover()),
-        (passed_on && some("writes"), invariants::write_fenced()),
-        (some("renews"), invariants::renewed()),
+        (passed_on && some("writes"), uses::write_fenced()),
+        (some("renews"), uses::renewed()),
         (some("renews") && ask.scenario == "renewal", invariants::renewed_in_time()),
         (failover && some("retries") && ask.get("from") == 1, invariants::answered_again()),
         (some("restarts") && ask.scenario == "restart", invariants::grant_survives_restart()),
-        (some("reads") && some("writes") && passed_on, invariants::handed_over()),
+        (some("reads") && some("writes") && passed_on, uses::handed_over()),
     ];
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
@@ -392,7 +397,7 @@ fn storm(clients: u8) -> Storm<ReplicatedLock> {
         .fault_kinds(FaultKinds::ALL)
         .clients(clients, request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
-        .progress(invariants::acquired())
+        .progress(uses::acquired())
 }
 
 /// What a client of the simulator asks, over and over.

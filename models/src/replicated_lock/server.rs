@@ -32,7 +32,7 @@ impl ReplicatedLock {
             out.emit(Event::Raft(event));
         }
         let took_over = server.leads() && !led;
-        if took_over && self.has(Bug::TokenResetOnFailover) && server.lock().issued.0 > 0 {
+        if took_over && self.bug == Some(Bug::TokenResetOnFailover) && server.lock().issued.0 > 0 {
             out.mark(Bug::TokenResetOnFailover.name());
             server.raft.applied.machine.issued = Token(0);
         }
@@ -49,7 +49,7 @@ impl ReplicatedLock {
         }
         server.count = out_for.map(|stretch| {
             let mut until = out.now() + self.lease;
-            if took_over && self.has(Bug::LeaseNotRenewedOnFailover) {
+            if took_over && self.bug == Some(Bug::LeaseNotRenewedOnFailover) {
                 out.mark(Bug::LeaseNotRenewedOnFailover.name());
                 until = out.now();
             }
@@ -81,7 +81,7 @@ impl ReplicatedLock {
             self.propose(server, Request { client, serial, command }, out);
         }
         if let Command::Renew(token) = request.command
-            && self.has(Bug::RenewWithoutLog)
+            && self.bug == Some(Bug::RenewWithoutLog)
             && let Some(lease) = server.lock().lease.filter(|lease| lease.token == token)
         {
             out.mark(Bug::RenewWithoutLog.name());
@@ -94,7 +94,7 @@ impl ReplicatedLock {
     /// The stretch that is over: the one that was counted, and not whichever the lease is in by the
     /// time that the expiry is committed.
     fn run_out(&self, server: &Server, count: Count, out: &mut Outbox<Self>) -> Stretch {
-        if self.has(Bug::ExpiryNamesLease)
+        if self.bug == Some(Bug::ExpiryNamesLease)
             && let Some(lease) = server.lock_to_come().lease
             && lease.stretch != count.stretch
         {
@@ -114,7 +114,7 @@ impl ReplicatedLock {
             out.emit(Event::Asks(request.clone()));
         }
         let is_new = server.raft.applied.seen(client, serial) == Seen::New;
-        if self.has(Bug::AsyncFailover) && is_new && server.is_settled() {
+        if self.bug == Some(Bug::AsyncFailover) && is_new && server.is_settled() {
             out.mark(Bug::AsyncFailover.name());
             let answer = server.lock().clone().apply(&request.command);
             self.answer(client, serial, answer, out);
@@ -134,7 +134,7 @@ impl ReplicatedLock {
 
     /// Keeps only Raft's persistent state; a clock reading is useless after a crash.
     pub(super) fn restart_server(&self, crashed: &Server, out: &mut Outbox<Self>) -> Server {
-        let forgets = self.has(Bug::RedlockRestart) && crashed.raft.term.0 > 0;
+        let forgets = self.bug == Some(Bug::RedlockRestart) && crashed.raft.term.0 > 0;
         if forgets {
             out.mark(Bug::RedlockRestart.name());
         }

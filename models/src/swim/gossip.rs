@@ -47,7 +47,7 @@ impl Swim {
 
     /// Says that it is alive, in an incarnation of which nothing else was ever said.
     fn refute(&self, state: &mut State, accusation: Record, out: &mut Out) {
-        if self.has(Bug::NoSelfRefute) {
+        if self.bug == Some(Bug::NoSelfRefute) {
             return out.mark(Bug::NoSelfRefute.name());
         }
         state.incarnation = accusation.incarnation.next();
@@ -63,14 +63,14 @@ impl Swim {
         }
         let hole =
             |known: Member| known.record.status == Status::Dead && record.status == Status::Dead;
-        if self.has(Bug::DeadIncarnationHole) && known.is_some_and(hole) {
+        if self.bug == Some(Bug::DeadIncarnationHole) && known.is_some_and(hole) {
             // It is dead already: what could there be to do?
             out.mark(Bug::DeadIncarnationHole.name());
             return out.emit(Event::News(of, record));
         }
         let mut suspicion = if record.status == Status::Suspect { self.suspicion } else { 0 };
         let running = known.map_or(0, |member| member.suspicion);
-        if self.has(Bug::TimerNotPerIncarnation) && running > 0 && !record.is_gone() {
+        if self.bug == Some(Bug::TimerNotPerIncarnation) && running > 0 && !record.is_gone() {
             out.mark(Bug::TimerNotPerIncarnation.name());
             suspicion = running;
         }

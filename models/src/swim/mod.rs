@@ -149,7 +149,7 @@ impl Protocol for Swim {
                 }
             }
             Purpose::Ack { asker, .. } => self.send(state, asker, message.purpose, out),
-            Purpose::PingRequest { .. } if self.has(Bug::RelayMissing) => {
+            Purpose::PingRequest { .. } if self.bug == Some(Bug::RelayMissing) => {
                 out.mark(Bug::RelayMissing.name());
             }
             Purpose::PingRequest { target } => {
@@ -168,7 +168,7 @@ impl Protocol for Swim {
         let Probe { target, phase } = state.probe;
         let record = state.knows(target).filter(|record| !record.is_gone());
         match (phase, record) {
-            (Phase::Direct, Some(_)) if !self.has(Bug::NoIndirect) => {
+            (Phase::Direct, Some(_)) if self.bug != Some(Bug::NoIndirect) => {
                 self.ask_others(state, target, out);
                 return set_timer(out);
             }
@@ -221,7 +221,7 @@ impl Protocol for Swim {
         state.incarnation = crashed.incarnation;
         if state.is_member() {
             state.incarnation = state.incarnation.next();
-            if self.has(Bug::RestartIncarnationZero) {
+            if self.bug == Some(Bug::RestartIncarnationZero) {
                 out.mark(Bug::RestartIncarnationZero.name());
                 state.incarnation = Incarnation(0);
             }
@@ -245,7 +245,7 @@ impl Swim {
 
     /// The next in turn: of all it knows, the dead among them, but for those that have left.
     fn next_target(&self, state: &State, out: &mut Out) -> Option<NodeId> {
-        let forgotten = self.has(Bug::DeadForgotten);
+        let forgotten = self.bug == Some(Bug::DeadForgotten);
         let counts = |record: Record| match record.status {
             Status::Alive | Status::Suspect => true,
             Status::Dead => !forgotten,
@@ -271,13 +271,13 @@ impl Swim {
 
     /// It did not answer, nor through anybody else.
     fn accuse(&self, state: &mut State, target: NodeId, record: Record, out: &mut Out) {
-        if self.has(Bug::NoIndirect) {
+        if self.bug == Some(Bug::NoIndirect) {
             out.mark(Bug::NoIndirect.name());
         }
-        if self.has(Bug::NoSuspicion) {
+        if self.bug == Some(Bug::NoSuspicion) {
             out.mark(Bug::NoSuspicion.name());
         }
-        let suspected = self.suspicion > 0 && !self.has(Bug::NoSuspicion);
+        let suspected = self.suspicion > 0 && self.bug != Some(Bug::NoSuspicion);
         let status = if suspected { Status::Suspect } else { Status::Dead };
         self.learn(state, target, record.but(status), out);
     }
@@ -313,10 +313,6 @@ impl Swim {
         let others = known.filter(|Rumor(node, _)| *node != newcomer);
         let rumors = others.chain([Rumor(out.me(), state.own())]).collect();
         self.carry(newcomer, Message { purpose: Purpose::Welcome, rumors }, out);
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

@@ -1,6 +1,6 @@
 //! SWIM in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -32,6 +32,11 @@ impl Listed for SwimModel {
         bugs: BUGS,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const PARAMETERS: &[Parameter] = &[

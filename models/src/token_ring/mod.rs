@@ -125,7 +125,9 @@ impl Protocol for TokenRing {
                 member.stance = Stance::Idle;
                 self.pass_on(member, out);
             }
-            Timer::SayAgain if self.has(Bug::MakesNewToken) && member.stance == Stance::Waiting => {
+            Timer::SayAgain
+                if self.bug == Some(Bug::MakesNewToken) && member.stance == Stance::Waiting =>
+            {
                 out.mark(Bug::MakesNewToken.name());
                 member.take(member.token + out.cluster() as u32, out);
             }
@@ -157,14 +159,10 @@ impl TokenRing {
     fn pass_on(&self, member: &Member, out: &mut Out) {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));
-        match self.has(Bug::PassesOnce) {
+        match self.bug == Some(Bug::PassesOnce) {
             true => out.mark(Bug::PassesOnce.name()),
             false => out.set_timer(Timer::SayAgain, 100.ms()..200.ms()),
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

@@ -1,6 +1,6 @@
 //! What must hold of the ring, and under which faults it is checked.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
@@ -83,6 +83,11 @@ impl Listed for TokenRingModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<TokenRing>, String> {

@@ -1,11 +1,17 @@
 //! The invariants and goals of the transaction.
 
-use std::collections::BTreeSet;
-
 use splitbrain::invariants::Agreement;
 use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
-use super::{COORDINATOR, Event, Phase, TwoPhaseCommit};
+use super::atomic_commit::AtomicCommit;
+pub(super) use super::atomic_commit::{aborted, all_said_yes, committed};
+use super::{COORDINATOR, Event, Phase, Process, TwoPhaseCommit};
+
+impl AtomicCommit for TwoPhaseCommit {
+    fn phase(process: &Process) -> Phase {
+        process.phase
+    }
+}
 
 /// Returns the first node in that phase.
 fn first_in(phase: Phase, nodes: &Nodes<TwoPhaseCommit>) -> Option<NodeId> {
@@ -43,28 +49,6 @@ pub(super) fn final_decision() -> Invariant<TwoPhaseCommit> {
     )
 }
 
-/// Condition AC3. The monitor has those who have not said yes.
-pub(super) fn all_said_yes(participants: BTreeSet<NodeId>) -> Invariant<TwoPhaseCommit> {
-    Invariant::history(
-        "all-said-yes",
-        "Nobody commits unless every participant has voted yes.",
-        participants,
-        |missing, observed| match observed {
-            Observed::Event { node, event: Event::SaidYes, .. } => {
-                missing.remove(node);
-                Ok(())
-            }
-            Observed::Event { node, event: Event::Decided(Phase::Committed), .. } => {
-                match missing.first() {
-                    Some(other) => broken(format!("{node} commits, and {other} has not said yes")),
-                    None => Ok(()),
-                }
-            }
-            _ => Ok(()),
-        },
-    )
-}
-
 /// Condition AC5, of the participants.
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     Invariant::recovers_despite_loss(
@@ -82,20 +66,6 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
             }
         },
     )
-}
-
-/// All is well.
-pub(super) fn committed() -> Goal<TwoPhaseCommit> {
-    Goal::nodes("committed", "Everybody has committed.", |_, nodes| {
-        nodes.iter().all(|node| node.state.phase == Phase::Committed)
-    })
-}
-
-/// Somebody cannot commit, or waited too long.
-pub(super) fn aborted() -> Goal<TwoPhaseCommit> {
-    Goal::nodes("aborted", "Everybody has aborted.", |_, nodes| {
-        nodes.iter().all(|node| node.state.phase == Phase::Aborted)
-    })
 }
 
 /// What the participants can do without the coordinator.

@@ -35,6 +35,7 @@
 //! Database Systems*, 1987, chapter 7. J. Gray, L. Lamport, *Consensus on Transaction Commit*, ACM
 //! TODS 31(1), 2006, §3.
 
+pub mod atomic_commit;
 mod bugs;
 mod invariants;
 mod scenarios;
@@ -179,7 +180,7 @@ impl Protocol for TwoPhaseCommit {
     fn on_timeout(&self, process: &mut Process, timer: Timer, out: &mut Out) {
         match timer {
             Timer::GiveUp if process.phase == Phase::Collecting => {
-                if self.has(Bug::SilenceIsConsent) {
+                if self.bug == Some(Bug::SilenceIsConsent) {
                     out.mark(Bug::SilenceIsConsent.name());
                     process.commit(out);
                     return out.broadcast(Message::Commit);
@@ -188,7 +189,7 @@ impl Protocol for TwoPhaseCommit {
                 out.broadcast(Message::Abort);
             }
             Timer::GiveUp => process.abort(out),
-            Timer::Ask if self.has(Bug::AbortsInDoubt) => {
+            Timer::Ask if self.bug == Some(Bug::AbortsInDoubt) => {
                 out.mark(Bug::AbortsInDoubt.name());
                 process.abort(out);
             }
@@ -219,12 +220,6 @@ impl Protocol for TwoPhaseCommit {
             (Phase::Committed | Phase::Aborted, _) => {}
         }
         process
-    }
-}
-
-impl TwoPhaseCommit {
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

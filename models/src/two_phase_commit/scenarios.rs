@@ -1,6 +1,6 @@
 //! The scenarios: how many take part, who crashes, and who restarts.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Faults, Firing, Goal, Scenario, Units};
 
@@ -28,6 +28,11 @@ impl Listed for TwoPhaseCommitModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {

@@ -97,11 +97,11 @@ impl Protocol for WriteAheadLog {
                 let lsn = server.last;
                 out.persist(&mut server.log, Record { lsn, key, value });
                 server.waiting.push(Waiting { client, lsn });
-                if self.has(Bug::AppliedBeforeLogged) {
+                if self.bug == Some(Bug::AppliedBeforeLogged) {
                     out.mark(Bug::AppliedBeforeLogged.name());
                     server.apply_to(lsn);
                 }
-                if self.has(Bug::AckBeforeSync) {
+                if self.bug == Some(Bug::AckBeforeSync) {
                     out.mark(Bug::AckBeforeSync.name());
                     commit(server, lsn, out);
                 }
@@ -116,7 +116,9 @@ impl Protocol for WriteAheadLog {
                 let covered =
                     server.syncing.take().expect("the timer is set by a sync that begins");
                 self.end_sync(server, covered, out);
-                match self.has(Bug::NextSyncForgotten) && server.log.synced() < server.log.len() {
+                match self.bug == Some(Bug::NextSyncForgotten)
+                    && server.log.synced() < server.log.len()
+                {
                     true => out.mark(Bug::NextSyncForgotten.name()),
                     false => begin_sync(server, out),
                 }
@@ -140,7 +142,7 @@ impl Protocol for WriteAheadLog {
             match written {
                 Written::Whole(record) => store.apply(record),
                 // Where no checksum is looked at, half a record reads as what was there: zeros.
-                Written::Torn if self.has(Bug::TornReadAsWhole) => {
+                Written::Torn if self.bug == Some(Bug::TornReadAsWhole) => {
                     out.mark(Bug::TornReadAsWhole.name());
                     store.apply(&Record { lsn: store.lsn.next(), ..Record::default() });
                 }
@@ -155,7 +157,7 @@ impl Protocol for WriteAheadLog {
             (Some(torn), _) => log.truncate(torn),
         }
         // If only the process died, what was read may be in memory alone.
-        if self.has(Bug::RecoveredUnsynced) && log.synced() < log.len() {
+        if self.bug == Some(Bug::RecoveredUnsynced) && log.synced() < log.len() {
             out.mark(Bug::RecoveredUnsynced.name());
         } else {
             out.sync(&mut log);
@@ -176,15 +178,11 @@ impl WriteAheadLog {
         let (before, covers) = (server.log.synced(), server.records_to(covered));
         out.sync_to(&mut server.log, covers);
         out.emit(Event::Synced { records: server.log.synced() - before });
-        if self.has(Bug::SyncAnswersLaterWrites) && covered < server.last {
+        if self.bug == Some(Bug::SyncAnswersLaterWrites) && covered < server.last {
             out.mark(Bug::SyncAnswersLaterWrites.name());
             return commit(server, server.last, out);
         }
         commit(server, covered, out);
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 
@@ -214,13 +212,13 @@ impl WriteAheadLog {
             return;
         }
         let mut image = server.store.clone();
-        if self.has(Bug::CheckpointMislabelled) && image.lsn < server.last {
+        if self.bug == Some(Bug::CheckpointMislabelled) && image.lsn < server.last {
             out.mark(Bug::CheckpointMislabelled.name());
             image.lsn = server.last;
         }
         out.persist(&mut server.images, image);
         out.set_timer(Timer::Checkpoint, 20.ms()..60.ms());
-        if self.has(Bug::CheckpointTruncatesUnsynced) {
+        if self.bug == Some(Bug::CheckpointTruncatesUnsynced) {
             out.mark(Bug::CheckpointTruncatesUnsynced.name());
             server.log.let_go(server.records_to(server.checkpoint()));
         }

@@ -1,6 +1,6 @@
 //! The scenarios: what clients write and read, and how often the power fails.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
@@ -28,6 +28,11 @@ impl Listed for WriteAheadLogModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<WriteAheadLog>, String> {

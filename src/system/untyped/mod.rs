@@ -6,12 +6,14 @@
 //! once. A protocol adds only its handlers, its invariants and the adapters here.
 //!
 //! - `value` has the type-erased values.
-//! - `typed` is the adapter that knows the protocol's type.
+//! - `typed` implements the type-erased protocol for a concrete one.
+//! - `adapter` collects the per-protocol code that must be optimised.
 //! - `scenario` converts scenarios and steps.
 //! - `numbered_cluster` is the simulator's interface to a running cluster, and `typed_cluster`
 //!   implements it.
 //! - `saved_values` reads and writes values in files.
 
+mod adapter;
 pub(crate) mod numbered_cluster;
 mod protocol;
 mod saved_values;
@@ -20,6 +22,7 @@ mod typed;
 mod typed_cluster;
 mod value;
 
+pub use adapter::Adapter;
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
 pub(crate) use saved_values::{Files, Of, ValueRole};
 pub(crate) use scenario::{ConvertSteps, typed_steps, untyped_look, untyped_nodes, untyped_steps};

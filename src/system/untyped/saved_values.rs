@@ -2,18 +2,15 @@
 //!
 //! The code for files is compiled once. Each type of a protocol only reads and writes its own JSON.
 
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
-use serde_json::Result;
+use serde_json::{Result, from_str};
 
-use crate::protocol::{Data, Embeds, Saved};
+use crate::protocol::{Data, Embeds, Protocol, Saved};
 use crate::scenario::Scenario;
-use crate::system::untyped::AnyProtocol;
-use crate::system::untyped::typed::Typed;
 use crate::system::untyped::value::Value;
+use crate::system::untyped::{Adapter, AnyProtocol};
 
 /// The role of a value in its protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -36,16 +33,17 @@ pub trait Files: Send + Sync {
 }
 
 /// The implementation of [`Files`] for the protocol `P`.
-pub struct Of<P>(PhantomData<fn() -> P>);
+pub struct Of<P: Protocol>(pub(crate) Adapter<P>);
 
 impl<P: Saved> Of<P> {
     pub(crate) fn new() -> Of<P> {
-        Of(PhantomData)
+        Of(Adapter::new())
     }
-}
 
-fn read<T: DeserializeOwned + Data>(json: &str) -> Result<Value> {
-    serde_json::from_str::<T>(json).map(Value::of)
+    /// Wraps a protocol that has no scenario, such as one read from a file.
+    fn wrap(&self, protocol: P) -> AnyProtocol {
+        self.0.wrap(Scenario::new("", protocol, 1), Some(Arc::new(Of(self.0))))
+    }
 }
 
 fn write<T: Serialize + Data>(value: &Value) -> Result<String> {
@@ -55,9 +53,9 @@ fn write<T: Serialize + Data>(value: &Value) -> Result<String> {
 impl<P: Saved> Files for Of<P> {
     fn read(&self, sort: ValueRole, json: &str) -> Result<Value> {
         match sort {
-            ValueRole::Message => read::<P::Message>(json),
-            ValueRole::Timer => read::<P::Timer>(json),
-            ValueRole::Input => read::<P::Input>(json),
+            ValueRole::Message => from_str(json).map(self.0.message),
+            ValueRole::Timer => from_str(json).map(self.0.timer),
+            ValueRole::Input => from_str(json).map(self.0.input),
         }
     }
 
@@ -70,7 +68,7 @@ impl<P: Saved> Files for Of<P> {
     }
 
     fn read_protocol(&self, json: &str) -> Result<AnyProtocol> {
-        serde_json::from_str::<P>(json).map(AnyProtocol::by_itself)
+        from_str(json).map(|protocol| self.wrap(protocol))
     }
 
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String> {
@@ -81,7 +79,6 @@ impl<P: Saved> Files for Of<P> {
 impl AnyProtocol {
     /// Wraps a protocol that has no scenario, such as one read from a file.
     pub(crate) fn by_itself<P: Saved>(protocol: P) -> AnyProtocol {
-        let scenario = Scenario::new("", protocol, 1);
-        AnyProtocol(Arc::new(Typed { scenario, files: Some(Arc::new(Of::<P>::new())) }))
+        Of::new().wrap(protocol)
     }
 }

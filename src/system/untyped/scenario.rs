@@ -10,19 +10,13 @@ use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::Step;
-use crate::protocol::{Data, Embeds, Protocol, Saved};
-use crate::scenario::incremental::Begins;
-use crate::scenario::invariant::{Invariant, OfNodes, Scope, look_through};
+use crate::protocol::{Data, Protocol, Saved};
+use crate::scenario::invariant::{OfNodes, look_through};
 use crate::scenario::storm::{Answered, ClientRequest, Count, Operations, Storm};
-use crate::scenario::{
-    Boundary, Lane, Offered, Patience, Scenario, TimerRule, Timers, Waypoint, Within,
-};
+use crate::scenario::{Boundary, Lane, Offered, Patience, Scenario, Waypoint, Within};
 use crate::system::untyped::saved_values::{Files, Of};
-use crate::system::untyped::typed::{Typed, world};
 use crate::system::untyped::value::{AnyState, Value};
-use crate::system::untyped::{
-    AnyInvariant, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyWorld,
-};
+use crate::system::untyped::{Adapter, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 
 impl<P: Protocol> Scenario<P> {
     /// Returns the type-erased scenario that the engines run.
@@ -30,7 +24,7 @@ impl<P: Protocol> Scenario<P> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
             Some(system) => Cow::Borrowed(system),
-            None => Cow::Owned(untyped(self, None)),
+            None => Cow::Owned(untyped(self, Adapter::new(), None)),
         }
     }
 }
@@ -41,8 +35,13 @@ impl<P: Saved> Scenario<P> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
             Some(system) => Cow::Borrowed(system),
-            None => Cow::Owned(untyped(self, Some(Arc::new(Of::<P>::new())))),
+            None => Cow::Owned(self.saved_system_via(Adapter::new())),
         }
+    }
+
+    /// Like [`saved_system`](Self::saved_system), with an adapter that another crate has compiled.
+    pub(crate) fn saved_system_via(&self, adapter: Adapter<P>) -> AnyScenario {
+        untyped(self, adapter, Some(Arc::new(Of(adapter))))
     }
 }
 
@@ -53,25 +52,43 @@ macro_rules! via_rules {
     };
 }
 
-fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -> AnyScenario {
+/// Erases the types of a scenario. This may be compiled without optimisation, so everything that the
+/// engines will call must be created by the `adapter`.
+fn untyped<P: Protocol>(
+    scenario: &Scenario<P>,
+    adapter: Adapter<P>,
+    files: Option<Arc<dyn Files>>,
+) -> AnyScenario {
+    let input = |input: &P::Input| (adapter.input)(input.clone());
+    let step = |step: &Step<P>| Step {
+        node: step.node,
+        act: step.act.map(
+            |message| (adapter.message)(message.clone()),
+            |timer| (adapter.timer)(timer.clone()),
+            input,
+        ),
+        choices: step.choices.clone(),
+    };
     AnyScenario {
         model: scenario.model.clone(),
         name: scenario.name.clone(),
         bug: scenario.bug.clone(),
         parameters: scenario.parameters.clone(),
-        protocol: AnyProtocol(Arc::new(Typed { scenario: scenario.clone(), files })),
+        protocol: adapter.wrap(scenario.clone(), files),
         nodes: scenario.nodes,
         least_nodes: scenario.least_nodes,
         names: scenario.names.clone(),
         links: scenario.links,
         lengths_told: scenario.lengths_told,
-        timers: each(&scenario.timers, timer_rule),
+        timers: each(&scenario.timers, adapter.timer_rule),
         patience: each(&scenario.patience, |assumed| Patience {
             sentence: assumed.sentence,
             of: |_| via_rules!(),
             awaits: |_, _| via_rules!(),
         }),
-        lanes: each(&scenario.lanes, lane),
+        lanes: each(&scenario.lanes, |lane| Lane {
+            inputs: each(&lane.inputs, |(to, it)| (*to, input(it))),
+        }),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
             Offered::Nodes(_) => Offered::Nodes(|_, _, _| via_rules!()),
@@ -82,8 +99,8 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
         may_crash: scenario.may_crash.clone(),
         lost_only_when_down: scenario.lost_only_when_down,
         clocks: scenario.clocks.clone(),
-        invariants: each(&scenario.invariants, invariant),
-        goals: each(&scenario.goals, |goal| goal.clone().seen_through()),
+        invariants: each(&scenario.invariants, adapter.invariant),
+        goals: each(&scenario.goals, adapter.goal),
         depth: scenario.depth,
         boundary: scenario.boundary.as_ref().map(|boundary| Boundary {
             sentence: boundary.sentence,
@@ -92,12 +109,12 @@ fn untyped<P: Protocol>(scenario: &Scenario<P>, files: Option<Arc<dyn Files>>) -
                 Within::Nodes(_) => Within::Nodes(|_, _, _| via_rules!()),
             },
         }),
-        prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, untyped_steps(steps))),
+        prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, each(steps, step))),
         waypoints: each(&scenario.waypoints, |way| Waypoint {
             sentence: way.sentence,
             reached: |_, _| via_rules!(),
         }),
-        storm: storm(&scenario.storm),
+        storm: storm(&scenario.storm, adapter),
     }
 }
 
@@ -135,39 +152,12 @@ pub(crate) fn untyped_look<P: Protocol>(
     }
 }
 
-fn timer_rule<P: Protocol>(rule: &TimerRule<P>) -> AnyTimerRule {
-    let of = match &rule.of {
-        Timers::Exactly(timer) => Timers::Exactly(Value::of(timer.clone())),
-        other => {
-            let other = other.clone();
-            Timers::Seen(Arc::new(move |timer: &Value| other.include(timer.as_typed())))
-        }
-    };
-    TimerRule { name: rule.name.clone(), of, firing: rule.firing.clone() }
-}
-
-fn lane<P: Protocol>(lane: &Lane<P>) -> Lane<AnyProtocol> {
-    Lane { inputs: each(&lane.inputs, |(to, input)| (*to, value(input))) }
-}
-
 /// Restores the type of a client script.
 pub(super) fn typed_lane<P: Protocol>(lane: &Lane<AnyProtocol>) -> Lane<P> {
     Lane { inputs: each(&lane.inputs, |(to, input)| (*to, typed(input))) }
 }
 
-fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
-    let Scope::World(check) = &invariant.scope else {
-        let still = invariant.still.clone().map(Begins::seen_through);
-        return Invariant { still, ..invariant.clone().seen_through() };
-    };
-    let check = Arc::clone(check);
-    let scope = Scope::World(Arc::new(move |protocol: &AnyProtocol, outer| {
-        check(Embeds::<P>::inner(protocol), &world(outer))
-    }));
-    Invariant { name: invariant.name, sentence: invariant.sentence, scope, still: None }
-}
-
-fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
+fn storm<P: Protocol>(storm: &Storm<P>, adapter: Adapter<P>) -> Storm<AnyProtocol> {
     let operations = storm.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
@@ -185,7 +175,7 @@ fn storm<P: Protocol>(storm: &Storm<P>) -> Storm<AnyProtocol> {
         request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
         operations,
         answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
-        progress: storm.progress.clone().map(|goal| goal.seen_through()),
+        progress: storm.progress.as_ref().map(adapter.goal),
         counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> {
             (*name, |_| via_rules!())
         }),

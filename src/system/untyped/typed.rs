@@ -1,4 +1,4 @@
-//! The adapter from the type-erased interface to a protocol and the functions of its scenario.
+//! Implements the type-erased interface for a protocol and the functions of its scenario.
 
 use std::any::Any;
 use std::cmp::Ordering;
@@ -28,6 +28,9 @@ use crate::system::untyped::{
 pub(super) struct Typed<P: Protocol> {
     pub(super) scenario: Scenario<P>,
     pub(super) files: Option<Arc<dyn Files>>,
+    /// Copies a scenario with another protocol. It is a pointer so that this large and rarely used
+    /// function is not compiled with the [`Adapter`](super::Adapter).
+    pub(super) with_protocol: fn(&Scenario<P>, P) -> Scenario<P>,
 }
 
 impl<P: Protocol> Debug for Typed<P> {
@@ -189,8 +192,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol> {
         let protocol = self.scenario.protocol.scheduled_like(Embeds::<P>::inner(saved))?;
-        let scenario = Scenario { protocol, ..self.scenario.clone() };
-        Some(AnyProtocol(Arc::new(Typed { scenario, files: self.files.clone() })))
+        Some(self.with(protocol))
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>> {
@@ -211,6 +213,12 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 }
 
 impl<P: Protocol> Typed<P> {
+    /// Returns a copy that wraps another configuration of the protocol.
+    fn with(&self, protocol: P) -> AnyProtocol {
+        let scenario = (self.with_protocol)(&self.scenario, protocol);
+        AnyProtocol(Arc::new(Typed { scenario, files: self.files.clone(), ..*self }))
+    }
+
     fn transitions(&self) -> &dyn Steps<P> {
         self.scenario.protocol.as_transitions().expect("only transition systems are asked")
     }
@@ -252,9 +260,7 @@ fn through<P: Protocol, T>(out: &mut AnyOutbox, handler: impl FnOnce(&mut Outbox
 
 impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
     fn configured(&self, like: &AnyProtocol) -> AnyProtocol {
-        let protocol = Embeds::<P>::inner(like).clone();
-        let scenario = Scenario { protocol, ..self.scenario.clone() };
-        AnyProtocol(Arc::new(Typed { scenario, files: self.files.clone() }))
+        self.with(Embeds::<P>::inner(like).clone())
     }
 
     fn is_held_back(&self, assumption: usize, timer: &Value) -> bool {

@@ -1,10 +1,12 @@
 //! The invariants and goals of atomic commit. The conditions are those of Bernstein, Hadzilacos and
 //! Goodman, *Concurrency Control and Recovery in Database Systems*, chapter 7.
 
-use std::collections::BTreeSet;
-
 use splitbrain::invariants::Agreement;
 use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain_models::two_phase_commit::atomic_commit::all_are;
+pub(super) use splitbrain_models::two_phase_commit::atomic_commit::{
+    aborted, all_said_yes, committed,
+};
 
 use super::{AtomicCommit, COORDINATOR, Event, Phase, is_decided};
 
@@ -32,28 +34,6 @@ pub(super) fn agreement<P: AtomicCommit>() -> Invariant<P> {
     )
 }
 
-/// Condition AC3. The monitor stores the participants that have not voted yes.
-pub(super) fn all_said_yes<P: AtomicCommit>(participants: BTreeSet<NodeId>) -> Invariant<P> {
-    Invariant::history(
-        "all-said-yes",
-        "Nobody commits unless every participant has voted yes.",
-        participants,
-        |missing, observed| match observed {
-            Observed::Event { node, event: Event::SaidYes, .. } => {
-                missing.remove(node);
-                Ok(())
-            }
-            Observed::Event { node, event: Event::Decided(Phase::Committed), .. } => {
-                match missing.first() {
-                    Some(other) => broken(format!("{node} commits, and {other} has not said yes")),
-                    None => Ok(()),
-                }
-            }
-            _ => Ok(()),
-        },
-    )
-}
-
 /// Condition AC5, strengthened: the failed site need not recover.
 pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
     Invariant::recovers_despite_loss(
@@ -66,22 +46,6 @@ pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
             None => Ok(()),
         },
     )
-}
-
-fn all_are<P: AtomicCommit>(phase: Phase, nodes: &Nodes<P>) -> bool {
-    nodes.iter().all(|node| P::phase(&node.state) == phase)
-}
-
-/// The normal case.
-pub(super) fn committed<P: AtomicCommit>() -> Goal<P> {
-    Goal::nodes("committed", "Everybody has committed.", |_, nodes| {
-        all_are(Phase::Committed, nodes)
-    })
-}
-
-/// A participant votes no, or a site times out.
-pub(super) fn aborted<P: AtomicCommit>() -> Goal<P> {
-    Goal::nodes("aborted", "Everybody has aborted.", |_, nodes| all_are(Phase::Aborted, nodes))
 }
 
 /// What two-phase commit cannot do.

@@ -8,8 +8,9 @@
 pub(crate) mod invariants;
 pub(crate) mod scenarios;
 
-use splitbrain::{Outbox, Protocol, Units, data};
+use splitbrain::{Outbox, Units, data};
 
+pub(crate) use splitbrain_models::two_phase_commit::atomic_commit::AtomicCommit;
 pub use splitbrain_models::two_phase_commit::{COORDINATOR, Event, Phase};
 
 /// The names of the timers.
@@ -21,25 +22,22 @@ pub enum Timer {
     TakeOver,
 }
 
-/// A protocol by which sites commit a transaction together.
-pub(crate) trait AtomicCommit: Protocol<Timer = Timer, Event = Event> {
-    /// Returns the phase of `site`.
-    fn phase(site: &Self::State) -> Phase;
-}
-
 /// Returns whether a site in `phase` knows the outcome.
 pub(crate) fn is_decided(phase: Phase) -> bool {
     matches!(phase, Phase::Committed | Phase::Aborted)
 }
 
 /// Sets the one timer that a site runs at a time.
-pub(crate) fn wait<P: AtomicCommit>(timer: Timer, out: &mut Outbox<P>) {
+pub(crate) fn wait<P: AtomicCommit<Timer = Timer>>(timer: Timer, out: &mut Outbox<P>) {
     stop_waiting(out);
     out.set_timer(timer, 100.ms()..200.ms());
 }
 
 /// Casts a nondeterministic vote. A yes gives up the right to abort unilaterally.
-pub(crate) fn votes_yes<P: AtomicCommit>(phase: &mut Phase, out: &mut Outbox<P>) -> bool {
+pub(crate) fn votes_yes<P: AtomicCommit<Timer = Timer>>(
+    phase: &mut Phase,
+    out: &mut Outbox<P>,
+) -> bool {
     let is_yes = out.choose(2) == 0;
     if is_yes {
         *phase = Phase::InDoubt;
@@ -50,12 +48,12 @@ pub(crate) fn votes_yes<P: AtomicCommit>(phase: &mut Phase, out: &mut Outbox<P>)
 }
 
 /// Emits the decision and cancels the timers.
-pub(crate) fn conclude<P: AtomicCommit>(outcome: Phase, out: &mut Outbox<P>) {
+pub(crate) fn conclude<P: AtomicCommit<Timer = Timer>>(outcome: Phase, out: &mut Outbox<P>) {
     stop_waiting(out);
     out.emit(Event::Decided(outcome));
 }
 
-fn stop_waiting<P: AtomicCommit>(out: &mut Outbox<P>) {
+fn stop_waiting<P: AtomicCommit<Timer = Timer>>(out: &mut Outbox<P>) {
     out.cancel_timer(Timer::GiveUp);
     out.cancel_timer(Timer::TakeOver);
 }

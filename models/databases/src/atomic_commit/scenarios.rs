@@ -27,7 +27,7 @@ pub(crate) const RESTARTS: Parameter =
     Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=10 };
 
 /// Builds the requested scenario for `protocol`.
-pub(crate) fn scenario<P: AtomicCommit>(ask: &Ask<'_>, protocol: P) -> Scenario<P> {
+pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(ask: &Ask<'_>, protocol: P) -> Scenario<P> {
     let sites = 1 + usize::from(ask.count("participants"));
     let (crashes, restarts) = (ask.count("crashes"), ask.count("restarts"));
     let takeovers = ask.count("takeovers");

@@ -201,7 +201,7 @@ impl ByzantineBroadcast {
     /// Returns *f*, the number of Byzantine nodes that the protocol claims to tolerate among
     /// `nodes`.
     pub fn tolerates(&self, nodes: usize) -> usize {
-        if self.has(Bug::TooManyLiars) { nodes / 3 } else { (nodes - 1) / 3 }
+        if self.bug == Some(Bug::TooManyLiars) { nodes / 3 } else { (nodes - 1) / 3 }
     }
 
     fn become_ready(&self, process: &mut Process, value: Value, out: &mut Out) {
@@ -214,7 +214,7 @@ impl ByzantineBroadcast {
     /// Records a node's first vote, and returns the number of votes for `value`.
     fn count(&self, votes: &mut Votes, from: NodeId, value: Value, out: &mut Out) -> usize {
         let is_first = votes.iter().all(|(voter, _)| *voter != from);
-        if is_first || self.triggers(Bug::CountsMessages, out) {
+        if is_first || out.triggers(self.bug, Bug::CountsMessages, Bug::name) {
             votes.push((from, value));
             votes.sort_unstable();
         }
@@ -224,18 +224,19 @@ impl ByzantineBroadcast {
     /// Returns whether any two sets of `echoes` nodes share an honest node.
     fn is_echo_quorum(&self, echoes: usize, out: &mut Out) -> bool {
         let f = self.f(out);
-        2 * echoes > out.cluster() + f || echoes > 2 * f && self.triggers(Bug::SmallEchoQuorum, out)
+        2 * echoes > out.cluster() + f
+            || echoes > 2 * f && out.triggers(self.bug, Bug::SmallEchoQuorum, Bug::name)
     }
 
     /// Returns whether `readies` nodes must include an honest one.
     fn amplifies(&self, readies: usize, out: &mut Out) -> bool {
-        readies > self.f(out) && !self.triggers(Bug::NoAmplification, out)
+        readies > self.f(out) && !out.triggers(self.bug, Bug::NoAmplification, Bug::name)
     }
 
     /// Returns whether `readies` nodes include enough honest ones to make all nodes ready.
     fn is_ready_quorum(&self, readies: usize, out: &mut Out) -> bool {
         let f = self.f(out);
-        readies > 2 * f || readies > f && self.triggers(Bug::SmallReadyQuorum, out)
+        readies > 2 * f || readies > f && out.triggers(self.bug, Bug::SmallReadyQuorum, Bug::name)
     }
 
     fn f(&self, out: &mut Out) -> usize {
@@ -244,18 +245,6 @@ impl ByzantineBroadcast {
             out.mark(Bug::TooManyLiars.name());
         }
         f
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-
-    /// Returns whether `bug` is enabled, and if so marks it as reached.
-    fn triggers(&self, bug: Bug, out: &mut Out) -> bool {
-        if self.has(bug) {
-            out.mark(bug.name());
-        }
-        self.has(bug)
     }
 }
 

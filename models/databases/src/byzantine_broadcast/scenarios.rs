@@ -1,6 +1,6 @@
 //! The scenarios: the cluster size, the Byzantine nodes and their messages.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::liars::{TimerOrLie, WithLiars};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Act, Faults, Firing, Goal, NodeId, Scenario, Step, To, Units};
@@ -31,6 +31,11 @@ impl Listed for ByzantineBroadcastModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<System>, String> {

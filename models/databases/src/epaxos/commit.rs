@@ -116,7 +116,7 @@ impl EPaxos {
     ) {
         for (leader, number) in proposal.deps.iter() {
             let dependency = Instance { leader, number };
-            if self.has(Bug::WaitsForUnseen) && !replica.log.contains_key(&dependency) {
+            if self.bug == Some(Bug::WaitsForUnseen) && !replica.log.contains_key(&dependency) {
                 out.mark(Bug::WaitsForUnseen.name());
                 continue;
             }

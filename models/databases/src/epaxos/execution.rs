@@ -18,7 +18,7 @@ impl EPaxos {
             .filter_map(|(instance, _)| Some((replica.reach(*instance, &pending)?, *instance)))
             .collect();
         ready.sort_unstable();
-        if self.has(Bug::CycleAsCommitted) {
+        if self.bug == Some(Bug::CycleAsCommitted) {
             let agreed = ready.clone();
             ready.sort_by_key(|(reach, instance)| (*reach, *instance == latest));
             if ready != agreed {

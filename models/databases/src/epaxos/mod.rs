@@ -96,7 +96,7 @@ impl Protocol for EPaxos {
     }
 
     fn on_input(&self, replica: &mut Replica, command: Command, out: &mut Out) {
-        if self.has(Bug::LocalReads) && matches!(command, Command::Query(_)) {
+        if self.bug == Some(Bug::LocalReads) && matches!(command, Command::Query(_)) {
             out.mark(Bug::LocalReads.name());
             return out.emit(Event::Replied(command, replica.applied.machine.0));
         }
@@ -163,7 +163,7 @@ impl Protocol for EPaxos {
 
     /// A stale message stays stale, as long as votes survive a crash.
     fn ignores(&self, _: NodeId, replica: &Replica, _: NodeId, message: &Message) -> bool {
-        !self.has(Bug::PreAcceptForgotten) && replica.is_stale(message)
+        self.bug != Some(Bug::PreAcceptForgotten) && replica.is_stale(message)
     }
 
     /// Promises, votes, outcomes and the counter survive. Collected replies do not.
@@ -172,7 +172,7 @@ impl Protocol for EPaxos {
         for (instance, record) in &mut replica.log {
             let Record::Open(open) = record else { continue };
             open.round = None;
-            if self.has(Bug::PreAcceptForgotten)
+            if self.bug == Some(Bug::PreAcceptForgotten)
                 && instance.leader != out.me()
                 && open.vote.take_if(|vote| vote.stage != Stage::Accepted).is_some()
             {
@@ -181,12 +181,6 @@ impl Protocol for EPaxos {
             wait_for(*instance, out);
         }
         replica
-    }
-}
-
-impl EPaxos {
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

@@ -26,7 +26,7 @@ impl EPaxos {
     ) -> Option<Vote> {
         let open = replica.open(instance);
         let mut vote = open.vote.clone();
-        if self.has(Bug::OneBallot)
+        if self.bug == Some(Bug::OneBallot)
             && let Some(vote) = &mut vote
             && vote.stage == Stage::Accepted
             && vote.ballot < open.promised

@@ -1,6 +1,6 @@
 //! The scenarios: which replicas receive commands, recover instances and crash.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Act, ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units};
@@ -34,6 +34,11 @@ impl Listed for EPaxosModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<EPaxos>, String> {

@@ -27,14 +27,14 @@ impl Kafka {
     /// KIP-279: the leader's records of the epoch `found` end at `end`, and it has none of the
     /// later epochs in this log. Logs that have a record in common agree up to it.
     pub(super) fn truncate(&self, broker: &mut Broker, found: Epoch, end: usize, out: &mut Out) {
-        let has_asked = match self.has(Bug::UnfencedFetch) {
+        let has_asked = match self.bug == Some(Bug::UnfencedFetch) {
             true => broker.role == Role::Follower,
             false => broker.role == Role::Truncating,
         };
         if !has_asked {
             return;
         }
-        if self.has(Bug::EndOffsetAlone) && found != broker.log.last_epoch() {
+        if self.bug == Some(Bug::EndOffsetAlone) && found != broker.log.last_epoch() {
             out.mark(Bug::EndOffsetAlone.name());
             broker.cut(end, out);
             broker.role = Role::Follower;

@@ -55,7 +55,7 @@ impl Kafka {
             return;
         }
         if offset < broker.log.end_of(Epoch(broker.partition.epoch.0 - 1)) {
-            if !self.has(Bug::JoinsAtHighWatermark) {
+            if self.bug != Some(Bug::JoinsAtHighWatermark) {
                 return;
             }
             out.mark(Bug::JoinsAtHighWatermark.name());

@@ -145,7 +145,7 @@ impl Protocol for Kafka {
                 if !self.serves(broker, &request, out) {
                     return;
                 }
-                if self.has(Bug::UnfencedFetch) && broker.log.epoch_before(offset) != last {
+                if self.bug == Some(Bug::UnfencedFetch) && broker.log.epoch_before(offset) != last {
                     return out.send(from, broker.epoch_end(epoch, last));
                 }
                 self.serve_fetch(broker, from, epoch, offset, out);
@@ -168,7 +168,7 @@ impl Protocol for Kafka {
                 out.broadcast(Message::LeaderAndIsr(partition.clone()));
             }
             (State::Broker(broker), Timer::Repeat)
-                if broker.leads() && self.has(Bug::AltersIsrOnce) =>
+                if broker.leads() && self.bug == Some(Bug::AltersIsrOnce) =>
             {
                 out.mark(Bug::AltersIsrOnce.name());
             }
@@ -211,8 +211,8 @@ impl Protocol for Kafka {
         match message {
             Message::LeaderAndIsr(partition) => partition.version <= known.version,
             Message::AlterIsr { version, .. } => *version < known.version,
-            Message::OffsetForEpoch { .. } if self.has(Bug::UnfencedTruncation) => false,
-            Message::Fetch { .. } if self.has(Bug::UnfencedFetch) => false,
+            Message::OffsetForEpoch { .. } if self.bug == Some(Bug::UnfencedTruncation) => false,
+            Message::Fetch { .. } if self.bug == Some(Bug::UnfencedFetch) => false,
             Message::Register { epoch }
             | Message::OffsetForEpoch { epoch, .. }
             | Message::EpochEnd { epoch, .. }
@@ -243,10 +243,6 @@ impl Kafka {
         } else {
             self.follow(broker, out);
         }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

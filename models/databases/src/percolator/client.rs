@@ -159,7 +159,7 @@ impl Percolator {
             (Phase::Prewriting(at), Message::Conflict { start, locked: is_locked })
                 if is_from(locked[at], start) =>
             {
-                if at == 0 && !is_locked && self.triggers(Bug::LostUpdate, out) {
+                if at == 0 && !is_locked && out.triggers(self.bug, Bug::LostUpdate, Bug::name) {
                     return self.enter(client, Phase::Starting, out);
                 }
                 client.end(Event::Aborted, out);
@@ -199,7 +199,7 @@ impl Percolator {
         let Phase::Waiting(key, lock) = client.phase else {
             unreachable!("only who waits has any")
         };
-        match self.triggers(Bug::NeverCleansUp, out) {
+        match out.triggers(self.bug, Bug::NeverCleansUp, Bug::name) {
             true => self.enter(client, Phase::Reading(key), out),
             false => self.enter(client, Phase::CleaningUp(key, lock), out),
         }

@@ -230,14 +230,3 @@ impl Protocol for Percolator {
         }
     }
 }
-
-impl Percolator {
-    /// Returns whether `bug` is enabled, and if so marks it as reached.
-    fn triggers(&self, bug: Bug, out: &mut Out) -> bool {
-        let has = self.bug == Some(bug);
-        if has {
-            out.mark(bug.name());
-        }
-        has
-    }
-}

@@ -42,7 +42,7 @@ impl Percolator {
     pub(super) fn serve(&self, row: &mut Row, request: Message, out: &mut Out) -> Option<Message> {
         match request {
             Message::Get { start } => Some(match row.lock.filter(|lock| lock.start < start) {
-                Some(lock) if lock.writes && self.triggers(Bug::DirtyRead, out) => {
+                Some(lock) if lock.writes && out.triggers(self.bug, Bug::DirtyRead, Bug::name) => {
                     Message::Value { start, value: Some(lock.start) }
                 }
                 Some(lock) => Message::Locked { start, lock },
@@ -51,7 +51,9 @@ impl Percolator {
             Message::Prewrite(lock) => Some(self.prewrite(row, lock, out)),
             Message::Commit { start, commit } => {
                 row.resolve(start, Some(commit));
-                if row.commit_of(start).is_none() && self.triggers(Bug::CleanedUpAlive, out) {
+                if row.commit_of(start).is_none()
+                    && out.triggers(self.bug, Bug::CleanedUpAlive, Bug::name)
+                {
                     row.versions.insert(commit, Version { start, writes: true });
                 }
                 Some(Message::Outcome { start, commit: row.commit_of(start) })
@@ -70,7 +72,10 @@ impl Percolator {
 
     fn prewrite(&self, row: &mut Row, lock: Lock, out: &mut Out) -> Message {
         let start = lock.start;
-        if !lock.writes && row.value_at(start).is_none() && self.triggers(Bug::WriteSkew, out) {
+        if !lock.writes
+            && row.value_at(start).is_none()
+            && out.triggers(self.bug, Bug::WriteSkew, Bug::name)
+        {
             return Message::Prewritten { start };
         }
         match row.lock {
@@ -79,8 +84,9 @@ impl Percolator {
             None => {}
         }
         let is_overtaken = row.versions.range(start..).next().is_some()
-            && (lock.writes || !self.triggers(Bug::ReadOnlyAnomaly, out));
-        let is_over = row.rolled_back.contains(&start) && !self.triggers(Bug::ForgetsRollback, out);
+            && (lock.writes || !out.triggers(self.bug, Bug::ReadOnlyAnomaly, Bug::name));
+        let is_over = row.rolled_back.contains(&start)
+            && !out.triggers(self.bug, Bug::ForgetsRollback, Bug::name);
         if is_overtaken || is_over {
             return Message::Conflict { start, locked: false };
         }

@@ -1,6 +1,6 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Faults, Firing, Goal, NodeId, Scenario, To, Units};
@@ -32,6 +32,11 @@ impl Listed for PercolatorModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 /// Returns the programs that each client runs in order. Simulations choose theirs at random.

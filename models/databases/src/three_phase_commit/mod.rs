@@ -139,20 +139,22 @@ impl Protocol for ThreePhaseCommit {
 
     fn on_timeout(&self, site: &mut Site, timer: Timer, out: &mut Out) {
         match (timer, &site.role) {
-            (Timer::GiveUp, Role::Counting { .. }) if self.has(Bug::SilenceIsConsent) => {
+            (Timer::GiveUp, Role::Counting { .. }) if self.bug == Some(Bug::SilenceIsConsent) => {
                 out.mark(Bug::SilenceIsConsent.name());
                 site.attempt(Towards::Commit, out);
             }
             (Timer::GiveUp, Role::Counting { .. }) => site.announce(Towards::Abort, out),
             (Timer::GiveUp, _) => site.decide(Phase::Aborted, out),
-            (Timer::TakeOver, Role::Polling { states }) if self.has(Bug::NoQuorum) => {
+            (Timer::TakeOver, Role::Polling { states }) if self.bug == Some(Bug::NoQuorum) => {
                 out.mark(Bug::NoQuorum.name());
                 match latest(states) {
                     Some(Towards::Commit) => site.attempt(Towards::Commit, out),
                     Some(Towards::Abort) | None => site.announce(Towards::Abort, out),
                 }
             }
-            (Timer::TakeOver, Role::Attempting { towards, .. }) if self.has(Bug::NoQuorum) => {
+            (Timer::TakeOver, Role::Attempting { towards, .. })
+                if self.bug == Some(Bug::NoQuorum) =>
+            {
                 out.mark(Bug::NoQuorum.name());
                 site.announce(*towards, out);
             }
@@ -190,7 +192,9 @@ impl Protocol for ThreePhaseCommit {
         let mut site = Site { role: Role::Participant, ..crashed.clone() };
         match site.phase {
             Phase::Collecting | Phase::Working => site.decide(Phase::Aborted, out),
-            Phase::InDoubt if self.has(Bug::WaitsToBeTold) => out.mark(Bug::WaitsToBeTold.name()),
+            Phase::InDoubt if self.bug == Some(Bug::WaitsToBeTold) => {
+                out.mark(Bug::WaitsToBeTold.name())
+            }
             Phase::InDoubt => wait(Timer::TakeOver, out),
             Phase::Committed | Phase::Aborted => {}
         }
@@ -229,10 +233,6 @@ impl ThreePhaseCommit {
             }
         };
         site.attempt(towards, out);
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 }
 

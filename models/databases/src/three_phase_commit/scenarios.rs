@@ -1,7 +1,7 @@
 //! Three-phase commit in the catalog: its parameters and scenarios by name.
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -30,6 +30,11 @@ impl Listed for ThreePhaseCommitModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<ThreePhaseCommit>, String> {

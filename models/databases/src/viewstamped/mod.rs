@@ -169,14 +169,14 @@ impl Protocol for Viewstamped {
 
     /// A stale message stays stale, as long as views only grow.
     fn ignores(&self, _: NodeId, replica: &Replica, _: NodeId, message: &Message) -> bool {
-        !self.has(Bug::ViewForgotten) && self.is_stale(replica, message)
+        self.bug != Some(Bug::ViewForgotten) && self.is_stale(replica, message)
     }
 
     /// The number of the view survives, and the counter from which nonces come. The log does not.
     fn restart(&self, crashed: &Replica, out: &mut Out) -> Replica {
         let status = Status::Recovering { views: BTreeMap::new(), log: None };
         let mut replica = Replica { view: crashed.view, nonce: crashed.nonce + 1, ..blank(status) };
-        if self.has(Bug::ViewForgotten) && replica.view > View(0) {
+        if self.bug == Some(Bug::ViewForgotten) && replica.view > View(0) {
             out.mark(Bug::ViewForgotten.name());
             replica.view = View(0);
         }
@@ -189,10 +189,6 @@ impl Viewstamped {
     /// Returns the primary of `view`. The replicas take turns.
     pub fn primary(&self, view: View) -> NodeId {
         NodeId::at(view.0 as usize % (2 * self.f + 1))
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
     }
 
     /// Whether the message belongs to a view, a view change or a recovery that is over for the

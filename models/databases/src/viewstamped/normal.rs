@@ -19,7 +19,7 @@ impl Viewstamped {
         // The client table has what was executed. What may still be lost in a view change is in the
         // log.
         if replica.log.iter().skip(replica.commit).any(|logged| *logged == request) {
-            if !self.has(Bug::RetryAppended) {
+            if self.bug != Some(Bug::RetryAppended) {
                 return;
             }
             out.mark(Bug::RetryAppended.name());

@@ -1,6 +1,6 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Keeps, Storm};
 use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted::{self, Request};
@@ -29,6 +29,11 @@ impl Listed for ViewstampedModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<Viewstamped>, String> {

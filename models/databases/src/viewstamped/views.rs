@@ -24,7 +24,7 @@ impl Viewstamped {
             return;
         };
         if replica.recovers() {
-            if !self.has(Bug::RecoveringTakesPart) {
+            if self.bug != Some(Bug::RecoveringTakesPart) {
                 return;
             }
             out.mark(Bug::RecoveringTakesPart.name());
@@ -39,7 +39,7 @@ impl Viewstamped {
         out.emit(Event::Changes(view));
         out.broadcast(Message::StartViewChange { view });
         wait_for(Timer::GiveUp, out);
-        if self.has(Bug::WaitsForNewPrimary) {
+        if self.bug == Some(Bug::WaitsForNewPrimary) {
             out.mark(Bug::WaitsForNewPrimary.name());
             out.cancel_timer(Timer::GiveUp);
         }

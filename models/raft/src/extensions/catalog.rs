@@ -1,6 +1,6 @@
 //! Raft's extensions in the catalog.
 
-use splitbrain::catalog::{Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::super::model;
 use super::super::{Bug, Raft};
@@ -31,6 +31,11 @@ impl Listed for RaftExtensionsModel {
         only_explored: ONLY_EXPLORED,
         ..ModelInfo::new(scenarios::build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 const ONLY_EXPLORED: &[(&str, &str)] = &[(

@@ -1,0 +1,107 @@
+//! Separates the hot per-protocol code from the cold, so that different crates can compile them.
+
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+
+use crate::protocol::{Embeds, Protocol};
+use crate::scenario::incremental::Begins;
+use crate::scenario::invariant::{Goal, Invariant, Scope};
+use crate::scenario::{Scenario, TimerRule, Timers};
+use crate::system::untyped::saved_values::Files;
+use crate::system::untyped::typed::{Typed, world};
+use crate::system::untyped::value::Value;
+use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyTimerRule};
+
+/// The code through which the engines call the handlers and invariants of the protocol `P`.
+///
+/// It matters only for build times. Rust compiles generic code in the crate that uses it, so by
+/// default the crate that calls [`Catalog::with`] compiles everything for `P`. A library of models
+/// can instead compile only the adapter, with optimisation, and leave serialization and other cold
+/// code to an unoptimised caller. To do so, mark the function that builds its catalog `#[inline]`,
+/// and give each model this method:
+///
+/// ```
+/// # use splitbrain::catalog::Adapter;
+/// # trait Listed { type Protocol: splitbrain::Protocol;
+/// #[inline(never)]
+/// fn adapter() -> Adapter<Self::Protocol> {
+///     Adapter::new()
+/// }
+/// # }
+/// ```
+///
+/// [`Catalog::with`]: crate::catalog::Catalog::with
+pub struct Adapter<P: Protocol> {
+    // Each of these creates a trait object, which is what makes the compiler generate its methods.
+    protocol: fn(Typed<P>) -> AnyProtocol,
+    pub(super) message: fn(P::Message) -> Value,
+    pub(super) timer: fn(P::Timer) -> Value,
+    pub(super) input: fn(P::Input) -> Value,
+    pub(super) invariant: fn(&Invariant<P>) -> AnyInvariant,
+    pub(super) goal: fn(&Goal<P>) -> Goal<AnyProtocol>,
+    pub(super) timer_rule: fn(&TimerRule<P>) -> AnyTimerRule,
+}
+
+impl<P: Protocol> Adapter<P> {
+    /// Returns the adapter for `P`, compiled in the calling crate.
+    pub fn new() -> Adapter<P> {
+        Adapter {
+            protocol: |typed| AnyProtocol(Arc::new(typed)),
+            message: Value::of,
+            timer: Value::of,
+            input: Value::of,
+            invariant,
+            goal: |goal| goal.clone().seen_through(),
+            timer_rule,
+        }
+    }
+
+    /// Erases the type of a scenario's protocol.
+    pub(super) fn wrap(&self, scenario: Scenario<P>, files: Option<Arc<dyn Files>>) -> AnyProtocol {
+        let with_protocol = |old: &Scenario<P>, protocol| Scenario { protocol, ..old.clone() };
+        (self.protocol)(Typed { scenario, files, with_protocol })
+    }
+}
+
+impl<P: Protocol> Default for Adapter<P> {
+    fn default() -> Adapter<P> {
+        Adapter::new()
+    }
+}
+
+impl<P: Protocol> Clone for Adapter<P> {
+    fn clone(&self) -> Adapter<P> {
+        *self
+    }
+}
+
+impl<P: Protocol> Copy for Adapter<P> {}
+
+impl<P: Protocol> Debug for Adapter<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Adapter").finish_non_exhaustive()
+    }
+}
+
+fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
+    let Scope::World(check) = &invariant.scope else {
+        let still = invariant.still.clone().map(Begins::seen_through);
+        return Invariant { still, ..invariant.clone().seen_through() };
+    };
+    let check = Arc::clone(check);
+    let scope = Scope::World(Arc::new(move |protocol: &AnyProtocol, outer| {
+        check(Embeds::<P>::inner(protocol), &world(outer))
+    }));
+    Invariant { name: invariant.name, sentence: invariant.sentence, scope, still: None }
+}
+
+fn timer_rule<P: Protocol>(rule: &TimerRule<P>) -> AnyTimerRule {
+    let of = match &rule.of {
+        Timers::Exactly(timer) => Timers::Exactly(Value::of(timer.clone())),
+        other => {
+            let other = other.clone();
+            Timers::Seen(Arc::new(move |timer: &Value| other.include(timer.as_typed())))
+        }
+    };
+    TimerRule { name: rule.name.clone(), of, firing: rule.firing.clone() }
+}
