@@ -1,5 +1,5 @@
-//! Chain replication: how a chain is repaired, how long updates take along chains of different
-//! lengths, and what CRAQ makes of queries. `cargo run --example chain`
+//! Chain replication: repair after a crash, update latency by chain length, and how CRAQ spreads
+//! queries. `cargo run --example chain`
 
 use std::collections::BTreeMap;
 
@@ -12,32 +12,33 @@ use splitbrain_models::chain::{Chain, ChainModel, Event, Input, Message, Request
 use splitbrain_models::parts::machine::Serial;
 
 const REPAIR: &str = "\
-A CHAIN LOSES ITS MIDDLE
+THE MIDDLE SERVER CRASHES
 
-Three servers: n1 is the head, n3 the tail. n2 crashes before an update reaches it. The master
-leaves it out, and n1 sends what it does not know to be at the tail to n3, its successor now:
+Of three servers, n1 is the head and n3 the tail. n2 crashes before an update reaches it. The
+master removes n2, and n1 resends its unacknowledged updates to its new successor, n3:
 ";
 
 const LENGTH: &str = "\
-LATENCY AGAINST LENGTH
+LATENCY BY CHAIN LENGTH
 
-Every message takes 10 ms, and nobody fails. Measured from when the head takes an update; the way of
-the client to the chain and back comes on top, and is the same for every length.
+Every message takes 10 ms, and there are no faults. Latency is measured from when the head
+accepts an update. The client's own round trip is the same for every length, and is not
+included.
 
   servers   answered after   clean at the head after";
 
 const AFTER_LENGTH: &str = "\
-One hop more for each server, and no more messages at any one of them: a chain trades latency for
-throughput. Where the head learns that the tail has the update matters to nobody but CRAQ, and then
-for queries at the head.
+Each additional server adds a hop, but no server handles more messages: a chain trades latency
+for throughput. The time until the head learns that the tail has the update matters only to
+CRAQ, for queries at the head.
 ";
 
 const CRAQ: &str = "\
 WHO ANSWERS QUERIES
 
-Three servers, three clients, 10 ms a message, 600 requests or so. In a plain chain the tail answers
-every query. With CRAQ they go to any server, and one with dirty updates has to ask the tail how
-far it is. The fewer the updates, the less there is to ask.
+Three clients send about 600 requests to three servers, and every message takes 10 ms. In a
+plain chain the tail answers every query. With CRAQ any server does, but a server with dirty
+updates must first ask the tail for the committed version. That is rarer with fewer updates.
 
                           queries at         had to
   updates     chain     n1     n2     n3     ask the tail";
@@ -64,13 +65,13 @@ fn main() -> Result<(), String> {
         }
     }
     println!(
-        "\nAsking costs a round trip to the tail, 20 ms, and the tail answers with a number: reads"
+        "\nA version query costs a 20 ms round trip, but the tail replies only with a number, so"
     );
-    println!("of large objects are spared it all the same.");
+    println!("CRAQ still spares the tail from serving large objects.");
     Ok(())
 }
 
-/// How a chain is repaired, in words and as a picture.
+/// Prints the repair of a chain as a list of steps and as a diagram.
 fn repair() -> Result<(), String> {
     let settings = [("updates", 1), ("queries", 0), ("crashes", 1)];
     let scenario = scenario("crash", &settings)?
@@ -82,7 +83,7 @@ fn repair() -> Result<(), String> {
     let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
     let story = tell(&scenario, &steps, None);
     for step in story.steps_in_words() {
-        // What each step changes is in the picture.
+        // Omit the state changes, which the diagram shows.
         println!("{}", step.split(" — ").next().unwrap_or_default());
     }
     println!("\n{}", story.to_text());
@@ -93,7 +94,7 @@ fn repair() -> Result<(), String> {
 fn server(state: &State) -> &Server {
     match state {
         State::Server(server) => server,
-        State::Master(_) => unreachable!("n0 is the master, and nobody else"),
+        State::Master(_) => unreachable!("only n0 is the master"),
     }
 }
 
@@ -103,7 +104,7 @@ fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Chain>, Str
     build(&ChainModel, name, None, &settings).map_err(|misfit| misfit.to_string())
 }
 
-/// A network on which every message takes 10 ms, and nothing fails.
+/// Returns a plan without faults in which every message takes 10 ms.
 fn plan(clients: u8, stormy: Span) -> Plan {
     Plan {
         stormy,
@@ -129,7 +130,7 @@ fn since_asked(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
 }
 
 fn asked() -> Goal<Chain> {
-    Goal::seen("asked", "An update is asked.", |_, observed| {
+    Goal::seen("asked", "An update is requested.", |_, observed| {
         matches!(observed, Observed::Input { .. })
     })
 }
@@ -144,13 +145,13 @@ fn clean_at_head() -> Goal<Chain> {
     })
 }
 
-/// Where queries were asked, and how many of them had to be asked on.
+/// The number of queries at each server, and the number of version queries to the tail.
 struct Queries {
     at: [usize; 3],
     asked: usize,
 }
 
-/// What clients ask.
+/// A generator of client requests.
 type Requests = fn(&Chain, ClientId, u32) -> Option<(To, Input)>;
 
 /// Makes one request in `EVERY` an update.
@@ -160,7 +161,7 @@ fn requests<const EVERY: u32>(_: &Chain, client: ClientId, k: u32) -> Option<(To
     Some((To::Any, if updates { Input::Update(request) } else { Input::Query(request) }))
 }
 
-/// A run of twenty seconds in which three clients ask.
+/// Simulates three clients for twenty seconds, and counts their queries.
 fn queries(apportioned: u64, requests: Requests) -> Result<Queries, String> {
     let mut calm = scenario("small", &[("apportioned", apportioned)])?;
     let answered = calm.storm.answered.ok_or("clients wait for answers")?;

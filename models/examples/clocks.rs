@@ -1,5 +1,5 @@
-//! The same run, stamped by Lamport's clock, a vector and a hybrid clock side by side; and what a
-//! clock from the future does. `cargo run --example clocks`
+//! One run with Lamport, vector and hybrid timestamps side by side, and the effect of a clock that
+//! is far ahead. `cargo run --example clocks`
 
 use std::collections::BTreeMap;
 
@@ -13,23 +13,24 @@ use splitbrain_models::parts::clocks::{HybridLogicalClock, HybridStamp};
 const BEFORE: &str = "\
 ONE RUN, THREE CLOCKS
 
-alice's physical clock is a tick fast. She sends to bob, and carol sends to her; bob passes on to
-carol what he heard. carol's message takes longest. Every event, as each clock stamps it:
+alice's physical clock is one tick fast. alice sends to bob, carol sends to alice, and bob
+forwards what he received to carol. carol's message is the slowest. These are the timestamps of
+every event:
 ";
 
 const BETWEEN: &str = "
-What to look at:
+Things to notice:
+- n0#1, n1#1, n1#2 and n2#2 form a causal chain, and every clock orders them accordingly.
+- n2#1 is concurrent with the first three. The Lamport clock still puts it between n0#1 and
+  n1#1, and the hybrid clock puts it first, because alice's clock is fast. Only the vectors show
+  the concurrency: [n0:1] and [n2:1] are incomparable.
+- n0#2 comes last, but its Lamport time is smaller than that of n1#2, which alice never saw. A
+  smaller time does not imply that an event happened before another, only that it did not happen
+  after it.
+- In the end every hybrid clock has physical time 1, although only alice's physical clock shows
+  it. The others advance the logical counter until their physical clocks catch up.
 
-- n0#1, n1#1, n1#2 and n2#2 happened one before the next, and every clock stamps them so.
-- n2#1 is concurrent with the first three: carol knew of nobody, and nobody of her. Lamport's
-  clock puts it after n0#1 and before n1#1 all the same, and the hybrid clock before them all, since
-  alice's clock is fast. Only the vectors say neither: [n0:1] and [n2:1] have no order.
-- n0#2 comes last, and its Lamport time is smaller than that of n1#2, of which alice never heard. A
-  smaller time does not mean that it happened before; it means that the other did not.
-- Hybrid clocks read physical time 1 everywhere in the end, though only alice's own clock shows it.
-  What is heard counts on from there, until the others' clocks have caught up.
-
-The run by vector clocks; the others differ in nothing but their stamps.
+This is the run with vector clocks. The other runs differ only in their timestamps.
 ";
 
 fn main() -> Result<(), String> {
@@ -66,7 +67,7 @@ fn events(story: &Story) -> Vec<Stamped> {
         let (received, stamp) = rest.split_once(", stamp: ")?;
         let name = &story.nodes[step.node];
         let what = match received.strip_prefix("Some(").and_then(|sent| sent.strip_suffix(')')) {
-            Some(sent) => format!("{name} hears of {sent}"),
+            Some(sent) => format!("{name} receives {sent}"),
             None => format!("{name} sends"),
         };
         Some(Stamped { event: event.to_string(), what, stamp: stamp.to_string() })
@@ -74,7 +75,7 @@ fn events(story: &Story) -> Vec<Stamped> {
     happened.collect()
 }
 
-/// Returns the run by one kind of clock: each waypoint is one event more.
+/// Returns the run with one kind of clock. Each waypoint adds one event.
 fn stamped(scenario: &str) -> Result<Story, String> {
     let settings = [("nodes", 3), ("sends", 2), ("works", 0), ("senders", 3)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
@@ -85,11 +86,11 @@ fn stamped(scenario: &str) -> Result<Story, String> {
             nodes[0].clock.is_none_or(|now| now == 1)
         })
         .waypoint("alice has sent to bob", |_, nodes| had(nodes) == [1, 0, 0])
-        .waypoint("bob has heard of it", |_, nodes| had(nodes) == [1, 1, 0])
+        .waypoint("bob has received it", |_, nodes| had(nodes) == [1, 1, 0])
         .waypoint("carol has sent to alice", |_, nodes| had(nodes) == [1, 1, 1])
         .waypoint("bob has sent to carol", |_, nodes| had(nodes) == [1, 2, 1])
-        .waypoint("carol has heard of it", |_, nodes| had(nodes) == [1, 2, 2])
-        .waypoint("alice has heard of carol", |_, nodes| had(nodes) == [2, 2, 2]);
+        .waypoint("carol has received it", |_, nodes| had(nodes) == [1, 2, 2])
+        .waypoint("alice has received carol's message", |_, nodes| had(nodes) == [2, 2, 2]);
     let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
     Ok(tell(&scenario, &steps, None))
 }
@@ -103,24 +104,25 @@ fn had(nodes: &Nodes<Clocks>) -> Vec<u32> {
     events.collect()
 }
 
-/// What a guard is for, with the clocks alone.
+/// Shows why a hybrid clock needs a guard against timestamps from the future.
 fn from_the_future() {
     println!("A CLOCK FROM THE FUTURE\n");
-    println!("mallory's physical clock shows 9000, everybody else's 100 and something.\n");
+    println!("mallory's physical clock shows 9000, and all others show about 100.\n");
     let sent = HybridLogicalClock::unguarded().tick(9_000);
     let clocks =
         [("without", HybridLogicalClock::unguarded()), ("with", HybridLogicalClock::guarded(50))];
     for (guard, mut clock) in clocks {
         let heard = match clock.receive(100, sent) {
-            Ok(stamp) => format!("takes {sent} in, and stamps its receipt {stamp}"),
-            Err(refused) => format!("refuses it: {refused}"),
+            Ok(stamp) => format!("accepts {sent}, and stamps its receipt {stamp}"),
+            Err(refused) => format!("rejects it: {refused}"),
         };
         println!("- A clock {guard} a guard {heard}.");
         let later: Vec<HybridStamp> = [101, 102, 103].map(|now| clock.tick(now)).to_vec();
         println!("  Its events at 101, 102 and 103 are stamped {later:?}.");
     }
     println!(
-        "\nThe first has lost physical time forever, and so has everybody who hears of it: they \
-         are\nin order still, but near to nothing. The second has lost a message."
+        "\nThe first clock has lost track of physical time, and so will every clock that receives its
+timestamps: they stay ordered, but are no longer close to real time. The second has only dropped
+a message."
     );
 }

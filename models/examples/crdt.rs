@@ -1,4 +1,4 @@
-//! Replicated data types through a partition: both sides go on, and agree when it heals.
+//! Replicated data types during a partition: both sides keep updating, and converge when it heals.
 //! `cargo run --example crdt`
 
 use std::collections::BTreeMap;
@@ -14,39 +14,41 @@ use splitbrain_models::parts::dots::ReplicaId;
 const BASKET: &str = "\
 A BASKET, AND A PARTITION
 
-Alice and Bob share a basket, a set of which each has a copy. Then they are cut off.
+Alice and Bob each have a replica of a shopping basket, which is a set. Then a partition
+separates them.
 ";
 
 const BASKET_SEEN: &str = "
-The milk is in: Bob added it once more, and Alice's removal had not seen that. The bread is out: its
-removal saw the only addition there was. Nobody was asked to decide; both would have come to the same
-whoever had merged first, or twice.";
+The milk stays, because Bob added it again and Alice's removal had not observed that addition.
+The bread is gone, because its removal observed its only addition. No coordination was needed,
+and merging in another order or twice gives the same result.";
 
 const TYPES: &str = "
 EIGHT TYPES, THE SAME PARTITION
 
-Both sides update the same value while they are cut off, and merge when they are not.
+Both sides update the same value during the partition, and merge afterwards.
 
                  here says      there says     merged, both say";
 
 const SYSTEM: &str = "
 WITH A NETWORK
 
-The same as a system: replicas send each other their state when a timer fires, over links that
-lose, double and reorder. This is a shortest run to a removal that loses against an addition.
+Now the replicas gossip their state on a timer, over links that lose, duplicate and reorder
+messages. This is a shortest trace in which an addition wins over a concurrent removal.
 ";
 
 const SYSTEM_SEEN: &str = "
-n1 removes the element when it has seen its own addition only, n1.1. The one of n0 comes later, under
-a dot that no removal saw, and stays. What is left of the removal is a dot that was seen and has no
-entry, n1:1; that is enough for n0 not to take the addition up again.";
+n1 removes the element when it has observed only its own addition, n1.1. The addition by n0
+arrives later with a dot that no removal observed, so it stays. All that remains of the removal
+is a dot without an entry, n1:1, which is enough to keep the removed addition from returning.";
 
 const MISTAKES: &str = "
-WHAT GOES WRONG IF IT IS DONE A LITTLE DIFFERENTLY
+KNOWN BUGS
 
-Each with the fewest steps to what it breaks. `explained`: a replica is not what its past means.
-`converged`: two have the same past and differ. `remembers`: what was seen is forgotten. `still-owed`:
-an update will not be sent to who lacks it. `heals`: left alone, replicas stay different.
+Each bug is listed with its shortest counterexample and the invariant that it violates.
+`explained`: a replica's value does not match its history. `converged`: replicas with the same
+history differ. `remembers`: an observed update is forgotten. `still-owed`: an update will not
+be sent to a replica that lacks it. `heals`: replicas stay different after faults stop.
 ";
 
 fn main() -> Result<(), String> {
@@ -65,7 +67,7 @@ fn main() -> Result<(), String> {
     mistakes()
 }
 
-/// Two people, cut off from each other.
+/// Prints the updates of two partitioned replicas of a set.
 fn basket() {
     let show = |who: &str, basket: &OrSet<&str>| {
         let things: Vec<&str> = basket.value().into_iter().collect();
@@ -79,17 +81,17 @@ fn basket() {
     alice.remove(&"milk");
     alice.remove(&"bread");
     alice.add("eggs");
-    show("Alice, cut off", &alice);
+    show("Alice, partitioned", &alice);
     bob.add("milk");
-    show("Bob, cut off", &bob);
+    show("Bob, partitioned", &bob);
     let unmerged = alice.clone();
     alice.merge(&bob);
     bob.merge(&unmerged);
-    show("Alice, when it has healed", &alice);
-    show("Bob, when it has healed", &bob);
+    show("Alice, after merging", &alice);
+    show("Bob, after merging", &bob);
 }
 
-/// A line: what both sides of a partition say, and what they say when they have merged.
+/// Prints one row: the values on both sides of a partition, and the merged value.
 fn through_a_partition(kind: Kind) {
     let (before, here, there): (&[Change], &[Change], &[Change]) = match kind {
         Kind::GCounter => (&[Change::Increment], &[Change::Increment; 2], &[Change::Increment]),
@@ -129,7 +131,7 @@ fn scenario(name: &str, bug: Option<&str>) -> Result<Scenario<Replication>, Stri
     build(&CrdtModel, name, bug, &BTreeMap::new()).map_err(|misfit| misfit.to_string())
 }
 
-/// What each bug breaks, and in how many steps.
+/// Prints the invariant that each bug violates, and the length of its counterexample.
 fn mistakes() -> Result<(), String> {
     for info in CrdtModel.bugs() {
         let scenario = scenario(info.explored.0, Some(info.name))?;

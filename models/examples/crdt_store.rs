@@ -10,32 +10,33 @@ use splitbrain::{Scenario, Undisturbed};
 use splitbrain_models::crdt_store::{CrdtStoreModel, Replica};
 
 const COST: &str = "\
-TO BE EQUAL AGAIN
+THE COST OF CONVERGENCE
 
-Two replicas were cut off from each other, and each has updated a counter, a, and a set, b. The fewest
-steps until both have everything, and the messages sent on the way:
+During a partition, each of two replicas has updated a counter, a, and a set, b. These are the
+fewest steps until both have all updates, and the messages that they send:
 
              steps   messages   of them digests alone";
 
 const COST_SEEN: &str = "
-Push sends everything and asks nothing: one message each way, however little was missing. Pull asks,
-and is sent what it lacks; whoever asks learns, so each must ask once. Push-pull asks once for both.";
+Push sends the whole state, one message each way, however little is missing. With pull, a
+replica sends a digest and receives what it lacks, so each replica must ask once. Push-pull
+needs one request for both directions.";
 
 const PUSH_PULL_SEEN: &str = "
-A digest is short: n0:2 are the first two updates of n0, whatever their keys. The answer carries what
-it shows to be missing, and a digest of its own.";
+A digest is short: n0:2 stands for the first two updates of n0, whatever their keys. The reply
+carries the missing updates and the responder's own digest.";
 
 const GAP: &str = "
-WHAT MAIL LEAVES OUT
+A LOST UPDATE MESSAGE
 
-Updates are sent at once, here to the only other replica, and may be lost. n0 updates a, then b;
-only the second arrives.
+Each update is sent to the other replica at once, and may be lost. n0 updates a and then b, and
+only the second update arrives.
 ";
 
 const GAP_SEEN: &str = "
-n1 has seen n0.2 and not n0.1. When it asks, its digest says just that, and n0 answers with a. A
-version vector, which knows the last update of each replica and no gaps, would say that n0's first
-two were seen, and nobody would ever send the first again: that is the bug `version-vector-gap`.";
+n1 has seen n0.2 but not n0.1. Its digest records that gap, so n0 replies with a. A version
+vector records only each replica's last update. It would claim that both were seen, and the
+first would never be resent. That is the bug `version-vector-gap`.";
 
 fn main() -> Result<(), String> {
     println!("{COST}");
@@ -55,7 +56,7 @@ fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Replica>, S
     build(&CrdtStoreModel, name, None, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// A shortest run to replicas that are equal, after updates that did not see each other.
+/// Returns a shortest trace in which the replicas converge after concurrent updates.
 fn in_step(name: &str) -> Result<Story, String> {
     let scenario = scenario(name, &[("updates", 2)])?;
     let steps = reach(&scenario, "in-step", &Limits::default(), &mut Undisturbed)?;
@@ -69,7 +70,7 @@ fn gap() -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// Steps and messages of a run.
+/// Formats the numbers of steps, messages and digests in a trace.
 fn cost(story: &Story) -> String {
     let sent: Vec<&str> =
         story.steps.iter().flat_map(|step| &step.sends).map(|sent| &sent.message[..]).collect();
@@ -77,7 +78,7 @@ fn cost(story: &Story) -> String {
     format!("{:>8}{:>11}{digests:>14}", story.steps.len(), sent.len())
 }
 
-/// Prints a run in words and as a diagram, and what to look at.
+/// Prints a trace as a list of steps and as a diagram, followed by a commentary.
 fn show(story: &Story, seen: &str) {
     println!("{}\n\n{}{seen}", story.steps_in_words().join("\n"), story.to_text());
 }

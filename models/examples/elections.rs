@@ -1,5 +1,5 @@
-//! Three ways to elect a leader, side by side: what each costs, and what becomes of it when the
-//! leader crashes. `cargo run --example elections`
+//! Compares three leader election algorithms: the cost of an election, and of recovery from the
+//! leader's crash. `cargo run --example elections`
 
 use std::collections::BTreeMap;
 
@@ -11,35 +11,36 @@ use splitbrain_models::election::randomized::{Lot, Member, Stance};
 use splitbrain_models::election::{Election, ElectionModel, Standing, State};
 
 const COST: &str = "\
-THE COST OF A LEADER
+THE COST OF AN ELECTION
 
-n0 calls an election, and all nodes come to know the leader: the fewest steps, and the messages
-sent on the way. Then the leader crashes, and the others come to know another one.
+n0 starts an election, which ends when all nodes know the leader. Then the leader crashes, and
+the others elect a new one. The table has the fewest steps for each, and the messages sent.
 
                           n0 calls           the leader crashes
               nodes   steps   messages       steps   messages";
 
 const COST_SEEN: &str = "
-These are the best that can happen. The bully is lucky when the highest node's word stops all
-others before they ask on; at worst each of them does, and n² messages are sent. On the ring the
-winner's name goes round, and the news after it: 2n messages, and those by which n0 wakes the
-others. Names that fall along the ring, each of which calls, make that n², too. Without names it is
-as cheap when the lots fall well, and may go on for any number of rounds when they don't.";
+These are the best cases. The bully algorithm is cheap if the highest node's reply stops all
+others before they start their own elections; in the worst case it sends n² messages. On the
+ring, the winner's id and then the result each travel once around: 2n messages, plus those with
+which n0 wakes the others. If ids decrease along the ring and every node starts an election, it
+also takes n². The anonymous ring is as cheap if the random ids are distinct, but may need any
+number of rounds otherwise.";
 
 const BULLY_SEEN: &str = "\
-n1 waits until its `Election` has arrived wherever somebody is up, and would have been answered. The
-one to n2 is lost, as n2 is down: silence means death, and that is an assumption. n0 has given its
-old leader up before it hears of the new one.";
+n1 waits long enough for every running node to have answered its `Election`. Its message to n2
+is lost, because n2 is down. The algorithm assumes that a silent node has crashed. n0 abandons
+its old leader before it learns of the new one.";
 
 const RING_SEEN: &str = "\
-n1 stands before the gap, so it is n1 that calls the next election, epoch 2, and sends past n2. n0
-is lower and passes the name on. It comes home, and `Elected` follows.";
+n1 is the predecessor of the crashed node, so it starts the election of epoch 2 and skips n2. n0
+has a lower id and forwards n1's. The id returns to n1, which sends `Elected`.";
 
 const ALIKE_SEEN: &str = "\
-n0 and n1 pick one id. n1 cannot know whose token it sees, but it has come one hop only, so it is
-not its own: n1 passes it on as not unique. It comes home after three hops, and n0 knows that it
-must pick again. A node that took every token with its own id for its own would lead now, and so
-would n1: that is the bug `rand-no-round`.";
+n0 and n1 pick the same id. The token that n1 receives has made only one hop, so it is not n1's
+own, and n1 marks it as not unique. It returns to n0 after three hops, and n0 picks again. If
+nodes treated every token with their id as their own, both would now lead. That is the bug
+`rand-no-round`.";
 
 fn main() -> Result<(), String> {
     println!("{COST}");
@@ -56,17 +57,17 @@ fn main() -> Result<(), String> {
     println!("{COST_SEEN}");
     chapter("THE BULLY: THE LEADER CRASHES", &crash("bully", 3)?, BULLY_SEEN);
     chapter("THE RING: THE LEADER CRASHES", &crash("ring", 3)?, RING_SEEN);
-    chapter("WITHOUT NAMES: LOTS THAT FALL ALIKE", &alike()?, ALIKE_SEEN);
+    chapter("AN ANONYMOUS RING: TWO NODES PICK THE SAME ID", &alike()?, ALIKE_SEEN);
     Ok(())
 }
 
-/// Prints a run in words and as a diagram, and what to look at.
+/// Prints a trace as a list of steps and as a diagram, followed by a commentary.
 fn chapter(title: &str, story: &Story, seen: &str) {
     println!("\n\n{title}\n\n{}", story.steps_in_words().join("\n"));
     println!("\n{}\n{seen}", story.to_text());
 }
 
-/// A shortest path through a scenario of the catalog, by these waypoints.
+/// Returns a shortest trace through the waypoints that `by` adds to a scenario of the catalog.
 fn shortest(
     name: &str,
     settings: &[(&str, u64)],
@@ -80,7 +81,7 @@ fn shortest(
     Ok(tell(&scenario, &steps, None))
 }
 
-/// n0 calls an election, and all eventually know who leads.
+/// Returns a trace in which n0 starts an election and all nodes learn the leader.
 fn call(name: &str, nodes: u64) -> Result<Story, String> {
     shortest(name, &[("nodes", nodes), ("callers", 1), ("crashes", 0)], |scenario| {
         scenario
@@ -103,18 +104,18 @@ fn crash(name: &str, nodes: u64) -> Result<Story, String> {
     })
 }
 
-/// Two nodes choose the same random id, and one detects it.
+/// Returns a trace in which two nodes pick the same random id, and one detects it.
 fn alike() -> Result<Story, String> {
     shortest("randomized", &[("callers", 2)], |scenario| {
         scenario
-            .waypoint("n0 and n1 drew the same", |_, nodes| {
+            .waypoint("n0 and n1 picked the same id", |_, nodes| {
                 lot(nodes, 0).is_some() && lot(nodes, 0) == lot(nodes, 1)
             })
-            .waypoint("n0 draws again", |_, nodes| lot(nodes, 0).is_some_and(|lot| lot.round == 2))
+            .waypoint("n0 picks again", |_, nodes| lot(nodes, 0).is_some_and(|lot| lot.round == 2))
     })
 }
 
-/// What a node drew, if it may still lead.
+/// Returns a node's random id, if it is still a candidate.
 fn lot(nodes: &Nodes<Election>, at: usize) -> Option<Lot> {
     match nodes[at].state {
         State::Randomized(Member { stance: Stance::Active { lot }, .. }) => Some(lot),
@@ -134,7 +135,7 @@ fn agreed(nodes: &Nodes<Election>, many: usize) -> bool {
     })
 }
 
-/// Steps and messages of a run, from its crash on if there is one.
+/// Formats the numbers of steps and messages in a trace, counted from its crash if it has one.
 fn cost(story: &Story) -> String {
     let crash = story.steps.iter().position(|step| step.kind == Kind::Crash);
     let counted = &story.steps[crash.unwrap_or(0)..];

@@ -13,8 +13,8 @@ use splitbrain_models::primary_backup::{Event, PrimaryBackup, PrimaryBackupModel
 const LATENCY: &str = "\
 LATENCY BY MODE
 
-A primary and two backups. A message takes 2 ms, and what comes on top is 8 ms on average, seldom
-much more. Of 1,000 updates each, measured from when the primary takes it:
+There are a primary and two backups. A message takes 2 ms plus an exponential delay with a mean
+of 8 ms. Each row has 1,000 updates, measured from when the primary accepts them:
 
                         median     1 in 10 takes     1 in 100 takes";
 
@@ -26,15 +26,16 @@ them, an asynchronous one for none.
 const LOST: &str = "\
 WHAT ASYNCHRONOUS REPLICATION LOSES
 
-The shortest way to an update that was answered and is gone. Nobody is down and no message is lost:
-the view service took n1 for dead, which was only slow to say that it was not.
+This is a shortest trace in which an acknowledged update is lost. No node crashes and no message
+is lost: the view service wrongly suspects n1, which is only slow.
 ";
 
 const FENCED: &str = "\
 WHAT FENCES AN OLD PRIMARY
 
-A synchronous primary cannot do that with updates: its backup is in a newer view and turns
-it away. With queries it could. This is what happens if it answers them without asking:
+A synchronous primary cannot lose updates that way, because its backup is in a newer view and
+rejects them. Queries need the same protection. This is what happens if the primary answers them
+without asking its backup:
 ";
 
 fn main() -> Result<(), String> {
@@ -52,7 +53,7 @@ fn main() -> Result<(), String> {
     println!("{}\n{FENCED}", tell(&asynchronous, &steps, None).to_text());
     let careless = scenario("failover", Some("old-primary-reads"), &[])?;
     let found = explore(&careless, &Limits::default(), &mut Undisturbed)?;
-    let first = found.found.first().ok_or("the mistake does not show")?;
+    let first = found.found.first().ok_or("the bug was not found")?;
     println!("{}", tell(&careless, &first.trace, Some("linearizability")).to_text());
     Ok(())
 }
@@ -67,8 +68,8 @@ fn scenario(
     build(&PrimaryBackupModel, name, bug, &settings).map_err(|misfit| misfit.to_string())
 }
 
-/// Returns how many microseconds an update takes. The same seed makes the same run, which ends
-/// where its goal is reached: once where the update is asked, once where it is answered.
+/// Returns the latency of an update in microseconds. The same seed gives the same run, which ends
+/// at its goal, so it is run once to the request and once to the response.
 fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     let plan = Plan {
         stormy: Span::ZERO,
@@ -86,7 +87,7 @@ fn latency(mode: u64, seed: u64) -> Result<u64, String> {
         calm.storm = Storm::default().lasts(Span::ZERO, 60.s()).progress(goal);
         run(&calm, &plan, seed).lasted.as_micros()
     };
-    let asked = Goal::seen("asked", "An update is asked.", |_, observed| {
+    let asked = Goal::seen("asked", "An update is requested.", |_, observed| {
         matches!(observed, Observed::Input { .. })
     });
     let answered = Goal::event("answered", "An update is answered.", |event| {
@@ -95,7 +96,7 @@ fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     Ok(moment(answered) - moment(asked))
 }
 
-/// Microseconds as milliseconds with one decimal, rounded down.
+/// Formats microseconds as milliseconds with one decimal, rounded down.
 fn millis(micros: u64) -> String {
     format!("{}.{}", micros / 1_000, micros / 100 % 10)
 }

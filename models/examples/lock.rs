@@ -13,24 +13,25 @@ use splitbrain_models::replicated_lock::{Client, ReplicatedLock, ReplicatedLockM
 const BEFORE: &str = "\
 A LOCK THAT OUTLIVES ITS LEADER
 
-Three servers replicate a lock by Raft. alice gets it from n0, with token 1, and sends a write to
-the store the lock protects. The write dawdles; n0 is lost; n1 leads, and finds in its log that the
-lock is alice's, but not until when: that was known to n0's clock alone. So n1 gives her a whole
-lease again, three ticks of its own clock. She never learns of that; she stopped counting on the lock
-long before, by hers. When bob asks and the three ticks are over, n1 proposes that the stretch has
-ended, n2 agrees, and bob gets token 2. Then alice's write arrives.
+Three servers replicate a lock with Raft. n0 grants it to alice with token 1, and she sends a
+write to the store that the lock protects. The write is delayed, n0 crashes, and n1 is elected.
+n1's log says that alice holds the lock, but not until when, because only n0 timed the lease. So
+n1 restarts the full lease, three ticks of its own clock. alice never learns of this, and has
+long stopped relying on the lock. When bob requests the lock after those three ticks, n1
+proposes the lease's expiry, n2 accepts it, and bob gets token 2. Then alice's write arrives.
 ";
 
 const AFTER: &str = "\
-What to look at:
-
-- n1's `count` is in no log. It is set when n1 comes to lead, from the clock it has then.
-- `Expire` and bob's `Acquire` go into the log together. The lock is bob's when n2 has both, and not
-  when n1's clock says so.
-- bob first asks n0, which is down and says nothing. He asks n1 under the same number: had both heard
-  him, he would get his first answer again, and not be told that somebody has the lock, himself.
-- The store refuses alice's write, though she held the lock when she sent it and nobody did anything
-  wrong. No lease, however well it is replicated, can help there: the token can.";
+Things to notice:
+- n1's `count` is not in the log. n1 sets it from its own clock when it becomes leader.
+- `Expire` and bob's `Acquire` are appended together. bob holds the lock once n2 has stored
+  both, not when n1's clock says that the lease is over.
+- bob first asks n0, which is down. He retries at n1 with the same serial number. If both had
+  received the request, he would get the original response again, instead of finding the lock
+  held by himself.
+- The store rejects alice's write, although she held the lock when she sent it and no node
+  misbehaved. Only the fencing token prevents this write; no lease can, however well it is
+  replicated.";
 
 fn main() -> Result<(), String> {
     let story = passed_on()?;
@@ -38,7 +39,7 @@ fn main() -> Result<(), String> {
     for step in &story.steps {
         let node = &story.nodes[step.node];
         println!("{:>3}  {node}: {}", step.number, shortened(&step.label));
-        // Raft's own events are of no interest here.
+        // Skip Raft's own events.
         for told in step.events.iter().filter(|told| !told.starts_with("Raft")) {
             println!("       {node} emits {told}");
         }
@@ -47,7 +48,7 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// A text of at most 90 letters.
+/// Truncates a text to 90 characters.
 fn shortened(text: &str) -> String {
     match text.char_indices().nth(90) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -55,7 +56,7 @@ fn shortened(text: &str) -> String {
     }
 }
 
-/// A shortest path by which all this happens.
+/// Returns a shortest trace of the failover.
 fn passed_on() -> Result<Story, String> {
     let built = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
         .map_err(|misfit| misfit.to_string())?;
@@ -64,8 +65,8 @@ fn passed_on() -> Result<Story, String> {
             alice(nodes).holding.is_some_and(|holding| holding.requests == 1)
         })
         .waypoint("bob has the lock", |_, nodes| bob(nodes).token == Token(2))
-        .waypoint("the store took bob's write", |_, nodes| stored(nodes) == Token(2))
-        .waypoint("alice knows that hers is refused", |_, nodes| {
+        .waypoint("the store has accepted bob's write", |_, nodes| stored(nodes) == Token(2))
+        .waypoint("alice knows that her write was rejected", |_, nodes| {
             alice(nodes).holding.is_none_or(|holding| holding.open.is_none())
         });
     let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
@@ -88,7 +89,7 @@ fn bob(nodes: &Nodes<ReplicatedLock>) -> &Client {
     client(nodes, 4)
 }
 
-/// Returns the token of the write that the store took last.
+/// Returns the token of the last write that the store accepted.
 fn stored(nodes: &Nodes<ReplicatedLock>) -> Token {
     match &nodes[5].state {
         State::Store(store) => store.newest.token,

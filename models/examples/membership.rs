@@ -1,5 +1,5 @@
-//! SWIM through a partition: who thinks whom dead, and how everybody is alive again in the end.
-//! `cargo run --example membership`
+//! SWIM during a partition: which members declare which dead, and how all are alive again
+//! afterwards. `cargo run --example membership`
 
 use std::collections::BTreeMap;
 
@@ -13,34 +13,35 @@ use splitbrain_models::swim::{Swim, SwimModel};
 const SUSPICION: &str = "\
 A SUSPICION, AND HOW IT IS REFUTED
 
-n0's ping is lost, and so is its request to n2 to ping n1 for it. It suspects n1, and informs n2 along
-with its next ping. When it is n1's turn again, n1 hears what it is suspected of.
+n0's ping to n1 is lost, and so is its request that n2 ping n1 on its behalf. n0 suspects n1,
+and piggybacks the suspicion on its next ping to n2. When n0 pings n1 again, n1 learns that it
+is suspected.
 ";
 
 const REFUTED: &str = "\
-n1 answers in incarnation 2. What is said of incarnation 1 is over, wherever it may still be on its
-way. Had n0 not asked within the two periods for which it suspects, n1 would be dead to it.
+n1 replies with incarnation 2, which overrides every rumor about incarnation 1 that is still in
+flight. If n0 had not pinged n1 within the two periods of its suspicion timeout, it would have
+declared n1 dead.
 ";
 
 const PARTITION: &str = "\
-A PARTITION, FROM ITS BEGINNING TO ITS END
+A PARTITION, FROM START TO FINISH
 
-Four members. For twelve seconds n0 and n1 on one side, n2 and n3 on the other do not hear each
-other. Each line is a step at which somebody came to know something. On the right is what each knows
-of all: `=` itself, `a` alive, `?` suspected, `x` dead, with the incarnation where it is above 1.
+For twelve seconds, n0 and n1 are partitioned from n2 and n3. Each line is a step in which a
+member learned something. On the right is each member's view: `=` itself, `a` alive, `?`
+suspected, `x` dead, followed by the incarnation if it is above 1.
 ";
 
 const HEALED: &str = "\
-What to look at:
-
-- Each side comes to the same view, though only one of its members may have asked: a suspicion
-  travels along with pings and acks, and so does a death.
-- No side is right. SWIM shows who can be reached, not who is up; whoever needs one side only to go
-  on must ask for a majority.
-- After the partition a member that was thought dead is pinged in its turn, hears so in that very
-  ping, and refutes it. One ping across is enough for that pair; gossip does the rest.
-- Nobody is left with an old view: a death in incarnation 1 cannot undo a word of incarnation 2,
-  whichever comes last.";
+Things to notice:
+- The members on each side reach the same view, even if only one of them probed, because pings
+  and acks carry suspicions and deaths.
+- Neither side is right. SWIM shows which members are reachable, not which are running. If only
+  one side may proceed, it must require a majority.
+- After the partition, a member that was declared dead is pinged in its turn, learns of its
+  death from that ping, and refutes it. One ping repairs that pair, and gossip does the rest.
+- No stale view remains: a death in incarnation 1 cannot override a record of incarnation 2, in
+  whichever order they arrive.";
 
 fn main() -> Result<(), String> {
     let patient = scenario("patient", &[])?;
@@ -70,7 +71,7 @@ fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Swim>, Stri
     build(&SwimModel, name, None, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// Two and two, from 2 s to 14 s.
+/// Returns a plan that splits the members into two pairs from 2 s to 14 s.
 fn plan() -> Plan {
     let split = Fault::Split(vec![NodeId(0), NodeId(1)]);
     Plan {
@@ -85,7 +86,7 @@ fn plan() -> Plan {
     }
 }
 
-/// What each of four members knows of all: a letter and an incarnation.
+/// Each of four members' view of all members: a status letter and an incarnation.
 struct Views([[(char, u32); 4]; 4]);
 
 impl Views {
@@ -101,7 +102,8 @@ impl Views {
         (!said.is_empty()).then(|| format!("n{} {}", step.node, said.join(", ")))
     }
 
-    /// `News(n1, suspect@1)`, `Refutes(Incarnation(2))`.
+    /// Records an event such as `News(n1, suspect@1)` or `Refutes(Incarnation(2))`, and describes
+    /// it.
     fn take_event(&mut self, node: usize, event: &str) -> Option<String> {
         if let Some(rest) = event.strip_prefix("Refutes(Incarnation(") {
             let incarnation = rest.trim_end_matches(')').parse().ok()?;

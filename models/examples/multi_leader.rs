@@ -1,5 +1,5 @@
-//! Two leaders take conflicting writes; four ways to settle that, and how a third leader catches
-//! up. `cargo run --example multi_leader`
+//! Two leaders accept conflicting writes: four ways to resolve the conflict, and how a third leader
+//! catches up. `cargo run --example multi_leader`
 
 use std::collections::BTreeMap;
 
@@ -12,28 +12,26 @@ use splitbrain_models::multi_leader::{Leader, MultiLeader, MultiLeaderModel};
 const BEFORE: &str = "\
 A CONFLICT BETWEEN LEADERS
 
-paris, berlin and rome each take writes of one key. While the lines are down a user in paris saves
-twice, and so does one in berlin. Then paris's updates reach berlin: a conflict. The user in berlin
-opens the key again and saves a third time. rome has heard of nothing, and compares itself with
-berlin. n0.2 is the second write that paris (n0) took.
+paris, berlin and rome all accept writes to one key. During a partition, a user in paris saves
+twice, and so does a user in berlin. Then paris's updates reach berlin and conflict with its
+own. The user in berlin opens the key again and saves a third time. rome, which has received
+nothing, synchronizes with berlin. n0.2 is the second write that paris (n0) accepted.
 ";
 
 const AFTER: &str = "\
-What to look at:
+Things to notice:
+- berlin detects that n0.2 and n1.2 conflict because neither user had seen the other's write:
+  n0.2 supersedes [n0:1], and n1.2 supersedes [n1:1].
+- With siblings, both versions stay until a user who has seen both saves a new one.
+- With a custom rule, paris has priority. The user in berlin is shown both versions and
+  continues from paris's. berlin's text is discarded, but by a user who has seen it.
+- With merging, nothing is discarded: the last write has the content of all earlier ones.
+- With last-writer-wins, both writes have time 2, and berlin wins the tie. n0.2 is lost, and the
+  leader that drops it only emits an event.
+- rome compares version vectors and receives berlin's versions: one message for five writes. It
+  never requests the other four, because its vector now covers them.
 
-- berlin knows that n0.2 and n1.2 conflict since neither user had seen the other's: n0.2 replaces
-  what is in [n0:1], and n1.2 what is in [n1:1].
-- As siblings, both stay until a user who was shown both has saved, and what that one says is all
-  that is left.
-- By a rule paris's users go first: the user in berlin is shown both, and goes on from what paris's
-  says. The words of berlin's own are gone, by the hand of somebody who was shown them.
-- Merged, nothing is ever replaced: the last write has all the words of the earlier ones.
-- Where the last writer wins both have time 2, and berlin is after paris. n0.2 is lost, and whoever
-  notices reports it: it is the last that anybody hears of it.
-- rome compares vectors, and is sent berlin's versions: one message for five writes. It never asks
-  what became of the other four: its vector says that it has seen them.
-
-How siblings fare, step by step:
+This is the run with siblings:
 ";
 
 fn main() -> Result<(), String> {
@@ -57,7 +55,7 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// What a leader has of the key, and what that says.
+/// Describes a leader's versions of the key and their contents.
 fn words(leader: &Leader) -> String {
     let versions = leader.values.iter().flatten();
     let told = versions.map(|one| match one.items.len() {
@@ -70,7 +68,7 @@ fn words(leader: &Leader) -> String {
 /// The leaders at the end of a run.
 type Leaders = Vec<Shared<Node<MultiLeader>>>;
 
-/// Returns the run, and where it ends.
+/// Returns the trace and its final state.
 fn run(scenario: &str) -> Result<(Story, Leaders), String> {
     let settings = [("writers", 2), ("saves", 3), ("exchanges", 1)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
@@ -78,14 +76,18 @@ fn run(scenario: &str) -> Result<(Story, Leaders), String> {
         build(&MultiLeaderModel, scenario, None, &settings).map_err(|misfit| misfit.to_string())?;
     let scenario = built
         .names(&["paris", "berlin", "rome"])
-        .waypoint("paris has taken a write", |_, nodes| seen(nodes) == [[1, 0], [0, 0], [0, 0]])
-        .waypoint("paris has taken another", |_, nodes| seen(nodes) == [[2, 0], [0, 0], [0, 0]])
-        .waypoint("berlin has taken a write", |_, nodes| seen(nodes) == [[2, 0], [0, 1], [0, 0]])
-        .waypoint("berlin has taken another", |_, nodes| seen(nodes) == [[2, 0], [0, 2], [0, 0]])
-        .waypoint("berlin hears of paris", |_, nodes| seen(nodes) == [[2, 0], [2, 2], [0, 0]])
-        .waypoint("berlin has settled it", |_, nodes| seen(nodes) == [[2, 0], [2, 3], [0, 0]])
-        .waypoint("rome has seen it all", |_, nodes| seen(nodes) == [[2, 0], [2, 3], [2, 3]])
-        .waypoint("paris has seen it all", |_, nodes| seen(nodes) == [[2, 3], [2, 3], [2, 3]]);
+        .waypoint("paris has accepted a write", |_, nodes| seen(nodes) == [[1, 0], [0, 0], [0, 0]])
+        .waypoint("paris has accepted another", |_, nodes| seen(nodes) == [[2, 0], [0, 0], [0, 0]])
+        .waypoint("berlin has accepted a write", |_, nodes| seen(nodes) == [[2, 0], [0, 1], [0, 0]])
+        .waypoint("berlin has accepted another", |_, nodes| seen(nodes) == [[2, 0], [0, 2], [0, 0]])
+        .waypoint("berlin has received paris's writes", |_, nodes| {
+            seen(nodes) == [[2, 0], [2, 2], [0, 0]]
+        })
+        .waypoint("berlin has resolved the conflict", |_, nodes| {
+            seen(nodes) == [[2, 0], [2, 3], [0, 0]]
+        })
+        .waypoint("rome has seen all writes", |_, nodes| seen(nodes) == [[2, 0], [2, 3], [2, 3]])
+        .waypoint("paris has seen all writes", |_, nodes| seen(nodes) == [[2, 3], [2, 3], [2, 3]]);
     let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
     let nodes = follow_all(&scenario, &steps)?.world.nodes.to_vec();
     Ok((tell(&scenario, &steps, None), nodes))

@@ -15,10 +15,11 @@ fn main() -> Result<(), String> {
     println!("THE RACE");
     println!();
     println!("Three acceptors (a1, a2, a3), any two of them a quorum, and two proposers (p1, p2).");
-    println!("p1 is asked to propose v1, p2 to propose v2. Ballots are written 1.n3: the first of");
     println!(
-        "node n3, which is p1; n4 is p2. This is a shortest way to each of five stations in turn:"
+        "p1 proposes v1 and p2 proposes v2. Ballot 1.n3 is the first ballot of node n3, \
+              which is"
     );
+    println!("p1; n4 is p2. The trace takes a shortest path to each of five waypoints in turn:");
     println!();
     let race = race()?;
     for station in &race.waypoints {
@@ -28,31 +29,34 @@ fn main() -> Result<(), String> {
     let steps = way(&race, &Limits::default(), &mut Undisturbed)?;
     let story = tell(&race, &steps, None);
     for step in story.steps_in_words() {
-        // What each step changes is in the diagram.
+        // Omit the state changes, which the diagram shows.
         println!("{}", step.split(" — ").next().unwrap_or_default());
     }
     println!();
     println!("{}", story.to_text());
     println!(
-        "p2 came to propose v2 and proposes v1. It cannot know that v1 was not chosen: all it"
+        "p2 wanted to propose v2, but proposes v1. It cannot rule out that v1 was chosen: it has"
     );
     println!(
-        "knows of p1's ballot is one vote, and there are acceptors that it has not asked. p1,"
+        "seen one vote for p1's ballot, and has not asked every acceptor. p1 was rejected and"
     );
-    println!("who was refused, could have given up: its value was in flight without it.");
+    println!("could have given up, because its value is chosen without it.");
     println!();
 
-    println!("AND IF P2 KEPT TO ITS OWN VALUE?");
+    println!("WHAT IF P2 KEPT ITS OWN VALUE?");
     println!();
     let stubborn = scenario("race", Some("ignore-accepted"), &[])?;
     let limits = Limits { only: Some("agreement".to_string()), ..Limits::default() };
     let found = explore(&stubborn, &limits, &mut Undisturbed)?;
-    let first = found.found.first().ok_or("the mistake does not show")?;
+    let first = found.found.first().ok_or("the bug was not found")?;
     let story = tell(&stubborn, &first.trace, Some("agreement"));
     println!("{}", story.to_text());
     println!();
-    println!("No node knows yet that two values are chosen, and perhaps none ever will. The votes");
-    println!("tell, and only somebody who sees all of them: the invariant does.");
+    println!(
+        "No node knows that two values are chosen, and perhaps none ever will. Only an \
+              observer of"
+    );
+    println!("all votes can see it, such as the invariant.");
     Ok(())
 }
 
@@ -72,10 +76,10 @@ fn race() -> Result<Scenario<Paxos>, String> {
         .waypoint("p1 has proposed v1, and one acceptor has accepted it.", |_, nodes| {
             votes_for_v1(nodes) == 1
         })
-        .waypoint("p1 is refused by an acceptor that has promised p2's ballot.", |_, nodes| {
+        .waypoint("p1 is rejected by an acceptor that has promised p2's ballot.", |_, nodes| {
             matches!(p1(nodes).phase, Phase::Refused { .. })
         })
-        .waypoint("p2 hears of v1 and adopts it.", |_, nodes| {
+        .waypoint("p2 learns of v1 and adopts it.", |_, nodes| {
             matches!(p2(nodes).phase, Phase::Proposing { value: V1, .. })
         })
         .waypoint("p2 learns that v1 is chosen.", |_, nodes| p2(nodes).phase == Phase::Learned(V1))

@@ -1,4 +1,4 @@
-//! Which acceptors a leader must hear: one command replicated under three systems of quorums.
+//! Which acceptors a leader must wait for: one command replicated under three quorum systems.
 //!
 //! `cargo run --example quorums`
 
@@ -15,7 +15,7 @@ use splitbrain_models::parts::quorum::QuorumSystem;
 
 type Settings<'a> = &'a [(&'a str, u64)];
 
-/// Four replicas, of whom n0 leads and is asked for one command.
+/// Returns a scenario with four replicas, in which n0 leads and receives one command.
 fn scenario(name: &str, quorums: Settings<'_>) -> Result<Scenario<MultiPaxos<Total>>, String> {
     let asked = [("turns", 1), ("commands", 1), ("at", 1)];
     let given: BTreeMap<String, u64> =
@@ -23,38 +23,37 @@ fn scenario(name: &str, quorums: Settings<'_>) -> Result<Scenario<MultiPaxos<Tot
     build(&FlexiblePaxosModel, name, None, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// Each system with what to look at in its run.
+/// Each quorum system's title, scenario, parameters and commentary.
 const SYSTEMS: [(&str, &str, Settings<'_>, &str); 3] = [
     (
         "Majorities",
         "deep-counts",
         &[("prepare", 3), ("accept", 3)],
-        "Both phases wait for two others. Four acceptors survive no more than three would.",
+        "Both phases wait for two other acceptors. Four tolerate no more failures than three.",
     ),
     (
-        "Fewer accept than promise",
+        "Smaller quorums in phase 2",
         "deep-counts",
         &[("prepare", 3), ("accept", 2)],
-        "The command waits for one other. Two may be down, while nobody has to take over.",
+        "The command waits for one other acceptor. Two may be down, as long as the leader stays.",
     ),
     (
         "A 2x2 grid: n0 n1 above n2 n3",
         "deep-grid",
         &[],
-        "Each phase waits for one other: phase 1 for n2 below n0, phase 2 for n1 beside it. n3 has\n\
-         heard of nothing. But if it stands for election, the column that promises crosses the row\n\
-         that accepted, in n0 or in n1, and n3 hears of the command.",
+        "Each phase waits for one other acceptor: phase 1 for n2 in n0's column, and phase 2 for n1 in
+its row. n3 receives nothing. But if n3 becomes a candidate, the column that promises intersects
+the row that accepted, at n0 or n1, so n3 learns of the command.",
     ),
 ];
 
 fn main() -> Result<(), String> {
     println!(
-        "Paxos decides a command in two phases. In phase 1 acceptors promise a leader to take part\n\
-         in no lower ballot, and say what they have accepted; in phase 2 they accept its value. A\n\
-         leader that stays does phase 1 once, and phase 2 for each command. One command alone, as in\n\
-         the runs below, is the single decree of the first paper; the next one would begin at the\n\
-         client's request. A later leader must hear of what was chosen, so quorums of one phase must\n\
-         meet those of the other. That two of the same phase meet is not needed: Flexible Paxos."
+        "Paxos decides a command in two phases. In phase 1, acceptors promise to ignore lower ballots and
+report what they have accepted. In phase 2, they accept the leader's value. A stable leader runs
+phase 1 once, and phase 2 for each command. The runs below have one command, as in single-decree
+Paxos. A later leader must learn what was chosen, so every quorum of phase 1 must intersect
+every quorum of phase 2. Quorums of the same phase need not intersect. That is Flexible Paxos."
     );
     for (title, name, quorums, remark) in SYSTEMS {
         let scenario = scenario(name, quorums)?;
@@ -67,12 +66,12 @@ fn main() -> Result<(), String> {
     }
 
     println!(
-        "\nA system that is refused\n========================\n\n\
-         Rows in both phases need as few acceptors as columns and rows do. But n0 might be prepared\n\
-         by its row and have a value chosen by it, and n2 another one by the other row:\n"
+        "\nAn invalid system\n=================\n\nUsing rows in both phases needs no more \
+         acceptors than columns and rows. But n0 could get\none value chosen by its row, and n2 \
+         another value by the other row:\n"
     );
     match scenario("deep-grid", &[("prepare", 1), ("accept", 1)]) {
-        Ok(_) => Err("rows never meet, and were taken".to_string()),
+        Ok(_) => Err("disjoint quorums were accepted".to_string()),
         Err(refused) => {
             println!("  {refused}");
             Ok(())
@@ -80,7 +79,7 @@ fn main() -> Result<(), String> {
     }
 }
 
-/// Says who must be heard in a phase, and who may be down.
+/// Prints the quorums of a phase, and how many acceptors may be down.
 fn describe(verb: &str, system: &QuorumSystem) {
     let leader = NodeId(0);
     let quorums = system.minimal_quorums();
@@ -98,11 +97,10 @@ fn describe(verb: &str, system: &QuorumSystem) {
         !system.is_quorum(&up.collect::<Vec<_>>())
     };
     let fewest = (0..1_u32 << size).filter(is_stuck).map(u32::count_ones).min();
-    let any = fewest.expect("all of them down are enough") - 1;
+    let any = fewest.expect("there is no quorum if all are down") - 1;
     let most = size - quorums[0].len() as u32;
-    println!("To {verb}: {system}. Beside itself n0 must hear {}.", others.join(", or "));
-    let best =
-        if most > any { format!("; if it is the right ones, {most}") } else { String::new() };
+    println!("To {verb}: {system}. Besides itself, n0 needs {}.", others.join(", or "));
+    let best = if most > any { format!(", and {most} in the best case") } else { String::new() };
     println!("    Any {any} of {size} may be down{best}.");
 }
 

@@ -1,5 +1,5 @@
-//! The life of a Raft cluster: it elects a leader, replicates a command, loses the leader, elects
-//! another, and takes in a new server. `cargo run --example raft`
+//! The lifecycle of a Raft cluster: it elects a leader, replicates a command, loses the leader,
+//! elects another, and adds a server. `cargo run --example raft`
 
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, way};
@@ -12,62 +12,60 @@ type Counter = Raft<Total>;
 const BEGIN: &str = "\
 THE LIFE OF A RAFT CLUSTER
 
-Three servers, n0 to n2, replicate a counter. A fourth, n3, runs with an empty log and is no member
-yet. What follows is a shortest way by seven waypoints, as exhaustive search finds it: nothing happens
-that need not.";
+Three servers, n0 to n2, replicate a counter. A fourth, n3, runs with an empty log and is not a
+member yet. The trace takes a shortest path to each of seven waypoints, so it has no unnecessary
+steps.";
 
-/// A chapter: its title, where it ends, and what to look at.
+/// A chapter's title, the condition that ends it, and its commentary.
 type Chapter = (&'static str, fn(&Counter, &Nodes<Counter>) -> bool, &'static str);
 
 const CHAPTERS: [Chapter; 7] = [
     (
         "n0 is elected",
         |_, nodes| nodes[0].state.leads(),
-        "n0 hears of no leader, begins term 1 and votes for itself. With n1's vote it has two of\n\
-         three, a majority: n2 is not needed. It adds an empty entry to its log, so that soon\n\
-         something of its own term is committed.",
+        "n0 times out, starts term 1 and votes for itself. With n1's vote it has a majority, so n2 is not
+needed. It appends a no-op, in order to commit an entry of its own term soon.",
     ),
     (
         "A command is committed",
         |_, nodes| nodes[0].state.commit == Index(2),
-        "A client asks n0 to add 1. The entry is committed when n0 knows that two of three hold it;\n\
-         the empty entry before it is committed with it. Only then does n0 apply it and answer.",
+        "A client asks n0 to add 1. The entry is committed once n0 knows that two of three servers have
+it, which also commits the no-op before it. Only then does n0 apply it and reply.",
     ),
     (
         "n0 stops",
         |_, nodes| !nodes[0].up,
-        "n1 holds the command but does not know that it is committed; n2 has not even heard of it.",
+        "n1 has the command, but does not know that it is committed. n2 has not received it.",
     ),
     (
         "n1 is elected",
         |_, nodes| nodes[1].state.leads(),
-        "The command cannot be lost: whoever is elected needs two votes of three, so one of a server\n\
-         that holds the command, and such a server votes for nobody whose log ends earlier. n2 could\n\
-         not have won: n1 would have refused it.",
+        "The command cannot be lost. A new leader needs two of three votes, so one comes from a server
+that has the command, and that server rejects candidates with a less up-to-date log. n2 could
+not have won, because n1 would have rejected it.",
     ),
     (
         "n3 becomes a member",
         |_, nodes| nodes[1].state.commit == Index(4),
-        "n1 may change the members only after an entry of its own term is committed: see the entry\n\
-         of term 2 go to n2 and be acknowledged first. Then it names four voters in its log, and they\n\
-         count at once. Three of four must hold the change: n0 is down, so n3 itself is needed, and\n\
-         it has to catch up from nothing before anything is committed. (`Change::Learner` would have\n\
-         let it catch up first.)",
+        "n1 may change the configuration only after it has committed an entry of its own term, so that
+entry is replicated to n2 first. Then n1 appends a configuration of four voters, which takes
+effect at once. Three of the four must store it. n0 is down, so n3 is needed, and nothing is
+committed until it has caught up. (`Change::Learner` would have let it catch up first.)",
     ),
     (
         "n0 is removed",
         |_, nodes| nodes[1].state.commit == Index(5),
-        "Four voters are no safer than three: of four, too, only one may be missing, and n0 is. So the\n\
-         operator removes it, which two of the three others must hold. No message goes to n0 any more.\n\
-         If it came back it would know nothing of this, and bother the others with elections that it\n\
-         cannot win.",
+        "Four voters tolerate only one failure, like three, and n0 has already failed. So the operator
+removes it, which two of the other three must store. n0 receives no more messages. If it
+restarted, it would be unaware of its removal, and would disrupt the others with elections that
+it cannot win.",
     ),
     (
-        "All know of it",
+        "All servers learn of the commit",
         |_, nodes| nodes[1..].iter().all(|node| node.state.commit == Index(5)),
-        "So far n1 alone knows that this is committed. The others learn it with the next message, here\n\
-         a heartbeat. To n3 it is one about an entry that n3 lacks: its answer shows that, and n1 sends\n\
-         the entry once more.",
+        "So far only n1 knows that the change is committed. The others learn it from the next message,
+here a heartbeat. That heartbeat refers to an entry that n3 lacks, so n3 rejects it, and n1
+resends the entry.",
     ),
 ];
 
@@ -79,11 +77,11 @@ fn main() -> Result<(), String> {
         println!("\n\n{}. {title}\n\n{}\n\n{seen}", at + 1, words[told..].join("\n"));
         told = words.len();
     }
-    println!("\n\nALL OF IT, TIME GOING DOWN\n\n{}", story(CHAPTERS.len())?.to_text());
+    println!("\n\nTHE WHOLE TRACE, WITH TIME RUNNING DOWN\n\n{}", story(CHAPTERS.len())?.to_text());
     Ok(())
 }
 
-/// A shortest path through that many chapters.
+/// Returns a shortest trace through the first `chapters` chapters.
 fn story(chapters: usize) -> Result<Story, String> {
     let scenario = CHAPTERS[..chapters]
         .iter()
@@ -92,7 +90,8 @@ fn story(chapters: usize) -> Result<Story, String> {
     Ok(tell(&scenario, &steps, None))
 }
 
-/// Four servers, three of them members; n0 and then n1 may stand for election, and n0 may crash.
+/// Returns a cluster of four servers, three of them members. n0 and then n1 may become candidates,
+/// and n0 may crash.
 fn cluster() -> Scenario<Counter> {
     let (n0, n1, n3) = (NodeId(0), NodeId(1), NodeId(3));
     let options = Options { members: Some(3), noop: true, ..Options::default() };

@@ -1,5 +1,5 @@
-//! Reads in Raft: the same read through the log, by ReadIndex and by lease, what each of them
-//! takes, and what goes wrong with none.
+//! Compares Raft reads through the log, by ReadIndex and by lease, and shows a stale read without
+//! any of them.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,10 @@ const READER: ClientId = ClientId(1);
 
 fn main() {
     println!("A counter on three servers. n0 leads; the first entry of its term is committed.");
-    println!("A client reads at n0. What does it take until it is answered?\n");
+    println!("A client reads at n0. Which steps are needed before it gets a response?\n");
 
     let entry = Entry { term: TERM, payload: Payload::Command(read()) };
-    // n2 has not heard of the first entry yet, and gets both.
+    // n2 has not received the first entry yet, and gets both.
     let first = Entry { term: TERM, payload: Payload::Noop };
     let append = |prev_index, prev_term, entries: &[Entry<Add>]| Message::Append {
         term: TERM,
@@ -48,8 +48,8 @@ fn main() {
     let round = Round(1);
     show(
         "By ReadIndex",
-        "Nobody writes anything: n0 asks a majority whether it leads still. As many messages, but \
-         one round serves all reads that came in before it.",
+        "Nothing is written: n0 asks a majority to confirm that it is still the leader.\nThat \
+         takes as many messages, but one round serves all reads that arrived before it.",
         ("read-index", 1),
         [
             vec![ask(Input::Read(read()))],
@@ -64,21 +64,22 @@ fn main() {
     let again = Request { client: ClientId(2), ..read() };
     show(
         "By lease",
-        "A round a moment ago will do: who answered it elects nobody for 3 ticks of its own clock, \
-         and no clock gains or loses more than one meanwhile. For 1 tick of its own, n0 asks nobody.",
+        "A recent round is enough. Its responders elect no other leader for 3 ticks of their \
+         clocks,\nand no clock drifts by more than 1 tick meanwhile. So for 1 tick, n0 sends \
+         nothing.",
         ("lease", 2),
         vec![Step::new(N0, Act::Input { client: ClientId(2), input: Input::Read(again) })],
     );
 
     let scenario = scenario("read-index", Some("read-no-quorum"), &[]);
-    let found = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("it makes sense");
+    let found = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let story = tell(&scenario, &found.found[0].trace, Some(&found.found[0].invariant));
     println!("== With none of them\n");
     println!(
-        "n0 answers from its own state at once, for it leads. But n2 has elected n1 (steps 6 to 9), \
-         and n0 has not heard of it. A client adds 1 at n1 and is told so (10 to 12). Then another \
-         one is told by n0 that the counter is 0 (13): time has gone backwards. There is no shorter \
-         way. The round of ReadIndex would have ended it: n2 no longer follows n0.\n"
+        "n0 believes that it leads, and answers at once from its own state. But n2 has elected n1 (steps
+6 to 9), and n0 does not know it. A client adds 1 at n1 and gets its response (10 to 12). Then
+n0 answers another client that the counter is 0 (13), which is a stale read. No shorter trace
+has one. A ReadIndex round would have prevented it, because n2 no longer follows n0.\n"
     );
     println!("{}", story.to_text());
 }
@@ -101,7 +102,7 @@ fn scenario(name: &str, bug: Option<&str>, given: &[(&str, u64)]) -> splitbrain:
     build(&RaftExtensionsModel, name, bug, &given).expect("a scenario of the catalog")
 }
 
-/// To add nothing is to read.
+/// Returns a read, which is a command that adds zero.
 fn read() -> Request<Add> {
     Request { client: READER, serial: Serial(0), command: Add { add: 0 } }
 }

@@ -13,40 +13,39 @@ use splitbrain_models::phi_accrual::PhiAccrualModel;
 const BEFORE: &str = "\
 THE SUSPICION OF TWO NODES OVER TIME
 
-Both send a heartbeat a second. The links of the first are punctual to 30 ms, those of the second
-to 400 ms. Both lose a heartbeat at 24 s, fall silent for four seconds at 28 s, and crash at 37 s.
-Their detectors have the same settings; they remember 20 intervals, and none longer than 3 s.
-A full stop is φ = 1, 3 and 8: three applications could draw the line at three places. Each `h` is a
-heartbeat.
+Both nodes send a heartbeat every second. The first node's links have up to 30 ms of jitter, and
+the second's up to 400 ms. Both lose a heartbeat at 24 s, are silent for four seconds from 28 s,
+and crash at 37 s. Their detectors have the same settings: a window of 20 intervals, which
+ignores intervals over 3 s. The dots mark φ = 1, 3 and 8, three possible thresholds. Each `h` is
+a heartbeat.
 ";
 
 const AFTER: &str = "\
-What to look at:
-
-- Nobody decided beforehand how long is too long. When the heartbeat of 24 s does not come, the
-  punctual node is suspected at every level by 24.5 s; the other then at the first level only.
-- After that the first is less punctual in its detector's eyes. An interval of two seconds is among
-  the 20 now, and in the outage its level is below 8 at 29 s still.
-- The outage leaves no such trace. It was longer than 3 s, and is no sample. Were it one, the crash
-  would be noticed so much later: that is the bug `outage-in-window`.
-- The level rises for as long as nothing is heard. Computed in floating point as the definition is
-  written, it would be infinite from 16 on: 1 − F is 0 there.
+Things to notice:
+- There is no fixed timeout. When the heartbeat at 24 s is lost, the first node exceeds every
+  threshold by 24.5 s, and the second only the lowest.
+- The first detector then expects more jitter, because its window has an interval of two
+  seconds. During the outage its φ is still below 8 at 29 s.
+- The outage has no such effect, because it exceeds 3 s and is not sampled. Otherwise the crash
+  would be detected much later. That is the bug `outage-in-window`.
+- φ keeps rising while no heartbeat arrives. A direct floating-point implementation of the
+  definition would be infinite from 16 on, where 1 − F rounds to 0.
 ";
 
 const MODEL: &str = "\
-THE SAME IN A SYSTEM
+THE DETECTOR IN A MODEL
 
-The model's watcher may look at any tick of its clock, and heartbeats take as long as they like.
-This is the shortest way to a suspicion that was wrong: the first heartbeat is late.
+In the model, the monitor may query its detector at any tick, and heartbeats may be delayed for
+any time. This is a shortest trace with a false suspicion: the first heartbeat is late.
 ";
 
-const SEEN: &str = "\
-Nothing can rule that out: no detector is complete and accurate where messages may take any time.";
+const SEEN: &str = "This is unavoidable: with unbounded delays, no detector is both complete and \
+                    accurate.";
 
 fn main() -> Result<(), String> {
     println!("{BEFORE}");
     let mut nodes = [Watched::new(30), Watched::new(400)];
-    println!("{:>6}   {:<44} links punctual to 400 ms", "s", "links punctual to 30 ms");
+    println!("{:>6}   {:<44} jitter of 400 ms", "s", "jitter of 30 ms");
     for at in (0..42_000).step_by(250) {
         let drawn = nodes.each_mut().map(|node| node.draw(at));
         if at >= 21_000 && at.is_multiple_of(500) {
@@ -63,12 +62,12 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// A node that is watched, and its detector.
+/// A monitored node and its detector.
 struct Watched {
     detector: PhiAccrual,
-    /// When its heartbeats will arrive, in milliseconds; the next one last.
+    /// The arrival times of its remaining heartbeats in milliseconds, in reverse order.
     arrivals: Vec<u64>,
-    /// How many arrived since it was last drawn.
+    /// The number of heartbeats since the last printed row.
     heard: usize,
 }
 
@@ -96,7 +95,7 @@ impl Watched {
         Watched { detector, arrivals, heard: 0 }
     }
 
-    /// What is seen of it at that moment, which comes every quarter of a second.
+    /// Advances to time `at`, and returns the node's part of the row. Called every 250 ms.
     fn draw(&mut self, at: u64) -> String {
         while let Some(arrival) = self.arrivals.pop_if(|arrival| *arrival <= at) {
             self.detector.heartbeat(arrival);
@@ -110,7 +109,7 @@ impl Watched {
     }
 }
 
-/// One letter of a bar; four are 1.
+/// Returns one character of a bar. Four characters are one unit of φ.
 fn mark(place: u64, phi: Phi) -> char {
     if Phi(place * 250_000 + 125_000) <= phi {
         if place == 32 { '>' } else { '#' }

@@ -9,22 +9,22 @@ use splitbrain_models::token_ring::TokenRingModel;
 const NONE: &str = "\
 NO TOKEN
 
-With the bug `dies-with-holder` a node crashes while it has the token, restarts, and waits for
-it like all others:
+With the bug `dies-with-holder`, a node crashes while it holds the token. After its restart it
+waits for the token like all the others:
 ";
 
 const TWO: &str = "\
 TWO TOKENS
 
-With the bug `makes-new-token` a node that has timed out makes one. But the token was not
-lost, only slow:
+With the bug `makes-new-token`, a node that times out creates a new token. But the old one was
+only delayed:
 ";
 
 const ONE: &str = "\
 ONE TOKEN
 
-Who has passed the token on says so again, with the same number, until it comes round. If it was
-lost, the copy takes its place. If not, the copy is known to be old:
+A node that has passed the token resends it with the same number until the token returns. If the
+original was lost, the copy replaces it. Otherwise the copy is recognized as a duplicate:
 ";
 
 fn main() -> Result<(), String> {
@@ -35,9 +35,9 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-/// A shortest run to where the bug shows.
+/// Returns the diagram of a shortest counterexample for a bug.
 fn story(scenario: &str, bug: &str) -> Result<String, String> {
     let scenario = build(&TokenRingModel, scenario, Some(bug), &BTreeMap::new());
     let found = scenario.map_err(|misfit| misfit.to_string())?.explore();
-    Ok(found.story().ok_or("it does not show")?.to_text())
+    Ok(found.story().ok_or("the bug was not found")?.to_text())
 }

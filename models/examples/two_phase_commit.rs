@@ -10,26 +10,27 @@ use splitbrain_models::two_phase_commit::{TwoPhaseCommit, TwoPhaseCommitModel};
 const DOWN: &str = "\
 THE COORDINATOR STAYS DOWN
 
-The coordinator asks for votes, and crashes. Two participants vote yes. For all they know, it has
-their votes and has committed. So they ask, each other as well, and nobody can answer:
+The coordinator requests votes and crashes. Two participants vote yes. They cannot rule out that
+it received their votes and committed. They ask it and each other for the outcome, but no
+running node knows it:
 ";
 
 const BACK: &str = "\
-IT COMES BACK
+THE COORDINATOR RESTARTS
 
-Then it finds its decision in its log, or none and aborts; and whoever asks is told:
+It finds its decision in its log, or aborts if there is none. Then it answers the participants:
 ";
 
 const ALONE: &str = "\
-WHO DOES NOT WAIT
+A PARTICIPANT THAT DOES NOT WAIT
 
-With the bug `aborts-in-doubt` n1 votes yes, times out, and aborts. But its vote is
-in flight, and counts:
+With the bug `aborts-in-doubt`, n1 votes yes, times out and aborts. But its vote is still in
+flight, and the coordinator counts it:
 ";
 
 fn main() -> Result<(), String> {
     let stays_down = scenario("crash", None, &[("restarts", 0)])?.explore();
-    println!("{DOWN}\n{}", stays_down.story().ok_or("nobody is blocked")?.to_text());
+    println!("{DOWN}\n{}", stays_down.story().ok_or("no participant is blocked")?.to_text());
     println!("{BACK}\n  {}\n", scenario("crash", None, &[])?.explore().verdict);
     let alone = scenario("votes", Some("aborts-in-doubt"), &[])?.explore();
     println!("{ALONE}\n{}", alone.story().ok_or("all agree")?.to_text());

@@ -15,39 +15,41 @@ use splitbrain_models::write_ahead_log::{
 const LEFT: &str = "\
 WHAT A POWER FAILURE LEAVES
 
-Three clients write, and the power fails. The first record was synced, and its client answered; the
-sync of the others had begun. This is every way in which the server may find its log:
+Three clients write, and the power fails. The first record was synced and acknowledged, and the
+sync of the other two had started. These are all the states in which the server may find its
+log:
 
   whole records   half a one   the store after recovery";
 
 const LEFT_SEEN: &str = "
-What was answered is there in each of them, and what was not is there up to one record, in the order
-of the log. There is no way with v12 and without v11. In the first, perhaps nothing failed but the
-server's own process; what it reads is not on the disk yet, and it syncs that first.
+The acknowledged write survives in every case. Of the others, a prefix of the log survives, so
+v12 never appears without v11. In the first case, possibly only the process crashed. What it
+reads may not be on disk yet, so it syncs the log first.
 ";
 
 const GROUPS: &str = "\
-A SYNC FOR MANY
+GROUP COMMIT
 
-A sync takes 10 to 30 ms. Clients wait for their answers, and think for 2 ms on average in between:
+A sync takes 10 to 30 ms. Each client waits for its response, and then pauses for 2 ms on
+average:
 
   clients   writes in 10 s   syncs   writes a sync";
 
 const GROUPS_SEEN: &str = "
-One client waits for one sync a write. Of two, each waits for the other's sync and then for its own,
-and nothing is shared. The more there are, the more wait for the next sync together; and none waits
-for more than two, the one that is under way and its own.
+A single client needs one sync per write. Two clients alternate and share nothing. With more
+clients, more writes share the next sync. No write waits for more than two syncs: the one in
+progress and its own.
 ";
 
 const TORN: &str = "\
-A TORN RECORD THAT IS LEFT WHERE IT IS
+A TORN RECORD THAT IS NOT TRUNCATED
 
-The bug `torn-tail-kept`: a recovery reads up to the torn record, and writes after it.
+With the bug `torn-tail-kept`, recovery reads up to a torn record, but appends after it.
 ";
 
 const TORN_SEEN: &str = "
-The second write was answered rightly: its record is on the disk, whole and synced. The second
-recovery never gets there.";
+The second write was correctly acknowledged, because its record is complete and synced. But the
+second recovery stops at the torn record before it.";
 
 fn main() -> Result<(), String> {
     println!("{LEFT}");
@@ -108,7 +110,7 @@ fn groups(clients: u8) -> Result<String, String> {
     Ok(format!("  {clients:<9} {writes:<16} {syncs:<7} {whole}.{tenths}"))
 }
 
-/// A shortest run to the loss.
+/// Returns a shortest trace that loses an acknowledged write.
 fn torn_tail_kept() -> Result<String, String> {
     let scenario = scenario("again", Some("torn-tail-kept"), &[])?;
     let limits = Limits { only: Some("durability".to_string()), ..Limits::default() };

@@ -3,8 +3,8 @@
 //! look them up in the [`catalog`] by name:
 //!
 //! ```
-//! use splitbrain::Undisturbed;
 //! use splitbrain::catalog::Request;
+//! use splitbrain::engine::Undisturbed;
 //! use splitbrain::explore::Limits;
 //!
 //! let catalog = splitbrain_models::catalog();

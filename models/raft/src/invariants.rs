@@ -186,7 +186,7 @@ pub fn state_machine_safety<S: StateMachine>() -> Invariant<Raft<S>> {
 pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::<Raft<S>>::nodes(
         "durability",
-        "What is committed stays in the logs of a majority.",
+        "Committed entries stay in the logs of a majority.",
         |_, nodes| {
             for (at, node) in nodes.iter().enumerate() {
                 if at > 0 && knows_the_same(&nodes[at - 1].state, &node.state) {
@@ -282,7 +282,7 @@ pub(super) fn command_committed<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A leader takes over while the one of an earlier term has not heard of it.
+/// A new leader is elected before the old one learns of it.
 pub(super) fn second_leader<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes("second-leader", "Two servers lead, in different terms.", |_, nodes| {
         let leaders = nodes.iter().map(|node| &node.state).filter(|state| state.leads());

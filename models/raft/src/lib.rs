@@ -35,8 +35,8 @@
 //! the `raft_textbook` model.
 //!
 //! Not modelled:
-//! - Changes of members, log compaction, and reads that bypass the log: `raft_membership` and
-//!   `raft_extensions` have them.
+//! - Membership changes, log compaction, and reads that bypass the log: see `raft_membership` and
+//!   `raft_extensions`.
 //! - Leaders that step down because no majority answers them (dissertation §6.2), unless
 //!   `check-quorum` is 1: `raft_extensions` shows them. Otherwise a leader that can send but not
 //!   receive stays leader and commits nothing.
@@ -106,7 +106,8 @@ pub struct Options {
     pub members: Option<u8>,
     /// Whether a new leader commits an empty entry, to learn what is committed (§8).
     pub noop: bool,
-    /// Whether servers that hear of a leader disregard candidates (§6, dissertation §4.2.3).
+    /// Whether servers that have recently heard from a leader ignore vote requests (§6,
+    /// dissertation §4.2.3).
     pub loyal: bool,
     /// Whether a server runs PreVote before it increments its term (dissertation §9.6).
     pub pre_vote: bool,
@@ -262,7 +263,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 self.note_answer(state, from, out);
                 go_back(state, from, hint, out);
             }
-            // It led this term before it retired, stepped down, or crashed and forgot.
+            // The server led this term, but has since stepped down or restarted.
             (
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Message::Appended { .. } | Message::Rejected { .. },
@@ -300,7 +301,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 Role::PreCandidate { .. } | Role::Candidate { .. } | Role::Leader(_),
                 Timer::Hearing,
             ) => {
-                unreachable!("only followers hear of a leader");
+                unreachable!("only followers set this timer");
             }
             // The transfer has timed out, so this server stays leader.
             (Role::Leader(leader), Timer::Transfer) => leader.transfer = None,
@@ -309,7 +310,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Timer::Heartbeat | Timer::Transfer,
             ) => {
-                unreachable!("only leaders send heartbeats or hand over");
+                unreachable!("only leaders set these timers");
             }
         }
     }

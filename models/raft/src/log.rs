@@ -35,7 +35,7 @@ impl std::fmt::Display for Index {
 pub struct Entry<C> {
     /// The term of the leader that created the entry.
     pub term: Term,
-    /// Returns the value that a reader sees.
+    /// The entry's content.
     pub payload: Payload<C>,
 }
 
@@ -198,7 +198,7 @@ impl<C: Clone> Log<C> {
 
     /// Returns the base for a snapshot up to `index`, which must be in the log.
     pub fn base_at(&self, index: Index) -> Base {
-        let term = self.term_at(index).expect("a place that the log has");
+        let term = self.term_at(index).expect("an index within the log");
         let named = self.up_to(index).rev().find_map(|entry| entry.payload.members());
         Base { index, term, members: named.or(self.base.members.as_ref()).cloned() }
     }

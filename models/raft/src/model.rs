@@ -61,7 +61,8 @@ pub(super) const ELECTIONS: Parameter = Parameter {
 };
 pub(super) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any server.",
+    about: "The servers whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any \
+            server.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -69,13 +70,13 @@ pub(super) const HEARTBEATS: Parameter =
     Parameter { name: "heartbeats", about: "Heartbeat timeouts.", default: 0, range: 0..=20 };
 pub(super) const COMMANDS: Parameter = Parameter {
     name: "commands",
-    about: "Commands, each of a client of its own.",
+    about: "Commands, each from a separate client.",
     default: 0,
     range: 0..=9,
 };
 pub(super) const AT: Parameter = Parameter {
     name: "at",
-    about: "Where the commands are asked, one digit each: 12 is n0, n1. 0 is any leader.",
+    about: "The servers that receive the commands, one digit each: 12 is n0, n1. 0 is any leader.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -98,8 +99,8 @@ pub(super) const SET_LINKS: Parameter = Parameter {
 };
 pub(super) const CHECK_QUORUM: Parameter = Parameter {
     name: "check-quorum",
-    about: "1: a leader steps down when no majority answers it for an election timeout; 0: it leads \
-            until it hears of a later term.",
+    about: "1: a leader steps down if no majority responds for an election timeout; 0: it leads \
+            until it sees a later term.",
     default: 0,
     range: 0..=1,
 };
@@ -178,8 +179,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "five",
-        about: "Five servers, as in the paper: any of them leads and takes a command, and any \
-                crashes.",
+        about: "Five servers, as in the paper: any of them leads and accepts a command, and any \
+                may crash.",
         engine: Engine::ExploreDeep,
         settings: &[("nodes", 5), ("elections", 1), ("commands", 1), ("crashes", 1)],
     },

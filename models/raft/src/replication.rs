@@ -51,7 +51,7 @@ fn next_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term
     };
     // A follower cannot hold more of the leader's log than there is, whatever it claims.
     let prev_index = leader.followers[follower.index()].next.before().min(state.log.last());
-    let prev_term = state.log.term_at(prev_index).expect("a place within the leader's log");
+    let prev_term = state.log.term_at(prev_index).expect("an index within the leader's log");
     (prev_index, prev_term)
 }
 
@@ -64,7 +64,7 @@ pub(super) fn go_back<S: StateMachine>(
     out: &mut Out<S>,
 ) {
     let Role::Leader(leader) = &mut state.role else {
-        unreachable!("only leaders go back");
+        unreachable!("only leaders handle rejections");
     };
     let progress = &mut leader.followers[from.index()];
     let earlier = hint.max(progress.matched).next();
@@ -188,7 +188,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("only leaders learn what others hold");
+            unreachable!("only leaders track match indexes");
         };
         let progress = &mut leader.followers[from.index()];
         let news = matched > progress.matched;
@@ -228,7 +228,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Applies what is newly known to be committed, in order; a leader answers the clients.
+    /// Applies the newly committed entries in order. A leader also answers their clients.
     fn commit_up_to(&self, state: &mut State<S>, commit: Index, out: &mut Out<S>) {
         while state.commit < commit {
             state.commit = state.commit.next();
@@ -247,8 +247,8 @@ impl<S: StateMachine> Raft<S> {
         self.compact(state, out);
     }
 
-    /// Applies a command once, however often it is in the log (dissertation §6.3), and returns the
-    /// answer that its client waits for, if it does.
+    /// Applies a command once, however often it is in the log (dissertation §6.3). Returns the
+    /// response, unless the client has moved on to a later command.
     fn apply(
         &self,
         state: &mut State<S>,

@@ -14,7 +14,7 @@ use crate::parts::named;
 
 type Counter = Raft<Total>;
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let options = Options { check_quorum: ask.get("check-quorum") == 1, ..Options::default() };
     let bug = ask.bug.and_then(Bug::named);
@@ -96,7 +96,7 @@ pub(super) fn call(term: Term, (last_index, last_term): (Index, Term)) -> Messag
     Message::RequestVote { term, last_index, last_term }
 }
 
-/// A client's first command, asked at that node.
+/// Returns the step in which a client sends its first command to `node`.
 pub(super) fn ask_command(client: u8, node: NodeId) -> Step<Counter> {
     let input = first_request(client);
     Step::new(node, Act::Input { client: ClientId(client), input })
@@ -127,7 +127,7 @@ pub(super) fn nodes_named(ask: &Ask<'_>, parameter: &str) -> Result<Vec<NodeId>,
 /// One client's script: its requests and their destinations.
 type Lane = Vec<(To, Input<Add>)>;
 
-/// One client for each command.
+/// Returns one client script for each command.
 pub(super) fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
     let at = nodes_named(ask, "at")?;
     let tries = ask.get("retries") as usize + 1;

@@ -27,7 +27,7 @@ impl std::fmt::Display for Term {
     }
 }
 
-/// What a leader knows of one follower's log.
+/// A leader's replication progress for one follower.
 #[data(Copy, Default, Saved)]
 pub struct Progress {
     /// The index of the next entry to send (`nextIndex`). It starts after the leader's last entry
@@ -115,8 +115,8 @@ pub struct State<S: StateMachine> {
     pub hears_leader: bool,
     /// The highest index known to be committed (`commitIndex`). Volatile.
     pub commit: Index,
-    /// The state machine, with everything committed applied to it: `lastApplied` is always the
-    /// commit index here, for applying takes no time of its own. Volatile.
+    /// The state machine with all committed entries applied. Applying is instantaneous here, so
+    /// `lastApplied` always equals the commit index. Volatile.
     pub applied: Applied<S>,
     /// The state machine as it was at the base of the log; none if the log has no base. Durable.
     pub snapshot: Option<Applied<S>>,
@@ -316,18 +316,18 @@ pub enum Event<S: StateMachine> {
     },
     /// The leader answered a client.
     Replied {
-        /// Who asked.
+        /// The client.
         client: ClientId,
-        /// Which of its commands is answered.
+        /// The serial number of the request.
         serial: Serial,
-        /// The answer.
+        /// The response.
         output: S::Output,
     },
     /// The server truncated a configuration entry and restored the previous configuration.
     RolledBack,
     /// The leader accepted an operator's membership change.
     ChangeTaken {
-        /// Who asked.
+        /// The client.
         client: ClientId,
         /// The serial number of the change.
         serial: Serial,
@@ -344,11 +344,11 @@ pub enum Event<S: StateMachine> {
     },
     /// The leader answered a read from its state, bypassing the log.
     Read {
-        /// Who asked.
+        /// The client.
         client: ClientId,
-        /// Which of its commands is answered.
+        /// The serial number of the request.
         serial: Serial,
-        /// The answer.
+        /// The response.
         output: S::Output,
         /// What the read last waited for.
         after: Wait,
@@ -382,7 +382,7 @@ impl<S: StateMachine> Event<S> {
     }
 }
 
-/// What a read waited for last.
+/// The last condition that a read waited for.
 #[data(Copy)]
 pub enum Wait {
     /// Nothing: it was answered at once.

@@ -12,21 +12,21 @@ pub enum Bug {
     NoResend,
     /// A joining server acts as the tail before it has received the history.
     EarlyTail,
-    /// The old tail goes on as the tail until it hears that another one is.
+    /// The old tail keeps acting as the tail until it learns of the new one.
     StaleLayout,
-    /// A server takes updates in the order in which they arrive.
+    /// A server applies updates in arrival order.
     NoSequence,
-    /// A server answers queries with what is dirty.
+    /// A server answers queries from dirty updates.
     CraqDirtyRead,
     /// Any acknowledgement marks all of a server's updates clean.
     CraqDirtySet,
     /// A server does not acknowledge resent updates that it already has.
     NoReclean,
-    /// A server that restarts acts by the layout from before.
+    /// A restarted server keeps using its old layout.
     KeepsOldChainAfterRestart,
     /// The incarnations of a server are not distinguished.
     NoLives,
-    /// A server calls an update clean as soon as it has passed it on.
+    /// A server marks an update clean as soon as it has forwarded it.
     CleanWhenSent,
 }
 
@@ -36,7 +36,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: "ack-not-tail",
         about: "The head acknowledges an update before any other server has it, and a crash loses \
                 it.",
-        source: "van Renesse & Schneider 2004, §3, by answering at the other end",
+        source: "van Renesse & Schneider 2004, §3, by replying from the head instead of the tail",
         invariant: "durability",
         explored: ("crash", &[]),
         simulated: ("storm", &[]),
@@ -109,8 +109,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: "keeps-old-chain-after-restart",
         about: "A restarted server still acts as the tail and answers queries, although it was \
                 removed from the chain.",
-        source: "van Renesse & Schneider 2004, §3: servers are fail-stop, and one that stopped is \
-                 in the chain no more",
+        source: "van Renesse & Schneider 2004, §3: servers are fail-stop, and a stopped server \
+                 leaves the chain",
         invariant: "linearizability",
         explored: ("return", &[]),
         simulated: ("storm", &[]),
@@ -129,7 +129,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: "clean-when-sent",
         about: "A server marks an update clean when it forwards it instead of when it is \
                 acknowledged, so nobody resends it if the next server crashes.",
-        source: "van Renesse & Schneider 2004, §3.1, by taking an update from Sent when it is sent",
+        source: "van Renesse & Schneider 2004, §3.1, by removing an update from Sent when it is \
+                 sent",
         invariant: "clean-is-everywhere",
         explored: ("small", &[]),
         simulated: ("storm", &[]),

@@ -23,7 +23,7 @@ fn server(node: &Node<Chain>) -> &Server {
     }
 }
 
-/// Returns the servers of the chain that run as members, in its order.
+/// Returns the running members of the chain, in order.
 fn members(nodes: &Nodes<Chain>) -> Vec<(NodeId, &Server)> {
     let chain =
         layout(nodes).chain.iter().map(|member| (member.server, &nodes[member.server.index()]));
@@ -67,7 +67,7 @@ pub(super) fn clean_is_everywhere() -> Invariant<Chain> {
     )
 }
 
-/// Answered updates outlive every server that fails.
+/// Acknowledged updates survive every failure.
 pub(super) fn durability() -> Invariant<Chain> {
     Invariant::history(
         "durability",
@@ -86,7 +86,7 @@ pub(super) fn durability() -> Invariant<Chain> {
     )
 }
 
-/// A client's request or response, as observed.
+/// Maps observations to client requests and responses.
 impl Counted for Chain {
     fn seen(observed: &Observed<'_, Self>) -> Option<Seen> {
         match observed {
@@ -103,7 +103,8 @@ impl Counted for Chain {
     }
 }
 
-/// Returns whether every failure is known: everybody in the layout runs, in the life that it names.
+/// Returns whether every failure is known: each server in the layout is running, in the incarnation
+/// that the layout names.
 fn all_run(nodes: &Nodes<Chain>) -> bool {
     let layout = layout(nodes);
     layout.chain.iter().chain(&layout.joining).all(|replica| {
@@ -192,16 +193,16 @@ fn is_whole(nodes: &Nodes<Chain>) -> Held {
     are_clean(nodes)
 }
 
-/// CRAQ: a server need not ask.
+/// CRAQ: a server answers without a version query.
 pub(super) fn clean_read() -> Goal<Chain> {
     Goal::seen(
         "clean-read",
-        "A server that is not the tail answers a query by itself, with a clean update.",
+        "A server other than the tail answers a query from a clean update.",
         |_, observed| answers_aside(observed, true),
     )
 }
 
-/// CRAQ: a server has to ask.
+/// CRAQ: a server needs a version query.
 pub(super) fn dirty_read() -> Goal<Chain> {
     Goal::seen(
         "dirty-read",
@@ -210,8 +211,8 @@ pub(super) fn dirty_read() -> Goal<Chain> {
     )
 }
 
-/// Returns whether a server that is not the tail answers a query, with clean updates alone or with
-/// dirty ones after them.
+/// Returns whether a server other than the tail answers a query, while all or not all of its
+/// updates are `clean`.
 fn answers_aside(observed: &Observed<'_, Chain>, clean: bool) -> bool {
     match observed {
         Observed::Event {
@@ -240,7 +241,7 @@ fn adopted(protocol: &Chain, observed: &Observed<'_, Chain>, is: OfAdopted) -> b
 pub(super) fn head_replaced() -> Goal<Chain> {
     Goal::seen(
         "head-replaced",
-        "The head fails, and its successor is the head, with updates that it had.",
+        "The head fails, and its successor takes over with some updates.",
         |protocol, observed| {
             adopted(protocol, observed, |first, me, server| {
                 server.is_head(me) && first.head() != Some(me) && server.history.last().0 > 0
@@ -253,7 +254,7 @@ pub(super) fn head_replaced() -> Goal<Chain> {
 pub(super) fn tail_replaced() -> Goal<Chain> {
     Goal::seen(
         "tail-replaced",
-        "The tail fails, and its predecessor is the tail, and has updates.",
+        "The tail fails, and its predecessor takes over with some updates.",
         |protocol, observed| {
             adopted(protocol, observed, |first, me, server| {
                 let shorter = server.layout.chain.len() < first.chain.len();
@@ -264,11 +265,11 @@ pub(super) fn tail_replaced() -> Goal<Chain> {
     )
 }
 
-/// A server in between failed.
+/// A middle server failed.
 pub(super) fn middle_bridged() -> Goal<Chain> {
     Goal::seen(
         "middle-bridged",
-        "A server between head and tail fails, and its predecessor has updates to send again.",
+        "A middle server fails, and its predecessor has updates to resend.",
         |protocol, observed| {
             adopted(protocol, observed, |first, me, server| {
                 let then = first.successor(me);
@@ -283,7 +284,7 @@ pub(super) fn middle_bridged() -> Goal<Chain> {
 pub(super) fn joined() -> Goal<Chain> {
     Goal::seen(
         "joined",
-        "A server joins after the tail, is given updates, and becomes the tail.",
+        "A server joins after the tail, receives the updates, and becomes the tail.",
         |protocol, observed| {
             adopted(protocol, observed, |first, me, server| {
                 let new = first.tail() != Some(me) && server.layout.chain.len() > 1;

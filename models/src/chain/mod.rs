@@ -45,9 +45,9 @@
 //! - A master that fails: the paper has it replicated by consensus.
 //! - Mistaken suspicion: servers are fail-stop (§3), so the master's detector is perfect. It
 //!   reports a server only while that is down.
-//! - A last member that stays the tail while it sends its history to the server that joins: in the
-//!   paper it does, and queries need not wait. Here it stops first, and one step less is needed.
-//! - Lost replies: a client receives a reply as soon as it is given.
+//! - Serving queries during a join: in the paper the last member stays the tail while it sends its
+//!   history. Here it stops first, which saves a step.
+//! - Lost replies: a client receives a reply as soon as it is sent.
 //!
 //! Sources: R. van Renesse, F. B. Schneider, *Chain Replication for Supporting High Throughput and
 //! Availability*, OSDI 2004. J. Terrace, M. J. Freedman, *Object Storage on CRAQ: High-Throughput
@@ -70,10 +70,10 @@ pub use crate::parts::counted::Request;
 use crate::parts::in_order::{InOrder, Sequence};
 use crate::parts::layout::{Layout, Life, Replica};
 
-/// A master, servers in a chain, and spare ones after them.
+/// Chain replication with a master, a chain of servers, and spare servers.
 #[data(Saved)]
 pub struct Chain {
-    /// How many servers are in the chain at first: n1, n2, and so on.
+    /// The number of servers in the initial chain: n1, n2, and so on.
     pub members: u8,
     /// Whether every member answers queries, as in CRAQ, or the tail alone.
     pub apportioned: bool,
@@ -81,7 +81,7 @@ pub struct Chain {
     pub bug: Option<Bug>,
 }
 
-/// The node that says who is in the chain.
+/// The master, which decides the chain's membership.
 pub const MASTER: NodeId = NodeId(0);
 
 impl Protocol for Chain {
@@ -131,21 +131,22 @@ impl Protocol for Chain {
                     master.change(master.layout.joined(), out);
                 }
             }
-            // A server that has restarted since its query knows nothing of it.
+            // A server that has restarted since its query ignores the answer.
             (State::Server(server), Message::Version { query, version }) => {
                 if server.standing == Standing::Member {
                     answer(query, version, out);
                 }
             }
             (State::Server(server), message) => {
-                let layout = message.layout().expect("whatever else servers are sent names one");
-                // What was sent under an older layout is sent again under the new one, if need be.
+                let layout =
+                    message.layout().expect("all other messages to servers carry a layout");
+                // Messages of an older layout are resent under the new one if necessary.
                 if layout.epoch >= server.layout.epoch {
                     self.hear_of(server, layout, out);
                     self.hear(server, from, message, out);
                 }
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -184,11 +185,11 @@ impl Protocol for Chain {
             (State::Master(master), Input::Report(suspect)) => {
                 master.change(master.layout.without(suspect.0), out);
             }
-            (state, input) => unreachable!("{state:?} takes no {input:?}"),
+            (state, input) => unreachable!("unexpected {input:?} at {state:?}"),
         }
     }
 
-    /// Layouts only become newer, and servers act by the newest they have heard of.
+    /// Ignores messages of old epochs and incarnations, because both only increase.
     fn ignores(&self, _me: NodeId, state: &State, from: NodeId, message: &Message) -> bool {
         match (state, message) {
             (State::Master(master), Message::CaughtUp(epoch)) => *epoch < master.layout.epoch,
@@ -249,7 +250,7 @@ impl Chain {
     }
 }
 
-/// Updates and queries, while nothing fails.
+/// Updates and queries in normal operation.
 impl Chain {
     /// Handles an update at the head. A known request is already in progress or answered.
     fn update(&self, server: &mut Server, update: Request, out: &mut Outbox<Self>) {
@@ -283,7 +284,7 @@ impl Chain {
         }
     }
 
-    /// The tail answers every update that it has and has not answered.
+    /// Answers, as the tail, all updates that are still unanswered.
     fn settle(&self, server: &mut Server, out: &mut Outbox<Self>) {
         for (number, request) in (server.clean.0 + 1..).zip(server.history.after(server.clean)) {
             out.emit(Event::Updated { request: *request, total: number });
@@ -297,7 +298,7 @@ impl Chain {
         }
     }
 
-    /// The tail has everything up to that number.
+    /// Records that the tail has all updates up to `clean`.
     fn learn_clean(&self, server: &mut Server, clean: Sequence, out: &mut Outbox<Self>) {
         if clean <= server.clean {
             return;
@@ -310,7 +311,7 @@ impl Chain {
         acknowledge(server, out);
     }
 
-    /// A client queries, at the tail or, with CRAQ, at any member.
+    /// Handles a query at the tail or, with CRAQ, at any member.
     fn query(&self, server: &Server, query: Request, out: &mut Outbox<Self>) {
         if server.is_clean() {
             return answer(query, server.clean, out);
@@ -319,13 +320,13 @@ impl Chain {
             out.mark(Bug::CraqDirtyRead.name());
             return answer(query, server.history.last(), out);
         }
-        // While a server joins there is no tail to ask: the client asks again.
+        // While a server joins there is no tail to ask, so the client must retry.
         if let Some(tail) = server.layout.tail() {
             out.send(tail, Message::AskVersion { layout: server.layout.clone(), query });
         }
     }
 
-    /// Returns whether this server is the tail, by the layout it knows.
+    /// Returns whether this server is the tail according to its own layout.
     fn acts_as_tail(&self, server: &Server, me: NodeId) -> bool {
         let last = server.layout.last() == Some(me);
         let clings =
@@ -333,7 +334,7 @@ impl Chain {
         clings || server.is_tail(me)
     }
 
-    /// Returns the layout at first.
+    /// Returns the initial layout.
     fn first_layout(&self) -> Layout {
         Layout::of((1..=self.members).map(NodeId))
     }
@@ -347,7 +348,7 @@ fn acknowledge(server: &Server, out: &mut Outbox<Chain>) {
     }
 }
 
-/// Answers a query with the object as it was after that update.
+/// Answers a query with the object's value at `version`.
 fn answer(request: Request, version: Sequence, out: &mut Outbox<Chain>) {
     out.emit(Event::Queried { request, total: version.0 });
 }

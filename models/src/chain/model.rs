@@ -36,12 +36,7 @@ impl Listed for ChainModel {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "members",
-        about: "Servers in the chain at first.",
-        default: 3,
-        range: 1..=8,
-    },
+    Parameter { name: "members", about: "Servers in the initial chain.", default: 3, range: 1..=8 },
     Parameter { name: "spares", about: "Servers that ask to join.", default: 0, range: 0..=3 },
     Parameter {
         name: "apportioned",
@@ -51,13 +46,13 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "updates",
-        about: "Updates, each of a client of its own.",
+        about: "Updates, each from a separate client.",
         default: 2,
         range: 0..=8,
     },
     Parameter {
         name: "queries",
-        about: "Queries of one client, one after another.",
+        about: "Sequential queries by one client.",
         default: 1,
         range: 0..=8,
     },
@@ -75,7 +70,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "Two updates and two queries, and nobody fails.",
+        about: "Two updates and two queries, without failures.",
         engine: Engine::Explore,
         settings: &[("queries", 2)],
     },
@@ -99,7 +94,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "return",
-        about: "A server of two fails, restarts and joins.",
+        about: "One of two servers fails, restarts and rejoins.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("crashes", 1), ("restarts", 1)],
     },
@@ -135,7 +130,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "craq-crash",
-        about: "Any one server fails, and queries go to those that run.",
+        about: "Any one server fails, and queries go to any running server.",
         engine: Engine::ExploreDeep,
         settings: &[("apportioned", 1), ("queries", 2), ("crashes", 1)],
     },
@@ -147,7 +142,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "four-deep",
-        about: "The same with two updates.",
+        about: "Like `four`, with two updates.",
         engine: Engine::ExploreDeep,
         settings: &[("members", 4), ("crashes", 2)],
     },
@@ -171,13 +166,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-craq",
-        about: "The same, and every server answers queries.",
+        about: "Like `storm`, and every server answers queries.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1), ("apportioned", 1)],
     },
     ScenarioInfo {
         name: "storm-join",
-        about: "The same, with two in the chain at first and two that ask to join.",
+        about: "Like `storm`, with a chain of two and two spares that ask to join.",
         engine: Engine::Simulate,
         settings: &[("crashes", 1), ("restarts", 1), ("members", 2), ("spares", 2)],
     },

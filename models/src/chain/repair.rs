@@ -26,13 +26,13 @@ impl Chain {
         }
     }
 
-    /// Returns whether these are this server, in this life.
+    /// Returns whether `replicas` includes this server's current incarnation.
     pub(super) fn names(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
         let same = |life| life == server.life || self.bug == Some(Bug::NoLives);
         replicas.iter().any(|replica| replica.server == me && same(replica.life))
     }
 
-    /// A server acts by a new layout from now on, as a member.
+    /// Adopts a new layout as a member.
     fn adopt(&self, server: &mut Server, layout: &Layout, out: &mut Outbox<Self>) {
         let resumes = server.standing == Standing::Outside;
         server.layout = layout.clone();
@@ -69,7 +69,7 @@ impl Chain {
         message: Message,
         out: &mut Outbox<Self>,
     ) {
-        let layout = message.layout().expect("servers name the layout they act by");
+        let layout = message.layout().expect("messages between servers carry a layout");
         let (current, standing) = (*layout == server.layout, server.standing);
         match (standing, message) {
             (_, Message::Resend { layout, updates, .. })
@@ -100,7 +100,7 @@ impl Chain {
             | (_, Message::Forward { .. })
             | (_, Message::Acknowledge { .. })
             | (_, Message::AskVersion { .. }) => {}
-            (_, message) => unreachable!("{message:?} names no layout"),
+            (_, message) => unreachable!("{message:?} carries no layout"),
         }
     }
 

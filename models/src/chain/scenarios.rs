@@ -9,7 +9,7 @@ use crate::parts::counted;
 use crate::parts::detector::Suspect;
 use crate::parts::machine::Serial;
 
-/// The names of the nodes: digits are the nodes' own.
+/// The display names of the nodes.
 const NAMES: [&str; 12] =
     ["master", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9", "n10", "n11"];
 
@@ -38,7 +38,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Chain>, String> {
     Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// Whom an input is about: a report, the server it names.
+/// Returns the node that an input concerns. For a report, that is the suspected server.
 fn about(input: &Input) -> NodeId {
     match input {
         Input::Report(Suspect(server)) => *server,
@@ -55,8 +55,8 @@ fn faults(ask: &Ask<'_>) -> Faults {
     }
 }
 
-/// Returns the clients, and the detector: a client for each server that may crash, which reports it
-/// as often as it may be down.
+/// Returns the client scripts. The failure detector is one more client for each server, which
+/// reports it once per possible crash.
 fn lanes(ask: &Ask<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
     let request = |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
     let updates = ask.get("updates") as u8;
@@ -92,7 +92,7 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Chain>> {
     if storm || ask.scenario == "joins" {
         all.push(invariants::recovers());
     }
-    // A server that stays down is in no chain.
+    // A server that stays down never rejoins the chain.
     let all_come_back = ask.get("crashes") == 0 || ask.get("restarts") > 0;
     if all_come_back && ["joins", "return", "storm"].contains(&ask.scenario) {
         all.push(invariants::whole_in_the_end());
@@ -100,7 +100,7 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Chain>> {
     all
 }
 
-/// Returns whether no message is lost between servers that run.
+/// Returns whether links between running servers are reliable.
 fn is_reliable(ask: &Ask<'_>) -> bool {
     !ask.scenario.starts_with("storm") || ask.scenario == "storm-fail-stop"
 }

@@ -10,16 +10,16 @@ use crate::parts::layout::{Epoch, Layout, Life};
 /// The state of one node, by role.
 #[data]
 pub enum State {
-    /// n0, which says who is in the chain.
+    /// n0, which decides the chain's membership.
     Master(Master),
-    /// All others.
+    /// All other nodes.
     Server(Server),
 }
 
-/// The master. The paper has it replicated, so it never crashes.
+/// The master. The paper replicates it, so it never crashes.
 #[data]
 pub struct Master {
-    /// The layout now.
+    /// The current layout.
     pub layout: Layout,
     /// The last admitted incarnation of each server. A join request from that or an earlier one is
     /// stale.
@@ -29,16 +29,16 @@ pub struct Master {
 /// A server, in the chain or outside.
 #[data]
 pub struct Server {
-    /// Which of its lives this is.
+    /// The server's incarnation.
     pub life: Life,
     /// The server's membership status.
     pub standing: Standing,
-    /// The newest layout it acts by.
+    /// The newest layout that it has adopted.
     pub layout: Layout,
-    /// The updates it has, in their order: the paper's `Hist`.
+    /// Its updates in order (the paper's `Hist`).
     pub history: InOrder<Request>,
-    /// Up to here its updates are clean: it knows that the tail has them. Those after it are
-    /// dirty, in CRAQ's words; they are the paper's `Sent`.
+    /// The last update that it knows the tail to have. Later updates are dirty in CRAQ's terms, and
+    /// form the paper's `Sent`.
     pub clean: Sequence,
 }
 
@@ -47,14 +47,14 @@ pub struct Server {
 pub enum Standing {
     /// It is not in the chain.
     Outside,
-    /// It has what the last member has, and waits for the master to say that it is the tail.
+    /// It has the last member's history, and waits for the master to make it the tail.
     Joining,
     /// It is in the chain.
     Member,
 }
 
 impl Server {
-    /// Returns whether everything it has is clean.
+    /// Returns whether all of its updates are clean.
     pub fn is_clean(&self) -> bool {
         self.clean == self.history.last()
     }
@@ -74,40 +74,40 @@ impl Server {
 /// learns of it.
 #[data(Saved)]
 pub enum Message {
-    /// Server to master: I am here, in this life, and not in the chain.
+    /// Server to master: a request to join in this incarnation.
     Join(Life),
-    /// Server to master: I have what the last member has in that layout.
+    /// Server to master: it has the last member's history in the layout of this epoch.
     CaughtUp(Epoch),
-    /// Master to server: this is the layout now.
+    /// Master to server: the current layout.
     Layout(Layout),
     /// Down the chain: an update.
     Forward {
-        /// The layout it is sent under.
+        /// The sender's layout.
         layout: Layout,
         /// The update's number.
         sequence: Sequence,
         /// The update.
         update: Request,
     },
-    /// Down the chain, in a new layout: what the successor may lack.
+    /// Down the chain, in a new layout: the updates that the successor may lack.
     Resend {
-        /// The layout it is sent under.
+        /// The sender's layout.
         layout: Layout,
-        /// The number before the first update; 0 if these are all there are.
+        /// The number before the first update; 0 for the whole history.
         after: Sequence,
         /// The updates.
         updates: Vec<Request>,
     },
-    /// Up the chain: the tail has everything up to that number.
+    /// Up the chain: the tail has all updates up to `clean`.
     Acknowledge {
-        /// The layout it is sent under.
+        /// The sender's layout.
         layout: Layout,
-        /// The number.
+        /// The number of the last clean update.
         clean: Sequence,
     },
     /// CRAQ, to the tail: a version query from a server with dirty updates.
     AskVersion {
-        /// The layout it is sent under.
+        /// The sender's layout.
         layout: Layout,
         /// The query.
         query: Request,
@@ -116,13 +116,13 @@ pub enum Message {
     Version {
         /// The query.
         query: Request,
-        /// The number of the update that the tail has last.
+        /// The number of the tail's last update.
         version: Sequence,
     },
 }
 
 impl Message {
-    /// Returns the layout it names.
+    /// Returns the layout that the message carries, if any.
     pub(super) fn layout(&self) -> Option<&Layout> {
         match self {
             Message::Layout(layout)
@@ -142,21 +142,21 @@ pub enum Timer {
     Repeat,
 }
 
-/// What the outside asks.
+/// A request from a client or the failure detector.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// A client: change the object.
+    /// A client's update.
     Update(Request),
     /// A client's query.
     Query(Request),
-    /// The failure detector, to the master: that server is down.
+    /// The failure detector reports a crashed server to the master.
     Report(Suspect),
 }
 
 /// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
-    /// A server acts by a new layout, as a member.
+    /// A server adopted a new layout as a member.
     Adopted {
         /// Whether the server resumes as the sole member after a crash.
         resumes: bool,
@@ -165,14 +165,14 @@ pub enum Event {
     Updated {
         /// The update.
         request: Request,
-        /// The object after it.
+        /// The object's value after the update.
         total: u32,
     },
     /// A query is answered.
     Queried {
         /// The query.
         request: Request,
-        /// The object.
+        /// The object's value.
         total: u32,
     },
 }

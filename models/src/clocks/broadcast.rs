@@ -18,18 +18,18 @@ use crate::parts::version_vector::VersionVector;
 /// A member of the group.
 #[data(Default)]
 pub struct Member {
-    /// How many broadcasts of each member were sent or delivered here.
+    /// The number of each member's broadcasts that were sent or delivered here.
     pub delivered: VersionVector,
-    /// Those that came before their causes, in order.
+    /// The buffered broadcasts, which arrived before their causes. Sorted.
     pub held: Vec<Held>,
 }
 
-/// A broadcast that arrived.
+/// A received broadcast.
 #[data]
 pub struct Held {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// Which of its sender's it is.
+    /// Its sequence number at the sender.
     pub number: u32,
     /// The sender's vector of broadcast counts, including this broadcast.
     pub stamp: VersionVector,
@@ -38,7 +38,7 @@ pub struct Held {
 type Out = Outbox<Clocks>;
 
 impl Member {
-    /// Sends a broadcast. To its sender it is delivered at once.
+    /// Sends a broadcast, and delivers it locally at once.
     pub(super) fn broadcast(&mut self, out: &mut Out) {
         let number = self.delivered.increment(out.me());
         out.emit(Event::Broadcasts(EventId { node: out.me(), number }));
@@ -72,13 +72,13 @@ impl Member {
         out.emit(Event::Delivers(broadcast.event()));
     }
 
-    /// Returns whether it was delivered before.
+    /// Returns whether the broadcast was already delivered.
     fn has_had(&self, broadcast: &Held) -> bool {
         broadcast.stamp.get(broadcast.from) <= self.delivered.get(broadcast.from)
     }
 
-    /// Returns whether it is the next of its sender, and everything that the sender had been
-    /// delivered was delivered here.
+    /// Returns whether the broadcast is its sender's next one, and all of its causes were
+    /// delivered.
     fn is_due(&self, broadcast: &Held) -> bool {
         let follows = |(node, sent): (NodeId, u32)| match node == broadcast.from {
             true => sent == self.delivered.get(node) + 1,
@@ -87,7 +87,7 @@ impl Member {
         broadcast.stamp.iter().all(follows)
     }
 
-    /// Returns whether it may be delivered, or so the member thinks.
+    /// Like `is_due`, but with the enabled bug applied.
     fn may_deliver(&self, protocol: &Clocks, broadcast: &Held, out: &mut Out) -> bool {
         if self.is_due(broadcast) {
             return true;
@@ -110,7 +110,7 @@ impl Member {
 }
 
 impl Held {
-    /// Returns the name of its sending.
+    /// Returns the id of its send event.
     fn event(&self) -> EventId {
         EventId { node: self.from, number: self.number }
     }

@@ -1,8 +1,7 @@
 //! The known bugs.
 //!
 //! One apparent bug is harmless: a Lamport or vector clock that counts each event twice
-//! (hetu-project/Setu
-//! #22). It is the parameter `increment`, and listed as equivalent (`Model::equivalents`).
+//! (hetu-project/Setu#22). It is the parameter `increment`, and is listed in `Model::equivalents`.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
@@ -10,15 +9,15 @@ use splitbrain::data;
 /// A known bug in a clock.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// Lamport's clock does not merge the time of what it receives.
+    /// A Lamport clock does not merge received timestamps.
     NoMax,
-    /// A stamp is the number alone, without its process.
+    /// A timestamp has no process id.
     NoTieBreak,
-    /// A clock begins again when its process restarts.
+    /// A clock resets when its process restarts.
     ClockForgotten,
-    /// A vector clock does not merge the vector of what it receives.
+    /// A vector clock does not merge received vectors.
     NoMerge,
-    /// Vectors with entries of different processes are not compared.
+    /// Vectors with entries for different processes are treated as concurrent.
     MissingEntry,
     /// A hybrid clock does not increment its counter at an unchanged physical time.
     EqualNoBump,
@@ -26,17 +25,17 @@ pub enum Bug {
     CounterReset,
     /// A hybrid clock does not reset its counter when physical time advances.
     CounterGoesOn,
-    /// A hybrid clock takes no notice of what it receives.
+    /// A hybrid clock ignores received timestamps.
     Unwired,
-    /// A hybrid clock takes no notice of physical time when it receives something.
+    /// A hybrid clock ignores physical time on receipt.
     IgnoresNow,
-    /// A hybrid clock believes every message.
+    /// A hybrid clock accepts any timestamp.
     NoDriftGuard,
-    /// A broadcast is delivered although one of its sender's is missing.
+    /// A broadcast is delivered although an earlier one from its sender is missing.
     VectorGap,
-    /// A broadcast is delivered in the order of its sender, whatever the sender had heard.
+    /// Broadcasts are delivered in FIFO order instead of causal order.
     FifoOnly,
-    /// A copy is delivered again.
+    /// A duplicate is delivered again.
     DeliversAgain,
     /// Buffered broadcasts are not rechecked after a delivery.
     NoRecheck,
@@ -75,7 +74,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "On receipt, a vector clock increments its own entry but does not merge, so an \
                 effect appears concurrent with its cause.",
         source: "ChrisWhealy/DistributedSystemNotes, Lecture 5 (of L. Kuper), by omitting the \
-                 larger of each entry",
+                 entrywise maximum",
         invariant: "vectors-tell-causality",
         explored: ("vector", &[]),
         simulated: ("storm-vector", &[]),
@@ -146,8 +145,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::VectorGap.name(),
         about: "A member delivers any broadcast newer than its sender's last one, without checking \
                 for a gap.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by asking for a \
-                 later one instead of the next",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by accepting any \
+                 later broadcast instead of the next",
         invariant: "causal-delivery",
         explored: ("broadcast", &[]),
         simulated: ("storm-broadcast", &[]),
@@ -165,8 +164,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::DeliversAgain.name(),
         about: "A member does not check for duplicates, and delivers a broadcast twice.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by letting a copy \
-                 pass its first rule of delivery",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by letting a \
+                 duplicate pass its first rule of delivery",
         invariant: "delivered-once",
         explored: ("broadcast-copies", &[]),
         simulated: ("storm-broadcast", &[]),
@@ -175,8 +174,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::NoRecheck.name(),
         about: "After a delivery, the buffered broadcasts that were waiting for it are not \
                 rechecked.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by not looking again \
-                 at what is queued",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by not rechecking \
+                 the queue",
         invariant: "all-delivered",
         explored: ("broadcast", &[]),
         simulated: ("storm-broadcast", &[]),

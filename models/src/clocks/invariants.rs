@@ -34,7 +34,7 @@ pub(super) fn clock_condition(processes: usize) -> Invariant<Clocks> {
     )
 }
 
-/// Stamps order all events.
+/// Timestamps order all events.
 pub(super) fn total_order(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "total-order",
@@ -90,7 +90,7 @@ fn judged(history: &History, sent: &EventId, own: &EventId, found: Causality) ->
     }
 }
 
-/// A hybrid time is near the physical one.
+/// A hybrid time stays close to physical time.
 pub(super) fn near_physical_time() -> Invariant<Clocks> {
     Invariant::node(
         "near-physical-time",
@@ -111,7 +111,7 @@ pub(super) fn near_physical_time() -> Invariant<Clocks> {
 pub(super) fn not_behind_physical_time() -> Invariant<Clocks> {
     Invariant::history(
         "not-behind-physical-time",
-        "No event has an earlier hybrid time than its process's physical clock shows then.",
+        "No event's hybrid time is earlier than its process's physical clock.",
         (),
         |(), observed| match observed {
             Observed::Event { event: Event::Dates { event, time, physical }, .. }
@@ -126,11 +126,10 @@ pub(super) fn not_behind_physical_time() -> Invariant<Clocks> {
     )
 }
 
-/// A counter is no larger than it has to be.
+/// A counter is no larger than necessary.
 ///
-/// This is Corollary 2 of the paper, by the step that proves it: an event whose counter is more
-/// than 0 comes right after one at the same *l* that counted one less, so there are as many in a
-/// row as it says.
+/// This checks the induction step of the paper's Corollary 2: an event with a positive counter
+/// directly follows one with the same *l* and a counter that is one less.
 pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "counter-counts-causes",
@@ -164,7 +163,7 @@ pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
     )
 }
 
-/// Returns the physical part of a hybrid time, and the physical time there.
+/// Returns the physical part of a node's hybrid time, and its physical clock.
 fn hybrid(node: &Node<Clocks>) -> Option<(u64, u64)> {
     match &node.state {
         State::Process(process) => match process.clock {
@@ -217,7 +216,7 @@ pub(super) fn delivered_once() -> Invariant<Clocks> {
     )
 }
 
-/// Everything is delivered in the end.
+/// Every broadcast is eventually delivered.
 pub(super) fn all_delivered() -> Invariant<Clocks> {
     Invariant::recovers_despite_loss(
         "all-delivered",
@@ -253,7 +252,7 @@ pub(super) fn received() -> Goal<Clocks> {
     })
 }
 
-/// A clock goes ahead of what it counted.
+/// A clock advances beyond its own event count.
 pub(super) fn taken_along() -> Goal<Clocks> {
     Goal::seen(
         "taken-along",
@@ -272,9 +271,9 @@ pub(super) fn taken_along() -> Goal<Clocks> {
     )
 }
 
-/// A clock outlives its process's crash.
+/// A clock survives its process's crash.
 pub(super) fn goes_on() -> Goal<Clocks> {
-    Goal::seen("goes-on", "A process restarts, and its clock goes on.", |_, observed| {
+    Goal::seen("goes-on", "A process restarts, and its clock continues.", |_, observed| {
         matches!(
             observed,
             Observed::Restart { state: State::Process(process), .. } if process.events > 0
@@ -286,7 +285,7 @@ pub(super) fn goes_on() -> Goal<Clocks> {
 pub(super) fn judged_known() -> Goal<Clocks> {
     Goal::event(
         "judged-known",
-        "A process finds that whoever sent a message knew of its own last event.",
+        "A process finds that the sender of a message knew of its last event.",
         |event| matches!(event, Event::Judges { found: Causality::After, .. }),
     )
 }
@@ -300,7 +299,7 @@ pub(super) fn judged_concurrent() -> Goal<Clocks> {
     )
 }
 
-/// A hybrid clock is ahead of physical time, as far as it may be.
+/// A hybrid clock is as far ahead of physical time as allowed.
 pub(super) fn ahead() -> Goal<Clocks> {
     Goal::nodes(
         "as-far-ahead-as-may-be",
@@ -312,7 +311,7 @@ pub(super) fn ahead() -> Goal<Clocks> {
     )
 }
 
-/// Physical time has caught up with a clock that counted.
+/// Physical time catches up with a clock whose counter was running.
 pub(super) fn caught_up() -> Goal<Clocks> {
     Goal::seen(
         "caught-up",
@@ -327,9 +326,9 @@ pub(super) fn caught_up() -> Goal<Clocks> {
     )
 }
 
-/// The guard refuses a message.
+/// The guard rejects a message.
 pub(super) fn refused() -> Goal<Clocks> {
-    Goal::event("refused", "A clock refuses a message from the future.", |event| {
+    Goal::event("refused", "A clock rejects a message from the future.", |event| {
         matches!(event, Event::Refuses(_))
     })
 }
@@ -345,9 +344,9 @@ pub(super) fn delivered() -> Goal<Clocks> {
 pub(super) fn delivered_after_wait() -> Goal<Clocks> {
     Goal::node(
         "waits-for-its-cause",
-        "A broadcast that came before its cause waits for it.",
+        "A broadcast that arrives before its cause is buffered.",
         |node| match &node.state {
-            // Of another sender than the one it waits for.
+            // It is its sender's next broadcast, so it waits for one from another sender.
             State::Member(member) => member
                 .held
                 .iter()
@@ -357,7 +356,7 @@ pub(super) fn delivered_after_wait() -> Goal<Clocks> {
     )
 }
 
-/// What must hold of that kind of clock.
+/// Returns the invariants of a kind of clock.
 pub(super) fn of(kind: Kind, processes: usize) -> Vec<Invariant<Clocks>> {
     match kind {
         Kind::Lamport => vec![clock_condition(processes), total_order(processes)],

@@ -5,11 +5,11 @@
 //! transitivity (Lamport 1978). Only such events can have caused b. Two events are *concurrent* if
 //! neither happened before the other. Each event gets a timestamp, which should reflect →:
 //!
-//! | clock | a stamp is | it says | it costs |
+//! | clock | timestamp | guarantee | cost |
 //! |---|---|---|---|
 //! | Lamport's | a number, and the process | a → b ⇒ smaller; all events in one total order | a number |
-//! | vector | how many events of each process | a → b ⇔ smaller; else they are concurrent | a number for each process |
-//! | hybrid | physical time and a counter | a → b ⇒ smaller; as near to physical time as clocks are | two numbers, and a physical clock |
+//! | vector | an event count per process | a → b ⇔ smaller; else they are concurrent | a number for each process |
+//! | hybrid | physical time and a counter | a → b ⇒ smaller; within the clock skew of physical time | two numbers, and a physical clock |
 //!
 //! The clocks are plain values in [`parts::clocks`](crate::parts::clocks). Here each runs at every
 //! process of a cluster, in its own scenarios. *Lamport clocks* (IR1, IR2) increment at each event,
@@ -34,14 +34,14 @@
 //! per process for the monitor only.
 //!
 //! Not modelled:
-//! - Processes that join and leave, whose entries would have to come and go.
+//! - Processes that join and leave, which would add and remove vector entries.
 //! - Truncated vectors, and matrix clocks, which track what others know.
-//! - Physical clocks that are set back: a process reads the largest time that its own has shown.
+//! - Physical clocks that are set back: a process reads the maximum that its clock has shown.
 //! - The bound N·(ε + 1) on a hybrid clock's counter for N processes: it assumes that physical
 //!   clocks advance between any two events of a process, and here they may not.
-//! - Lost stamps: a message that is lost is no event.
+//! - Lost messages as events: a lost message has no receive event.
 //! - Failures of broadcast members, because the survivors must agree on what to deliver.
-//! - Broadcasts that are lost, because links are reliable in the paper.
+//! - Lost broadcasts, because links are reliable in the paper.
 //!
 //! Sources: L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, CACM
 //! 21(7), 1978. C. Fidge, *Timestamps in Message-Passing Systems That Preserve the Partial
@@ -73,10 +73,9 @@ pub use state::{Clock, Event, EventId, Input, Message, Process, Stamp, State};
 pub struct Clocks {
     /// The kind of clock, or causal broadcast.
     pub kind: Kind,
-    /// How many ticks a hybrid time may be ahead of its process's clock.
+    /// The number of ticks by which a hybrid time may be ahead of its process's physical clock.
     pub ahead: u64,
-    /// How much a vector clock adds to its own entry at an event, and Lamport's to its time; any
-    /// amount will do.
+    /// The increment of a Lamport or vector clock per event. Any positive amount is correct.
     pub increment: u32,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -90,7 +89,7 @@ pub enum Kind {
     Lamport,
     /// A vector clock.
     Vector,
-    /// A hybrid clock that believes every message.
+    /// A hybrid clock that accepts any timestamp.
     Hybrid,
     /// A hybrid clock with a guard against messages from the future.
     Guarded,
@@ -130,7 +129,7 @@ impl Protocol for Clocks {
             (State::Member(member), Message::Broadcast { number, stamp }) => {
                 member.hear(self, broadcast::Held { from, number, stamp }, out);
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -146,7 +145,7 @@ impl Protocol for Clocks {
                 out.send(to, Message::Stamped { event, stamp });
             }
             (State::Member(member), Input::Broadcast) => member.broadcast(out),
-            (state, input) => unreachable!("nobody asks {input:?} of {state:?}"),
+            (state, input) => unreachable!("unexpected {input:?} at {state:?}"),
         }
     }
 
@@ -155,12 +154,14 @@ impl Protocol for Clocks {
     /// that they missed.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         let State::Process(process) = crashed else {
-            unreachable!("no scenario lets a member of a broadcast crash")
+            unreachable!("broadcast members never crash")
         };
         if self.bug == Some(Bug::ClockForgotten) && process.events > 0 {
             out.mark(Bug::ClockForgotten.name());
-            let State::Process(fresh) = self.start(out) else { unreachable!("it is a process") };
-            // The numbers of events are the monitor's, and go on.
+            let State::Process(fresh) = self.start(out) else {
+                unreachable!("a process starts as a process")
+            };
+            // Event numbers belong to the monitor, so they continue.
             return State::Process(Process { events: process.events, ..fresh });
         }
         crashed.clone()
@@ -168,7 +169,7 @@ impl Protocol for Clocks {
 }
 
 impl Clocks {
-    /// Something happens at a process by itself, or is sent.
+    /// Advances a clock for a local event or a send, and returns the timestamp.
     fn tick(&self, clock: &mut Clock, out: &mut Outbox<Self>) -> Stamp {
         match clock {
             Clock::Lamport(clock) => {
@@ -198,7 +199,7 @@ impl Clocks {
         }
     }
 
-    /// A message arrives. Only a guarded clock refuses it, and then nothing has happened.
+    /// Handles a received message. If a guarded clock rejects it, there is no event.
     fn receive(&self, process: &mut Process, sent: EventId, stamp: Stamp, out: &mut Outbox<Self>) {
         let own = EventId { node: out.me(), number: process.events };
         let received = match (&mut process.clock, stamp) {
@@ -229,12 +230,12 @@ impl Clocks {
                 Some(stamp) => Stamp::Hybrid(stamp),
                 None => return out.emit(Event::Refuses(sent)),
             },
-            (clock, stamp) => unreachable!("one kind of clock runs: {stamp:?} at {clock:?}"),
+            (clock, stamp) => unreachable!("mixed kinds of clock: {stamp:?} at {clock:?}"),
         };
         self.happens(process, Some(sent), received, out);
     }
 
-    /// The next event of a process, and its stamp.
+    /// Emits a process's next event, and returns its id.
     fn happens(
         &self,
         process: &mut Process,
@@ -309,7 +310,7 @@ impl Clocks {
         Stamp::Lamport(LamportStamp { time, node })
     }
 
-    /// How the event that sent a message is related to this process's last one, by their vectors.
+    /// Compares a message's send event with this process's last event by their vectors.
     fn judge(
         &self,
         sent: &VersionVector,

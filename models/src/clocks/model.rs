@@ -41,22 +41,17 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "Processes.", default: 3, range: 2..=9 },
     Parameter {
         name: "sends",
-        about: "Messages or broadcasts of each sender.",
+        about: "Messages or broadcasts per sender.",
         default: 1,
         range: 0..=1_000,
     },
     Parameter {
         name: "senders",
-        about: "Processes that send, from n0 on.",
+        about: "Processes that send, starting from n0.",
         default: 9,
         range: 1..=9,
     },
-    Parameter {
-        name: "works",
-        about: "Local events of each process.",
-        default: 0,
-        range: 0..=1_000,
-    },
+    Parameter { name: "works", about: "Local events per process.", default: 0, range: 0..=1_000 },
     Parameter {
         name: "increment",
         about: "The increment of a Lamport or vector clock per event.",
@@ -65,19 +60,19 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "ticks",
-        about: "Ticks that physical clocks make in exploration.",
+        about: "The number of ticks that physical clocks advance in exploration.",
         default: 0,
         range: 0..=100,
     },
     Parameter {
         name: "apart",
-        about: "Ticks that physical clocks may be apart.",
+        about: "The maximum difference between physical clocks, in ticks.",
         default: 1,
         range: 1..=1_000,
     },
     Parameter {
         name: "ahead",
-        about: "Ticks that a hybrid clock may be ahead of its physical one.",
+        about: "The maximum lead of a hybrid clock over its physical clock, in ticks.",
         default: 1,
         range: 0..=1_000,
     },
@@ -112,7 +107,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "hybrid",
-        about: "Hybrid clocks without a guard, over physical clocks that are a tick apart at most.",
+        about: "Hybrid clocks without a guard, over physical clocks that are at most one tick \
+                apart.",
         engine: Engine::Explore,
         settings: &[("nodes", 2), ("sends", 2), ("ticks", 2)],
     },
@@ -190,8 +186,8 @@ const EQUIVALENTS: &[Equivalent] = &[
     },
     Equivalent {
         name: "lamport-double-increment",
-        about: "Lamport's clock counts each event twice.",
-        source: "Lamport 1978, whose rule IR1 asks for any increment",
+        about: "A Lamport clock counts each event twice.",
+        source: "Lamport 1978, whose rule IR1 allows any increment",
         why: "Every timestamp is doubled, and their order is unchanged.",
         scenario: "lamport",
         settings: &[("increment", 2)],

@@ -1,4 +1,4 @@
-//! The scenarios: what processes send, by which clocks, and what must hold and be reached.
+//! The scenarios for logical clocks.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -6,19 +6,19 @@ use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::{Bug, Clocks, Input, Kind, invariants};
 
-/// How many processes the simulator lets send to each other.
+/// The number of processes in a simulation.
 const SIMULATED_NODES: u64 = 3;
 
-/// How often a client of the simulator asks.
+/// The maximum number of requests per simulated client.
 const MOST: u32 = 40;
 
-/// Builds a scenario of the clock that its name begins with.
+/// Builds a scenario for the kind of clock that its name starts with.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
     let kind = kind(ask);
     if kind == Kind::Hybrid && ask.get("ahead") < ask.get("apart") {
         return Err(format!(
-            "a clock without a guard gets as far ahead as physical clocks are apart, and that may \
-             be {}: make `ahead` as large",
+            "a clock without a guard gets as far ahead as physical clocks are apart, which may be \
+             {}: make `ahead` as large",
             ask.get("apart")
         ));
     }
@@ -61,7 +61,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
     Ok(goals(ask, kind).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// Returns the clock that a scenario is of, by its name.
+/// Returns the kind of clock that a scenario's name selects.
 fn kind(ask: &Ask<'_>) -> Kind {
     let storm = ask.scenario.starts_with("storm-");
     match ask.scenario.trim_start_matches("storm-").split('-').next() {
@@ -73,7 +73,8 @@ fn kind(ask: &Ask<'_>) -> Kind {
     }
 }
 
-/// Each process sends to the others in turn, beginning with the next one, and works in between.
+/// Returns the client scripts. Each process sends to the others in turn, starting with the next
+/// one, and has local events in between.
 fn lanes(ask: &Ask<'_>, kind: Kind) -> Vec<Vec<(To, Input)>> {
     let nodes = ask.get("nodes") as u8;
     let senders = nodes.min(ask.get("senders") as u8);
@@ -86,7 +87,7 @@ fn lanes(ask: &Ask<'_>, kind: Kind) -> Vec<Vec<(To, Input)>> {
     sends.chain(works).filter(|lane: &Vec<_>| !lane.is_empty()).collect()
 }
 
-/// What a process sends as its k-th message.
+/// Returns the input for a process's k-th message.
 fn sends(kind: Kind, nodes: u8, node: u8, k: u32) -> Input {
     match kind {
         Kind::Broadcast => Input::Broadcast,
@@ -97,7 +98,7 @@ fn sends(kind: Kind, nodes: u8, node: u8, k: u32) -> Input {
     }
 }
 
-/// What must be seen to be reached.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>, kind: Kind) -> Vec<Goal<Clocks>> {
     let storm = ask.scenario.starts_with("storm-");
     let some = |parameter| storm || ask.get(parameter) > 0;

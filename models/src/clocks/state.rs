@@ -15,20 +15,20 @@ use crate::parts::version_vector::{Causality, VersionVector};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EventId {
-    /// Where it happened.
+    /// The process.
     pub node: NodeId,
-    /// Which event of that process it is, from 1.
+    /// The sequence number at that process, from 1.
     pub number: u32,
 }
 
-/// `n0#2`: the second event of n0.
+/// Formats the second event of n0 as `n0#2`.
 impl fmt::Display for EventId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}#{}", self.node, self.number)
     }
 }
 
-/// As it is written, because events are named everywhere.
+/// Formats like `Display`, to keep traces short.
 impl fmt::Debug for EventId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -38,41 +38,41 @@ impl fmt::Debug for EventId {
 /// The state of one node.
 #[data]
 pub enum State {
-    /// A process that stamps its events.
+    /// A process that timestamps its events.
     Process(Process),
     /// A member of a causal broadcast.
     Member(Member),
 }
 
-/// A process that stamps its events.
+/// A process that timestamps its events.
 #[data]
 pub struct Process {
-    /// How many events it had.
+    /// The number of its events so far.
     pub events: u32,
     /// Its clock.
     pub clock: Clock,
 }
 
-/// A clock of one of the kinds.
+/// A clock of any kind.
 #[data]
 pub enum Clock {
-    /// Lamport's.
+    /// A Lamport clock.
     Lamport(LamportClock),
-    /// A vector.
+    /// A vector clock.
     Vector(VectorClock),
     /// A hybrid of logical and physical time.
     Hybrid(HybridLogicalClock),
 }
 
-/// The time of an event.
+/// The timestamp of an event.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stamp {
-    /// By Lamport's clock.
+    /// A Lamport timestamp.
     Lamport(LamportStamp),
-    /// By a vector.
+    /// A vector timestamp.
     Vector(VersionVector),
-    /// By a hybrid clock.
+    /// A hybrid timestamp.
     Hybrid(HybridStamp),
 }
 
@@ -84,7 +84,7 @@ impl Stamp {
             (Stamp::Lamport(one), Stamp::Lamport(other)) => one.time < other.time,
             (Stamp::Vector(one), Stamp::Vector(other)) => one.happened_before(other),
             (Stamp::Hybrid(one), Stamp::Hybrid(other)) => one < other,
-            (one, other) => unreachable!("one kind of clock runs: {one:?} and {other:?}"),
+            (one, other) => unreachable!("mixed kinds of clock: {one:?} and {other:?}"),
         }
     }
 }
@@ -100,10 +100,10 @@ impl fmt::Debug for Stamp {
     }
 }
 
-/// The messages between nodes. What is said makes no difference to clocks.
+/// The messages between nodes. They have no payload, because it does not affect clocks.
 #[data(Saved)]
 pub enum Message {
-    /// Process to process: something, with the time of its sending.
+    /// Process to process: a timestamped message.
     Stamped {
         /// The event that sent it.
         event: EventId,
@@ -112,18 +112,18 @@ pub enum Message {
     },
     /// Member to all others: a broadcast.
     Broadcast {
-        /// Which of its sender's it is, from 1. Nobody reads it but the monitor.
+        /// Its sequence number at the sender, from 1. Only the monitor reads it.
         number: u32,
-        /// How many broadcasts of each member its sender had sent or been delivered, this one
-        /// included.
+        /// The number of each member's broadcasts that the sender had sent or delivered, including
+        /// this one.
         stamp: VersionVector,
     },
 }
 
-/// What the outside asks of a node.
+/// An external request to a node.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Let something happen that no other process hears of.
+    /// Perform a local event.
     Work,
     /// Send a message to that process.
     Send(NodeId),
@@ -136,24 +136,23 @@ pub enum Input {
 pub enum Event {
     /// An event happened.
     Happens {
-        /// Which.
+        /// The event's id.
         event: EventId,
         /// The event that sent the message it received, if it received one.
         received: Option<EventId>,
-        /// The message's timestamp.
+        /// The event's timestamp.
         stamp: Stamp,
     },
-    /// A hybrid clock gave an event its time.
+    /// A hybrid clock timestamped an event.
     Dates {
-        /// Which.
+        /// The event's id.
         event: EventId,
-        /// The message's timestamp.
+        /// The event's timestamp.
         time: HybridStamp,
-        /// What the physical clock of the process showed then.
+        /// The process's physical clock at that moment.
         physical: u64,
     },
-    /// A process judged by their times how the sending of a message is related to its own last
-    /// event.
+    /// A process compared a message's send event with its own last event by their vectors.
     Judges {
         /// The event that sent the message.
         sent: EventId,
@@ -162,11 +161,11 @@ pub enum Event {
         /// How `sent` is related to `own`.
         found: Causality,
     },
-    /// A clock refused a message from the future.
+    /// A clock rejected a message from the future.
     Refuses(EventId),
     /// A member sent its next broadcast.
     Broadcasts(EventId),
-    /// A broadcast came before its cause, and waits.
+    /// A broadcast arrived before its cause, and was buffered.
     Holds(EventId),
     /// A broadcast was delivered.
     Delivers(EventId),

@@ -6,7 +6,7 @@ use splitbrain::data;
 /// A known bug in a replicated type, or in how it is replicated.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// Counts are added where the greater should be taken.
+    /// Merging adds counts instead of taking the maximum.
     MergeSum,
     /// Merging keeps the counter with the greater total.
     MaxTotal,
@@ -16,25 +16,25 @@ pub enum Bug {
     SignedMax,
     /// On a timestamp tie, each replica keeps its own write.
     LwwTie,
-    /// A write is stamped by a clock that is behind.
+    /// A write is timestamped by a lagging clock.
     ClockBehind,
     /// Concurrent values of a register are merged into one.
     DropSibling,
     /// Additions have no unique tags.
     NoTags,
-    /// A removal takes additions that it never saw.
+    /// A removal also cancels additions that it has not observed.
     RemoveUnobserved,
-    /// Merging is the union of what is there.
+    /// Merging takes the union of the elements, without tombstones.
     UnionMerge,
     /// A tombstone is discarded once it has been sent to one peer.
     EarlyCollection,
-    /// An erased letter takes those after it along.
+    /// Erasing a character also removes those inserted after it.
     EraseOrphans,
     /// Merging a peer's delta discards the replica's unsent deltas.
     DeltaResetOnMerge,
-    /// What was sent counts as arrived.
+    /// A delta counts as acknowledged once it is sent.
     DeltaNoAck,
-    /// A peer's copy is taken in place of one's own.
+    /// A peer's state replaces the replica's own.
     CopyReplaced,
 }
 
@@ -45,7 +45,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "Merging adds a replica's counts instead of taking the maximum, so duplicates are \
                 counted twice.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §3, by \
-                 adding where the greater is taken",
+                 adding instead of taking the maximum",
         invariant: "explained",
         explored: ("g-counter", &[]),
         simulated: ("storm-g-counter", &[]),
@@ -55,7 +55,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "Merging keeps the whole counter with the greater total, so concurrent increments \
                 are lost.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §3, by \
-                 comparing totals where each replica's count is compared",
+                 comparing totals instead of each replica's count",
         invariant: "explained",
         explored: ("g-counter", &[]),
         simulated: ("storm-g-counter", &[]),
@@ -75,7 +75,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "A replica keeps increments and decrements in one signed count, and merging takes \
                 the maximum, so decrements are lost.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §7.3, by \
-                 making one count of its two",
+                 combining its two counts",
         invariant: "explained",
         explored: ("pn-counter", &[]),
         simulated: ("storm-pn-counter", &[]),
@@ -119,10 +119,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::RemoveUnobserved.name(),
-        about: "A removal covers the next update of every other replica, too, which it has not \
-                seen.",
+        about: "A removal also cancels the next update of every other replica, which it has not \
+                observed.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §7.4: a \
-                 removal leaves what is added at the same time",
+                 removal keeps concurrent additions",
         invariant: "explained",
         explored: ("or-set", &[]),
         simulated: ("storm-or-set", &[]),
@@ -132,8 +132,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "Merging takes the union of the elements and a removal leaves no tombstone, so \
                 removed elements reappear.",
         source: "happy-simulator 0.2.5, its observed-remove set; Almeida et al., Delta State \
-                 Replicated Data Types (arXiv 1603.01529), §7.2, by omitting the set of what was \
-                 removed",
+                 Replicated Data Types (arXiv 1603.01529), §7.2, by omitting the tombstones",
         invariant: "explained",
         explored: ("or-set", &[]),
         simulated: ("storm-or-set", &[]),
@@ -151,8 +150,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::EraseOrphans.name(),
         about: "An erased character is dropped instead of kept as a tombstone, so characters \
                 inserted after it disappear.",
-        source: "trvedata/crdt-isabelle, Ordered_List.thy: what is deleted stays as a tombstone, \
-                 because others may insert after it",
+        source: "trvedata/crdt-isabelle, Ordered_List.thy: a deleted element stays as a \
+                 tombstone, because others may insert after it",
         invariant: "explained",
         explored: ("sequence", &[]),
         simulated: ("storm-sequence", &[]),
@@ -168,7 +167,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DeltaNoAck.name(),
-        about: "A delta is forgotten when it is sent, and not when it has arrived.",
+        about: "A delta is discarded when it is sent instead of when it is acknowledged.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §6.1, \
                  algorithm 2, by omitting acknowledgements",
         invariant: "heals",

@@ -26,7 +26,7 @@ pub(super) fn explained() -> Invariant<Replication> {
     )
 }
 
-/// Nothing that was seen is lost.
+/// No update that a replica has seen is lost.
 pub(super) fn remembers() -> Invariant<Replication> {
     Invariant::history(
         "remembers",
@@ -50,7 +50,7 @@ pub(super) fn remembers() -> Invariant<Replication> {
     )
 }
 
-/// Replicas that have seen the same are equal.
+/// Replicas that have seen the same updates are equal.
 pub(super) fn converged() -> Invariant<Replication> {
     Invariant::nodes(
         "converged",
@@ -75,13 +75,13 @@ pub(super) fn converged() -> Invariant<Replication> {
     )
 }
 
-/// Merging is a join, on all values that ever meet.
+/// Merging is a join on all states that the replicas have.
 pub(super) fn merge_laws() -> Invariant<Replication> {
     Invariant::nodes(
         "merge-laws",
         "Merging replica states is idempotent, commutative, associative and monotone.",
         |protocol, nodes| {
-            // Whose copy it is makes no difference to what is known.
+            // Give all states the same replica id, which does not affect their content.
             let nobody = ReplicaId::new(0);
             let known: Vec<AnyCrdt> =
                 nodes.iter().map(|node| node.state.copy.value.fork(nobody)).collect();
@@ -115,7 +115,7 @@ fn law(law: &str, one: &AnyCrdt, other: &AnyCrdt) -> Held {
     broken(format!("merging is not {law}: it makes {one:?}, or {other:?}"))
 }
 
-/// No delta is forgotten too early.
+/// No delta is discarded too early.
 pub(super) fn still_owed() -> Invariant<Replication> {
     Invariant::nodes(
         "still-owed",
@@ -165,7 +165,7 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
     }
 }
 
-/// Checks whether all live replicas have seen the same, and are equal.
+/// Checks that all live replicas have seen the same updates and are equal.
 fn are_in_step(nodes: &Nodes<Replication>) -> Held {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
@@ -180,7 +180,7 @@ fn are_in_step(nodes: &Nodes<Replication>) -> Held {
     })
 }
 
-/// Concurrent updates meet.
+/// Concurrent updates are merged.
 pub(super) fn merged_concurrent() -> Goal<Replication> {
     Goal::node("concurrent-merged", "A replica has seen two concurrent updates.", |node| {
         node.state.copy.past.is_concurrent()
@@ -201,7 +201,7 @@ fn are_equal(nodes: &Nodes<Replication>) -> bool {
     nodes.iter().all(|node| node.up && node.state.copy.past == first.past)
 }
 
-/// An addition wins, and so does enabling.
+/// An addition wins over a concurrent removal, or enabling over disabling.
 pub(super) fn add_wins() -> Goal<Replication> {
     Goal::nodes(
         "add-wins",
@@ -224,7 +224,7 @@ pub(super) fn add_wins() -> Goal<Replication> {
     )
 }
 
-/// Two words are mixed.
+/// Two words interleave.
 pub(super) fn interleaved() -> Goal<Replication> {
     Goal::nodes(
         "interleaved",
@@ -254,7 +254,7 @@ pub(super) fn equal() -> Goal<Replication> {
     })
 }
 
-/// A delta goes on.
+/// A delta is relayed.
 pub(super) fn relayed() -> Goal<Replication> {
     Goal::seen(
         "relayed",
@@ -263,14 +263,14 @@ pub(super) fn relayed() -> Goal<Replication> {
             let Observed::Event { event: Event::Learned(from), state, .. } = observed else {
                 return false;
             };
-            // All that it has seen was made by others than whom it heard it from.
+            // The sender made none of the updates that the replica has seen.
             let mut makers = state.copy.past.updates().map(|(dot, _)| dot.by.node());
             makers.all(|maker| maker != *from)
         },
     )
 }
 
-/// Nothing is left to be sent.
+/// A replica has no deltas left to send.
 pub(super) fn acknowledged() -> Goal<Replication> {
     Goal::nodes(
         "acknowledged",
@@ -285,11 +285,11 @@ pub(super) fn acknowledged() -> Goal<Replication> {
     )
 }
 
-/// A replica lives on under a new id.
+/// A replica continues under a new id.
 pub(super) fn reborn() -> Goal<Replication> {
     Goal::node(
         "reborn",
-        "A replica has seen updates that another made before and after it forgot everything.",
+        "A replica has seen updates that another made before and after losing its state.",
         |node| {
             let past = &node.state.copy.past;
             let makers = || past.updates().map(|(dot, _)| dot.by);

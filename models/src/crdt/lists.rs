@@ -27,15 +27,15 @@ use crate::parts::dots::{Dot, ReplicaId};
 #[data]
 #[derive(Default)]
 struct Lists {
-    /// What each replica showed last.
+    /// The list that each replica last showed.
     shown: BTreeMap<NodeId, Vec<char>>,
-    /// The letter that each erasure was about.
+    /// The character that each erasure removed.
     erased: BTreeMap<Dot, char>,
-    /// Which letter stood before which.
+    /// The order of characters observed so far.
     order: ListOrder<char>,
 }
 
-/// Sequences are lists.
+/// Sequences satisfy the strong list specification.
 pub(super) fn strong_list() -> Invariant<Replication> {
     Invariant::history(
         "strong-list",
@@ -47,14 +47,14 @@ pub(super) fn strong_list() -> Invariant<Replication> {
             Observed::Event { node, state, .. } | Observed::Restart { node, state, .. } => {
                 lists.show(*node, state)
             }
-            // It shows nothing.
+            // A crashed replica shows nothing.
             Observed::Crash { .. } => Ok(()),
         },
     )
 }
 
 impl Lists {
-    /// A replica was updated, and shows what came of it.
+    /// Records an update at a replica, and checks the resulting list.
     fn update(&mut self, node: NodeId, change: Change, state: &State) -> Held {
         if let Change::Erase(at) = change {
             let me = ReplicaId::in_life(node, state.life);
@@ -76,10 +76,10 @@ impl Lists {
         }
     }
 
-    /// A replica shows its list.
+    /// Checks the list that a replica shows.
     fn show(&mut self, node: NodeId, state: &State) -> Held {
         let Reading::Text(text) = state.copy.value.value() else {
-            unreachable!("it is asked of sequences alone")
+            unreachable!("this invariant is only for sequences")
         };
         let shown: Vec<char> = text.chars().collect();
         let seen = || state.copy.past.updates();

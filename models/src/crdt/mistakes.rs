@@ -7,7 +7,7 @@ use crate::parts::crdt::{AnyCrdt, Change, GCounter, LwwRegister, PnCounter};
 use crate::parts::dots::{Dot, ReplicaId};
 
 impl Replication {
-    /// Updates the value; returns the delta.
+    /// Applies an update to the value, and returns its delta.
     pub(super) fn update(
         &self,
         value: &mut AnyCrdt,
@@ -45,14 +45,14 @@ impl Replication {
         delta
     }
 
-    /// Merges what a peer knows.
+    /// Merges a peer's state.
     pub(super) fn merge(&self, mine: &mut AnyCrdt, theirs: &AnyCrdt, out: &mut Outbox<Self>) {
         if let Some(bug) = merge(self.bug, mine, theirs) {
             out.mark(bug.name());
         }
     }
 
-    /// Forgets what is left of removals.
+    /// Discards tombstones.
     pub(super) fn collect(&self, value: &mut AnyCrdt, out: &mut Outbox<Self>) {
         let before = value.clone();
         match value {
@@ -69,7 +69,7 @@ impl Replication {
         }
     }
 
-    /// Forgets all deltas, as if all others had them.
+    /// Discards all deltas, as if every peer had acknowledged them.
     pub(super) fn forget_deltas(&self, state: &mut State, out: &mut Outbox<Self>) {
         out.mark(Bug::DeltaResetOnMerge.name());
         let (peers, end): (Vec<_>, _) = (out.peers().collect(), state.deltas.end());

@@ -15,9 +15,9 @@
 //!   acknowledged, and discards them once all peers have. If it cannot know what a peer lacks
 //!   (after a crash, only the value and the numbering are on disk), it sends the full state.
 //!
-//! and two kinds of replica ([`Memory`]): those that have everything on disk, and those that come
-//! back from a crash empty. The latter go on under a *new id*: others may still receive their old
-//! increments, and must not confuse them with new ones.
+//! There are also two kinds of replica ([`Memory`]): those that persist everything, and those that
+//! restart empty. The latter continue under a *new id*, because others may still receive their old
+//! increments and must not confuse them with new ones.
 //!
 //! # What is claimed
 //!
@@ -57,14 +57,14 @@
 //! Not modelled:
 //! - Operation-based types, which need causal delivery exactly once and are another protocol.
 //! - Membership: a joining replica forks a copy.
-//! - Last writer wins by wall clocks, as many stores have it: a later write is lost if its clock is
-//!   behind. That is here only as a bug, `clock-behind`.
+//! - Last-writer-wins by wall clock, as in many stores, where a later write is lost if its clock
+//!   lags. That is only the bug `clock-behind`.
 //! - Sequences that never interleave: two words written concurrently at one position, back to
 //!   front, are interleaved, identically at all replicas. `interleaving` shows it.
-//! - Collection of the tombstones of maps and sequences, which needs to know what all have seen: it
-//!   is here only as a bug.
-//! - Fairness: between two replicas gossip must reach everybody in every fault-free run; among
-//!   more, one run is tried.
+//! - Garbage collection of tombstones, which requires knowing what all replicas have seen. It
+//!   appears only as a bug.
+//! - Fairness: with two replicas, every fault-free run must converge; with more, one run is
+//!   checked.
 //!
 //! Sources: M. Shapiro, N. Preguiça, C. Baquero, M. Zawirski, *Conflict-free Replicated Data Types*
 //! (SSS 2011), and *A comprehensive study of Convergent and Commutative Replicated Data Types*
@@ -100,31 +100,31 @@ pub use state::{Copy, State};
 pub struct Replication {
     /// The type of the value.
     pub kind: Kind,
-    /// What replicas send.
+    /// The form in which replicas send updates.
     pub exchange: Exchange,
-    /// What replicas remember.
+    /// What survives a crash.
     pub memory: Memory,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// What replicas send to each other.
+/// The form in which replicas send updates.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Exchange {
     /// The full state, every time.
     States,
-    /// What the other has not acknowledged.
+    /// The deltas that the peer has not acknowledged.
     Deltas,
 }
 
-/// What a replica remembers after a crash.
+/// What survives a replica's crash.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Memory {
-    /// Its copy.
+    /// Its copy of the value.
     Disk,
-    /// How often it crashed, and nothing else.
+    /// Only its incarnation number.
     Nothing,
 }
 
@@ -132,11 +132,11 @@ pub enum Memory {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// All that the sender knows.
+    /// The sender's full state.
     State(Copy),
-    /// All that the receiver has not acknowledged, up to a number.
+    /// The join of the unacknowledged deltas, and the number of the last one.
     Delta(Copy, u32),
-    /// All up to that number was taken in.
+    /// Acknowledges all deltas up to a number.
     Acknowledge(u32),
 }
 
@@ -164,7 +164,7 @@ pub enum Timer {
 /// The events emitted by a replica.
 #[data(Copy)]
 pub enum Event {
-    /// It learned something from that peer.
+    /// The replica received new updates from that peer.
     Learned(NodeId),
 }
 
@@ -254,7 +254,7 @@ impl Protocol for Replication {
                     && state.copy.value.knows_as_much_as(&theirs.value)
                     && state.copy.past.includes(&theirs.past)
             }
-            // It is acknowledged, known or not.
+            // A delta is acknowledged even if it is already known.
             Message::Delta(..) => false,
             // It may matter after a crash.
             Message::Acknowledge(_) => false,
@@ -303,7 +303,7 @@ impl Replication {
     }
 }
 
-/// Lets the next gossip be some time from now.
+/// Sets the gossip timer.
 fn set_gossip(out: &mut Outbox<Replication>) {
     out.set_timer(Timer::Gossip, 100.ms()..200.ms());
 }

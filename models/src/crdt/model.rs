@@ -68,13 +68,13 @@ const THREE: &[(&str, u64)] = &[("replicas", 3)];
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "g-counter",
-        about: "Two replicas count up.",
+        about: "Two replicas increment a counter.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "pn-counter",
-        about: "Two replicas count down and up.",
+        about: "Two replicas decrement and increment a counter.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -92,19 +92,19 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "flag",
-        about: "One replica disables a flag while the other enables it, and it is enabled.",
+        about: "One replica disables a flag while the other enables it, and enabling wins.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "or-set",
-        about: "One replica removes an element while the other adds it, and it is in.",
+        about: "One replica removes an element while the other adds it, and the addition wins.",
         engine: Engine::Explore,
         settings: &[("updates", 3)],
     },
     ScenarioInfo {
         name: "lww-map",
-        about: "Two replicas put something under a key and delete it.",
+        about: "Two replicas put and delete the same key.",
         engine: Engine::Explore,
         settings: &[("updates", 3), ("gossips", 4)],
     },
@@ -123,37 +123,38 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "three",
-        about: "Three replicas of a set, of which some hear of others by way of the third.",
+        about: "Three replicas of a set, which may learn of each other's updates through the \
+                third.",
         engine: Engine::Explore,
         settings: &[("replicas", 3), ("updates", 1), ("gossips", 4)],
     },
     ScenarioInfo {
         name: "amnesia",
-        about: "A replica of a counter crashes, restarts empty, and counts on under a new id.",
+        about: "A replica of a counter crashes, restarts empty, and continues under a new id.",
         engine: Engine::Explore,
         settings: &[("disk", 0), ("crashes", 1), ("gossips", 4)],
     },
     ScenarioInfo {
         name: "deltas",
-        about: "Two replicas of a set send each other what is not acknowledged, and one crashes.",
+        about: "Two replicas of a set exchange unacknowledged deltas, and one crashes.",
         engine: Engine::Explore,
         settings: &[("deltas", 1), ("crashes", 1), ("gossips", 3)],
     },
     ScenarioInfo {
         name: "deltas-three",
-        about: "Three replicas of a set pass deltas on.",
+        about: "Three replicas of a set relay deltas.",
         engine: Engine::ExploreDeep,
         settings: &[("deltas", 1), ("replicas", 3), ("updates", 1), ("gossips", 4)],
     },
     ScenarioInfo {
         name: "deep",
-        about: "Three replicas of a set add and remove twice over.",
+        about: "Three replicas of a set, each of which adds and removes an element.",
         engine: Engine::ExploreDeep,
         settings: &[("replicas", 3), ("gossips", 4)],
     },
     ScenarioInfo {
         name: "any-amnesia",
-        about: "As `amnesia`, and any replica may be the one that crashes.",
+        about: "Like `amnesia`, but any replica may crash.",
         engine: Engine::ExploreDeep,
         settings: &[("disk", 0), ("crashes", 1), ("gossips", 4)],
     },

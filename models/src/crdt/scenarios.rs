@@ -7,16 +7,16 @@ use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Un
 use super::{Bug, Exchange, Memory, Replication, Timer, invariants, lists};
 use crate::parts::crdt::{Change, Kind};
 
-/// Where two words are written at one place.
+/// The scenario in which two words are inserted at one position.
 const INTERLEAVING: &str = "interleaving";
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replication>, String> {
     let protocol = protocol(ask)?;
     let replicas = ask.get("replicas") as u8;
     let mut scenario = Scenario::new(ask.scenario, protocol.clone(), usize::from(replicas))
         .shrinks_to(2)
-        // Merging does not care how often or in which order something arrives, or whether at all.
+        // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
         .timer("gossip", |Timer::Gossip| true, Firing::Times(ask.count("gossips")))
         .faults(Faults {
@@ -69,15 +69,15 @@ fn protocol(ask: &Ask<'_>) -> Result<Replication, String> {
     let memory = if ask.get("disk") == 1 { Memory::Disk } else { Memory::Nothing };
     if exchange == Exchange::Deltas && memory == Memory::Nothing {
         return Err(
-            "a replica that acknowledged deltas must not forget them, or nobody will send \
-                    them again: set `disk` to 1, or `deltas` to 0"
+            "a replica that acknowledged deltas must not forget them, because they are never \
+             resent: set `disk` to 1, or `deltas` to 0"
                 .to_string(),
         );
     }
     Ok(Replication { kind, exchange, memory, bug: ask.bug.and_then(Bug::named) })
 }
 
-/// What a client updates as its k-th request: two kinds of update in turns, where a type has two.
+/// Returns a client's k-th update. It alternates between two operations if the type has two.
 fn change(kind: Kind, client: u8, k: u32) -> Change {
     let first = k.is_multiple_of(2);
     let value = 1 + client + 4 * (k as u8);
@@ -92,13 +92,13 @@ fn change(kind: Kind, client: u8, k: u32) -> Change {
         Kind::OrSet => Change::Remove(1),
         Kind::LwwMap if first => Change::Put(1, value),
         Kind::LwwMap => Change::Delete(1),
-        // The first client writes in front and erases; the others write after what they find.
+        // The first client inserts at the front, and the others after the first character.
         Kind::Sequence if first => Change::Insert(client.min(1), char::from(b'a' + value - 1)),
         Kind::Sequence => Change::Erase(0),
     }
 }
 
-/// Returns the k-th letter of a client that writes each before the last one.
+/// Returns the k-th update of a client that inserts each character before its previous one.
 fn typed_backwards(client: u8, k: u32) -> Change {
     Change::Insert(0, char::from(b'a' + client + 5 * (k as u8)))
 }
@@ -113,7 +113,7 @@ fn storm(replicas: u8) -> Storm<Replication> {
         .progress(invariants::equal())
 }
 
-/// What a client of the simulator asks.
+/// Returns a simulated client's k-th request.
 fn request(protocol: &Replication, client: ClientId, k: u32) -> Option<(To, Change)> {
     (k < 5).then(|| (To::Any, change(protocol.kind, client.0, k)))
 }

@@ -8,15 +8,15 @@ use crate::parts::dots::ReplicaId;
 /// The state of one replica.
 #[data]
 pub struct State {
-    /// How often it forgot everything. With the node it makes the replica's id.
+    /// The number of times it has lost its state. With the node id, this forms the replica id.
     pub life: u8,
     /// Its copy of the value.
     pub copy: Copy,
-    /// What others may not have heard of yet; always empty where whole states are sent.
+    /// The deltas that peers may still lack. Always empty if full states are sent.
     pub deltas: DeltaBuffer<Copy>,
 }
 
-/// A copy of the value, or of a part of it, with the updates that went into it.
+/// A state or a delta, with the updates that it reflects.
 #[data(Saved)]
 pub struct Copy {
     /// The value.
@@ -26,7 +26,7 @@ pub struct Copy {
 }
 
 impl State {
-    /// A replica that knows nothing.
+    /// Creates a replica without any updates.
     pub(super) fn fresh(kind: Kind, me: NodeId, life: u8) -> State {
         let value = AnyCrdt::new(kind, ReplicaId::in_life(me, life));
         State { life, copy: Copy { value, past: Past::default() }, deltas: DeltaBuffer::new() }
@@ -37,7 +37,7 @@ impl Copy {
     /// Returns the join of these parts of a value, at that replica.
     pub(super) fn joined(me: ReplicaId, parts: Vec<&Copy>) -> Copy {
         let mut parts = parts.into_iter().cloned();
-        let mut all = parts.next().expect("something is missing there");
+        let mut all = parts.next().expect("at least one delta is due");
         all.value = all.value.fork(me);
         for part in parts {
             all.value.merge(&part.value);

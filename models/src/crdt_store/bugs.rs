@@ -10,15 +10,15 @@ pub enum Bug {
     MergeKeepsRemoteId,
     /// Merging keeps the whole store with more updates.
     WholeMapLww,
-    /// A digest says of each replica how far its updates were seen, and knows no gaps.
+    /// A digest records only each replica's last update, and has no gaps.
     VersionVectorGap,
     /// A digest survives a crash that its values do not.
     DigestOutlivesData,
     /// On a timestamp tie, each replica keeps its own write.
     LwwTie,
-    /// A peer's store is taken in place of one's own.
+    /// A peer's store replaces the replica's own.
     StoreReplaced,
-    /// Anti-entropy happens once.
+    /// Anti-entropy runs only once.
     GossipsOnce,
 }
 
@@ -54,8 +54,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DigestOutlivesData.name(),
-        about: "A replica that restarts empty keeps its digest, and is never sent again what it \
-                says it has.",
+        about: "A replica that restarts empty keeps its digest, so the updates that it lists are \
+                never resent.",
         source: "Almeida et al., Delta State Replicated Data Types (arXiv 1603.01529), §6.1: value \
                  and number are durable together",
         invariant: "digest-true",
@@ -84,7 +84,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::GossipsOnce.name(),
         about: "A replica runs anti-entropy only once, so later differences are never repaired.",
-        source: "Demers et al. 1987 on anti-entropy, by omitting the rule that it goes on",
+        source: "Demers et al. 1987 on anti-entropy, by not repeating it",
         invariant: "heals",
         explored: ("push", &[("keys", 1)]),
         simulated: ("storm-push", &[]),

@@ -46,7 +46,7 @@ pub(super) fn explained() -> Invariant<Replica> {
     })
 }
 
-/// Nothing that was seen is lost.
+/// No update that a replica has seen is lost.
 pub(super) fn remembers() -> Invariant<Replica> {
     Invariant::history(
         "remembers",
@@ -75,7 +75,7 @@ pub(super) fn remembers() -> Invariant<Replica> {
     )
 }
 
-/// Where the same was seen, the values are equal.
+/// Replicas that have seen the same updates of a key have equal values.
 pub(super) fn converged() -> Invariant<Replica> {
     Invariant::<Replica>::nodes(
         "converged",
@@ -114,7 +114,7 @@ fn is_apart(mine: &Entry, theirs: &Entry) -> bool {
     mine.past == theirs.past && !mine.value.is_equal_to(&theirs.value)
 }
 
-/// A digest claims nothing that is not there.
+/// A digest lists only updates that the store has.
 pub(super) fn digest_true() -> Invariant<Replica> {
     Invariant::<Replica>::node(
         "digest-true",
@@ -135,7 +135,8 @@ pub(super) fn digest_true() -> Invariant<Replica> {
         |noted: &mut BTreeMap<NodeId, (DotContext, Looked<Entry>)>, _, nodes, changed| {
             let store = &nodes[changed.index()].state;
             let (seen, looked) = noted.entry(changed).or_default();
-            // What was there is there, and what was seen since is in what is new.
+            // No entry may lose an update, and every update that is new in the digest must be in a
+            // changed entry.
             let mut news = Vec::new();
             let kept = looked.look(&store.entries, |_, before, entry| {
                 news.push(Arc::clone(entry));
@@ -167,7 +168,7 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
     }
 }
 
-/// Checks whether all live replicas have seen the same.
+/// Checks that all live replicas have seen the same updates.
 fn are_in_step(nodes: &Nodes<Replica>) -> Held {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
@@ -207,11 +208,11 @@ fn are_equal(nodes: &Nodes<Replica>) -> bool {
     nodes.iter().all(|node| node.up && node.state.has_seen_the_same_as(first))
 }
 
-/// What was added is gone, everywhere.
+/// An added element is removed at every replica.
 pub(super) fn removed() -> Goal<Replica> {
     Goal::nodes(
         "removed",
-        "All replicas have seen the same, and nothing is left of what was added and removed.",
+        "All replicas have seen the same updates, and every added element is removed.",
         |_, nodes| {
             let is_empty = |entry: &Entry| {
                 let mut changes = entry.past.updates().map(|(_, update)| update.change);
@@ -224,11 +225,11 @@ pub(super) fn removed() -> Goal<Replica> {
     )
 }
 
-/// A later update is there, and an earlier one of the same replica is not.
+/// A replica has a gap in another's updates.
 pub(super) fn gap() -> Goal<Replica> {
     Goal::node(
         "gap",
-        "A replica has seen a later update of another, and not an earlier one.",
+        "A replica has seen a later update of another replica, but not an earlier one.",
         |node| has_gap(&node.state),
     )
 }
@@ -237,7 +238,7 @@ fn has_gap(store: &Store) -> bool {
     store.seen.dots().any(|dot| dot.number > store.seen.upto(dot.by))
 }
 
-/// An update comes by way of a third.
+/// An update is relayed by a third replica.
 pub(super) fn relayed() -> Goal<Replica> {
     Goal::seen(
         "relayed",
@@ -251,7 +252,7 @@ pub(super) fn relayed() -> Goal<Replica> {
     )
 }
 
-/// A replica lives on under a new id.
+/// A replica continues under a new id.
 pub(super) fn reborn() -> Goal<Replica> {
     Goal::nodes(
         "reborn",

@@ -32,7 +32,7 @@ impl Looked<Entry> {
 }
 
 impl Looked<DotContext> {
-    /// Returns whether all these updates went into those entries, each under its key.
+    /// Returns whether each key's entry still reflects all of its cached updates.
     pub(super) fn are_in(&self, entries: &Entries) -> bool {
         let mut now = entries.iter();
         self.0.iter().all(|(key, before)| {
@@ -43,14 +43,14 @@ impl Looked<DotContext> {
         })
     }
 
-    /// Returns the updates under each key.
+    /// Returns the cached version of each key.
     pub(super) fn versions(&self) -> impl Iterator<Item = &Arc<DotContext>> {
         self.0.iter().map(|(_, version)| version)
     }
 }
 
 impl<T> Looked<T> {
-    /// The same of what `part` is of each entry.
+    /// Like `look`, but for the `part` of each entry.
     pub(super) fn look_at(
         &mut self,
         entries: &Entries,

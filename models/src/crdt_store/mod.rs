@@ -7,11 +7,11 @@
 //!
 //! - **Direct mail** (§1.2), optional ([`Replica::mail`]): after an update, a replica sends the key
 //!   to all others at once. This is fast but unreliable.
-//! - **Anti-entropy** (§1.3), of three kinds ([`Gossip`]): now and then each replica picks a peer,
-//!   and they resolve their differences. By *push* the first sends all it has. By *pull* it sends a
-//!   *digest*, and the peer answers with the keys that the digest shows to be behind. By
-//!   *push-pull* the answer carries the peer's digest too, and the first sends back what is missing
-//!   there.
+//! - **Anti-entropy** (§1.3), of three kinds ([`Gossip`]): each replica periodically picks a peer,
+//!   and they resolve their differences. With *push*, the first sends its whole store. With *pull*,
+//!   it sends a *digest*, and the peer replies with the keys that the digest shows to be outdated.
+//!   With *push-pull*, the reply also carries the peer's digest, and the first sends back what the
+//!   peer lacks.
 //!
 //! A digest lists the updates that a store has seen, as dots: the k-th update of a replica,
 //! whatever its key. Since messages can be lost, a replica may have another's third update but not
@@ -42,11 +42,11 @@
 //! then disappears from every past. Such a replica continues under a new id.
 //!
 //! Not modelled:
-//! - Partial replication and membership: it is about convergence.
+//! - Partial replication and membership, because the model is about convergence.
 //! - Rumor mongering and hash-tree digests: they only save messages.
-//! - Deletion of keys, which is an element removed from a set of them.
-//! - Fairness: between two replicas gossip must reach everybody in every fault-free run; among
-//!   more, one run is tried.
+//! - Deletion of keys, which amounts to removal from a set of keys.
+//! - Fairness: with two replicas, every fault-free run must converge; with more, one run is
+//!   checked.
 //!
 //! Sources: A. Demers et al., *Epidemic Algorithms for Replicated Database Maintenance* (PODC
 //! 1987). G. DeCandia et al., *Dynamo* (SOSP 2007), §4.7, on anti-entropy under keys. P. S.
@@ -76,11 +76,11 @@ pub use state::{Entries, Entry, Key, Store};
 /// The protocol that each replica runs.
 #[data(Saved)]
 pub struct Replica {
-    /// The type of what is under each key, from key `a` on.
+    /// The type of each key's value, starting with key `a`.
     pub kinds: Vec<Kind>,
-    /// How anti-entropy goes.
+    /// The kind of anti-entropy.
     pub gossip: Gossip,
-    /// Whether updates are mailed at once.
+    /// Whether each update is sent to all peers at once (direct mail).
     pub mail: bool,
     /// Whether the store survives a crash. If not, the replica restarts empty under a new id.
     pub durable: bool,
@@ -88,13 +88,13 @@ pub struct Replica {
     pub bug: Option<Bug>,
 }
 
-/// How two replicas remove their differences.
+/// How two replicas resolve their differences.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Gossip {
-    /// One sends all it has.
+    /// One sends its whole store.
     Push,
-    /// One asks, the other answers with what is missing.
+    /// One sends a digest, and the other replies with the missing entries.
     Pull,
     /// One sends a digest; the other answers with what is missing and its own digest, and is sent
     /// what it lacks.
@@ -132,18 +132,18 @@ impl fmt::Debug for Message {
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Timer {
-    /// It is time to remove differences with some peer.
+    /// Starts an anti-entropy exchange with a peer.
     AntiEntropy,
 }
 
-/// What a client asks: to update what is under a key.
+/// A client's update of a key.
 #[data(Copy, Saved)]
 pub struct Update(pub Key, pub Change);
 
 /// The events emitted by a replica.
 #[data(Copy)]
 pub enum Event {
-    /// It saw updates that it had not, from that peer.
+    /// The replica received new updates from that peer.
     Learned(NodeId),
 }
 
@@ -251,19 +251,19 @@ impl Protocol for Replica {
 }
 
 impl Replica {
-    /// What is under a key that was not updated yet.
+    /// Returns the entry of a key that has no updates.
     fn fresh(&self, key: Key, me: ReplicaId) -> Entry {
         Entry::fresh(self.kinds[usize::from(key.0)], me)
     }
 
-    /// Merges what a peer sent, key by key.
+    /// Merges a peer's entries, key by key.
     fn take_in(&self, store: &mut Store, from: NodeId, entries: Entries, out: &mut Outbox<Self>) {
         let me = ReplicaId::in_life(out.me(), store.life);
         let before = store.seen.clone();
         if self.bug == Some(Bug::StoreReplaced) {
             self.replace(store, &entries, out);
         }
-        // As in a store that is one last-writer-wins register: the one with more updates stands.
+        // The bug treats the store as one last-writer-wins register, where more updates win.
         let theirs_stands = self.bug == Some(Bug::WholeMapLww) && {
             let seen: DotContext =
                 entries.values().flat_map(|theirs| theirs.version.dots()).collect();
@@ -283,7 +283,7 @@ impl Replica {
                 store.entries.insert(key, entry);
                 continue;
             };
-            // A mistaken merge may change even what is known already.
+            // A buggy merge may change the value even if the updates are already known.
             if self.bug.is_none() && mine.knows(&theirs) {
                 continue;
             }
@@ -300,7 +300,7 @@ impl Replica {
         }
     }
 
-    /// Merges what is under a key.
+    /// Merges the values of one key.
     fn merge(&self, mine: &mut AnyCrdt, theirs: &AnyCrdt, out: &mut Outbox<Self>) {
         if let (AnyCrdt::LwwRegister(here), AnyCrdt::LwwRegister(there)) = (&*mine, theirs) {
             let time = |of: &LwwRegister<u8>| of.written.map(|(stamp, _)| stamp.at);
@@ -312,7 +312,7 @@ impl Replica {
         mine.merge(theirs);
     }
 
-    /// Forgets all that a peer does not have.
+    /// Clears the store if it has updates that the peer lacks.
     fn replace(&self, store: &mut Store, entries: &Entries, out: &mut Outbox<Self>) {
         let theirs: DotContext = entries.values().flat_map(|entry| entry.version.dots()).collect();
         if !theirs.includes(&store.seen) {
@@ -338,7 +338,7 @@ impl Replica {
     }
 }
 
-/// Lets the next anti-entropy be some time from now.
+/// Sets the anti-entropy timer.
 fn set_timer(out: &mut Outbox<Replica>) {
     out.set_timer(Timer::AntiEntropy, 100.ms()..200.ms());
 }

@@ -44,13 +44,13 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "first",
-        about: "Which of the types the first key is of, from 0.",
+        about: "The type of the first key, as an index into that list.",
         default: 0,
         range: 0..=7,
     },
     Parameter {
         name: "updates",
-        about: "Updates at each replica, of the keys in turns.",
+        about: "Updates at each replica, cycling through the keys.",
         default: 2,
         range: 1..=8,
     },
@@ -83,31 +83,32 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "push",
-        about: "Two replicas of a counter and a set send each other all they have.",
+        about: "Two replicas of a counter and a set send each other their whole stores.",
         engine: Engine::Explore,
         settings: &[("gossips", 4)],
     },
     ScenarioInfo {
         name: "pull",
-        about: "Two replicas ask each other for what is missing.",
+        about: "Two replicas exchange digests and receive the missing updates.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "push-pull",
-        about: "Two replicas ask each other, and are sent back what is missing there.",
+        about: "Two replicas synchronize in both directions by push-pull.",
         engine: Engine::Explore,
         settings: &[("gossips", 2)],
     },
     ScenarioInfo {
         name: "mail",
-        about: "Updates are mailed at once, and a replica asks for what was lost.",
+        about: "Updates are sent by direct mail, and a replica pulls those that were lost.",
         engine: Engine::Explore,
         settings: &[("mail", 1), ("gossips", 2)],
     },
     ScenarioInfo {
         name: "three",
-        about: "Three replicas of a counter, of which some hear of others by way of the third.",
+        about: "Three replicas of a counter, which may learn of each other's updates through the \
+                third.",
         engine: Engine::Explore,
         settings: &[("replicas", 3), ("keys", 1), ("updates", 1), ("gossips", 4)],
     },
@@ -119,13 +120,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "amnesia",
-        about: "A replica crashes, restarts empty under a new id, and asks for all of it again.",
+        about: "A replica crashes, restarts empty under a new id, and pulls all updates again.",
         engine: Engine::Explore,
         settings: &[("disk", 0), ("crashes", 1), ("keys", 1), ("gossips", 2)],
     },
     ScenarioInfo {
         name: "three-push-pull",
-        about: "Three replicas of a counter ask each other, and are sent back what is missing there.",
+        about: "Three replicas of a counter synchronize by push-pull.",
         engine: Engine::ExploreDeep,
         settings: &[("replicas", 3), ("keys", 1), ("updates", 1)],
     },
@@ -137,7 +138,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "any-amnesia",
-        about: "As `amnesia`, and any replica may be the one that crashes.",
+        about: "Like `amnesia`, but any replica may crash.",
         engine: Engine::ExploreDeep,
         settings: &[("disk", 0), ("crashes", 1), ("keys", 1), ("gossips", 2)],
     },
@@ -167,8 +168,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-busy",
-        about: "Three replicas of three keys under every fault, by push-pull; some keys are asked for \
-                more often than others.",
+        about: "Three replicas of three keys under every fault, by push-pull; some keys are \
+                updated more often than others.",
         engine: Engine::Simulate,
         settings: &[("replicas", 3), ("keys", 3)],
     },

@@ -7,7 +7,7 @@ use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Un
 use super::{Bug, Gossip, Key, Replica, Timer, Update, invariants};
 use crate::parts::crdt::{Change, Kind};
 
-/// What may be under keys: each type, in the order of the keys from `first` on, in a circle.
+/// The types of the keys. The first key has the type at index `first`, and the list wraps around.
 const KINDS: [Kind; 8] = [
     Kind::GCounter,
     Kind::OrSet,
@@ -19,7 +19,7 @@ const KINDS: [Kind; 8] = [
     Kind::Sequence,
 ];
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replica>, String> {
     let protocol = protocol(ask);
     let replicas = ask.get("replicas") as u8;
@@ -27,7 +27,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replica>, String> {
     let times = Firing::Times(ask.count("gossips"));
     let mut scenario = Scenario::new(ask.scenario, protocol.clone(), usize::from(replicas))
         .shrinks_to(2)
-        // Merging does not care how often or in which order something arrives, or whether at all.
+        // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
         .timer("anti-entropy", |Timer::AntiEntropy| true, times)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE });
@@ -69,16 +69,15 @@ fn protocol(ask: &Ask<'_>) -> Replica {
     }
 }
 
-/// What a client updates as its k-th request: the keys in turns, and each of them in two ways in
-/// turns, where its type has two.
+/// Returns a client's k-th update. It cycles through the keys, and alternates between two
+/// operations if a key's type has two.
 fn update(protocol: &Replica, client: u8, k: u32) -> Update {
     let keys = protocol.kinds.len() as u32;
     let (key, round) = (k % keys, k / keys);
     change(protocol, key as usize, round.is_multiple_of(2), client, 1 + client + 4 * round as u8)
 }
 
-/// A client's update of a key: the first way its type has, or the second; with that value, if it
-/// takes one.
+/// Returns the first or second operation of a key's type, with `value` if it takes one.
 fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) -> Update {
     let change = match protocol.kinds[key] {
         Kind::GCounter => Change::Increment,
@@ -91,7 +90,7 @@ fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) ->
         Kind::OrSet => Change::Remove(1),
         Kind::LwwMap if first => Change::Put(1, value),
         Kind::LwwMap => Change::Delete(1),
-        // The first client writes in front and erases; the others write after what they find.
+        // The first client inserts at the front, and the others after the first character.
         Kind::Sequence if first => Change::Insert(client.min(1), char::from(b'a' + value - 1)),
         Kind::Sequence => Change::Erase(0),
     };
@@ -108,14 +107,13 @@ fn storm(replicas: u8) -> Storm<Replica> {
         .progress(invariants::equal())
 }
 
-/// What a client of the simulator asks: where there are many keys, each of them twice.
+/// Returns a simulated client's k-th request. With many keys, it updates each of them twice.
 fn request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)> {
     let most = if protocol.kinds.len() > 4 { 2 * protocol.kinds.len() as u32 } else { 6 };
     (k < most).then(|| (To::Any, update(protocol, client.0, k)))
 }
 
-/// The same with clients of every kind, which ask for some keys more often than for others and in
-/// any order, and without waiting.
+/// Like `storm`, with varied clients that favor some keys, use them in any order, and do not wait.
 fn busy(replicas: u8, keys: u32) -> Storm<Replica> {
     storm(replicas).operations(replicas, &["first", "second"], keys, |store, asked| {
         let (client, number) = (asked.client.0, asked.number as u8);

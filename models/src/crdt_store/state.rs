@@ -1,4 +1,4 @@
-//! What a replica stores.
+//! The state of a replica.
 
 use splitbrain::data;
 use std::fmt;
@@ -23,12 +23,12 @@ impl fmt::Debug for Key {
 /// Keys with their entries, which messages share with the stores that send them.
 pub type Entries = Table<Key, Arc<Entry>>;
 
-/// What one replica stores.
+/// The store of one replica.
 #[data(Default)]
 pub struct Store {
-    /// How often it forgot everything. With the node it makes the replica's id.
+    /// The number of times it has lost its state. With the node id, this forms the replica id.
     pub life: u8,
-    /// The keys that were updated, as far as is known here.
+    /// The keys that this replica knows to have been updated.
     pub entries: Entries,
     /// The updates of all keys that were seen: the store's digest.
     pub seen: DotContext,
@@ -47,7 +47,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Not updated yet.
+    /// Creates an entry without updates.
     pub fn fresh(kind: Kind, me: ReplicaId) -> Entry {
         let value = AnyCrdt::new(kind, me);
         Entry { value, version: Arc::default(), past: Past::default() }
@@ -59,7 +59,7 @@ impl Entry {
         self.past.record_as(dot, change);
     }
 
-    /// Records the updates that went into the other.
+    /// Records the updates that `other` reflects.
     pub(super) fn note_all(&mut self, other: &Entry) {
         if other.version.includes(&self.version) {
             self.version.clone_from(&other.version);
@@ -69,7 +69,7 @@ impl Entry {
         self.past.merge(&other.past);
     }
 
-    /// Returns whether merging the other would change nothing.
+    /// Returns whether merging `other` would change nothing.
     pub(super) fn knows(&self, other: &Entry) -> bool {
         (self.version == other.version || self.version.includes(&other.version))
             && self.value.knows_as_much_as(&other.value)

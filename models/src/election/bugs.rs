@@ -8,7 +8,7 @@ use splitbrain::data;
 pub enum Bug {
     /// A timeout is treated as a crash although delays are unbounded.
     BullyFalseTimeout,
-    /// Whoever says that it leads is believed.
+    /// A node accepts any `Coordinator` message.
     BullyStaleCoordinator,
     /// A node that receives `Answer` waits forever.
     BullyOkThenCrash,
@@ -20,7 +20,7 @@ pub enum Bug {
     RingPassesLower,
     /// A crashed node's id is forwarded past it.
     RingInitiatorCrash,
-    /// A token is known by its id alone.
+    /// A node recognizes its token by the id alone.
     RandNoRound,
 }
 
@@ -38,7 +38,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::BullyStaleCoordinator.name(),
-        about: "A node believes any `Coordinator`, even that of a lower node which comes after a \
+        about: "A node accepts any `Coordinator`, even a delayed one from a lower node after a \
                 higher one has taken over.",
         source: "by not tracking which node last halted a node",
         invariant: "leaders-agree",
@@ -50,8 +50,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::BullyOkThenCrash.name(),
         about: "A node that receives an answer waits forever, although the answering node may \
                 crash before it becomes leader.",
-        source: "the README of Djo/leader_election, by omitting the rule that a node waits for its \
-                 new leader only for a while",
+        source: "the README of Djo/leader_election, by omitting the rule that a node waits for \
+                 its new leader only until a timeout",
         invariant: "leader-known",
         explored: ("bully-crashes", &[]),
         simulated: ("storm-bully", &[]),

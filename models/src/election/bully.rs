@@ -40,22 +40,22 @@ use splitbrain::{NodeId, Outbox, Units, data};
 
 use super::{Bug, Election, Epoch, Event, Standing};
 
-/// The bully numbers no elections: all are one epoch.
+/// The bully algorithm does not number its elections, so there is only one epoch.
 const ONLY: Epoch = Epoch(0);
 
-/// The state of a node. Nothing of it survives a crash.
+/// The state of a node. None of it survives a crash.
 #[data(Copy)]
 pub enum Member {
-    /// It has a leader, itself perhaps. (The paper's state *Normal*.)
+    /// The node has a leader, possibly itself (the paper's state *Normal*).
     Normal {
-        /// Whom it obeys.
+        /// The leader.
         coordinator: NodeId,
     },
-    /// It holds an election, and has not heard from anyone above it. (The paper's *Election*.)
+    /// The node holds an election, and no higher node has answered (the paper's state *Election*).
     Electing,
-    /// It was answered or halted, and waits for a leader.
+    /// The node was answered or halted, and waits for a leader.
     Waiting {
-        /// The highest that stopped it: it obeys none that is lower. (The paper's *h*.)
+        /// The highest node that halted it (the paper's *h*). It accepts no lower leader.
         stopped_by: Option<NodeId>,
     },
 }
@@ -63,20 +63,20 @@ pub enum Member {
 /// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// I hold an election: stop, if you are below me; answer, if you are above.
+    /// The sender holds an election. Lower nodes halt, and higher nodes answer.
     Election,
-    /// I am above you and up: stand back.
+    /// The sender is higher and running, so the receiver must withdraw.
     Answer,
-    /// I lead.
+    /// The sender is the leader.
     Coordinator,
 }
 
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// Whoever is up has had the time to answer and to stop.
+    /// Every live node has had time to answer or halt.
     Answer,
-    /// Whoever was to lead has had the time to say so.
+    /// The expected leader has had time to announce itself.
     Coordinator,
     /// The bug's replacement for `Answer`: a timeout that is treated as a crash although delays are
     /// unbounded.
@@ -86,12 +86,12 @@ pub enum Timer {
 type Out = Outbox<Election>;
 
 impl Member {
-    /// At first everyone knows the highest node to lead: an election has been held.
+    /// Returns the initial state, in which the highest node is already the leader.
     pub(super) fn start(out: &Out) -> Member {
         Member::Normal { coordinator: NodeId::at(out.cluster() - 1) }
     }
 
-    /// A node that restarts remembers nothing, and calls an election.
+    /// Returns the state after a restart. The node remembers nothing, and calls an election.
     pub(super) fn restart(protocol: &Election, out: &mut Out) -> Member {
         let mut member = Member::Electing;
         member.elect(protocol, out);
@@ -118,10 +118,10 @@ impl Member {
         out: &mut Out,
     ) {
         match (&*self, message) {
-            // A higher one has stopped this node already, and is to lead.
+            // A higher node has already halted this one, and is expected to lead.
             (Member::Waiting { stopped_by: Some(by) }, Message::Election)
                 if out.me() < from && from < *by => {}
-            // Stop, whatever you are doing, even if it is leading.
+            // Halt, even if this node is the leader.
             (_, Message::Election) if out.me() < from => self.wait(Some(from), out),
             (Member::Normal { coordinator }, Message::Election) => {
                 let leads = *coordinator == out.me();
@@ -131,7 +131,7 @@ impl Member {
                 }
                 self.elect(protocol, out);
             }
-            // Somebody above holds an election already, or this node does.
+            // This node or a higher one is already holding an election.
             (Member::Electing | Member::Waiting { .. }, Message::Election) => {
                 out.send(from, Message::Answer.into());
             }
@@ -142,10 +142,10 @@ impl Member {
                     out.cancel_timer(Timer::Coordinator);
                 }
             }
-            // A second answer, or one to an election that was stopped since.
+            // A second answer, or an answer to an abandoned election.
             (Member::Normal { .. } | Member::Waiting { .. }, Message::Answer) => {}
             (_, Message::Coordinator) if self.takes(from, out.me()) => self.obey(from, out),
-            // It is late: a higher one has taken over since, or is about to.
+            // The message is outdated: a higher node has taken over, or is about to.
             (_, Message::Coordinator) => {
                 if protocol.bug == Some(Bug::BullyStaleCoordinator) {
                     out.mark(Bug::BullyStaleCoordinator.name());
@@ -157,13 +157,13 @@ impl Member {
 
     pub(super) fn time_out(&mut self, protocol: &Election, timer: Timer, out: &mut Out) {
         match (&*self, timer) {
-            // Silence: all above are down, and all below have stopped.
+            // No answer means that all higher nodes are down and all lower ones have halted.
             (Member::Electing, Timer::Answer) => self.lead(out),
             (Member::Electing, Timer::Guess) => {
                 out.mark(Bug::BullyFalseTimeout.name());
                 self.lead(out);
             }
-            // Whoever was to lead has crashed, or takes its time.
+            // The expected leader has crashed or is slow.
             (Member::Waiting { .. }, Timer::Coordinator) => self.elect(protocol, out),
             (member, timer) => unreachable!("{timer:?} is not set at a node that is {member:?}"),
         }
@@ -180,7 +180,7 @@ impl Member {
         still(out);
     }
 
-    /// Waits for whoever is to lead, but not forever: it may crash before it does.
+    /// Waits for the expected leader with a timeout, because it may crash first.
     fn wait(&mut self, stopped_by: Option<NodeId>, out: &mut Out) {
         *self = Member::Waiting { stopped_by };
         still(out);
@@ -218,7 +218,7 @@ impl Member {
     }
 }
 
-/// No timer runs any more.
+/// Cancels all timers.
 fn still(out: &mut Out) {
     for timer in [Timer::Answer, Timer::Coordinator, Timer::Guess] {
         out.cancel_timer(timer);

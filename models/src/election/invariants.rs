@@ -53,12 +53,12 @@ pub(super) fn leaders_agree() -> Invariant<Election> {
     )
 }
 
-/// Whom a node knows to lead.
+/// The leader that a node knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Belief {
-    /// A node with a name.
+    /// A node with an id.
     Named(NodeId),
-    /// Whoever leads in that epoch: where nodes have no names, it is all that can be known.
+    /// The leader of an epoch, which is all that anonymous nodes can know.
     WhoeverLeads(Epoch),
 }
 
@@ -163,19 +163,19 @@ pub(super) fn leader_in_the_end() -> Invariant<Election> {
     )
 }
 
-/// The election messages that went by each node, in the elections that nodes still follow: those of
-/// earlier ones go by no more.
+/// The election messages that each node has forwarded in its current epoch. It drops those of
+/// earlier epochs, so they need no record.
 #[data(Default)]
 pub struct Passed {
-    /// Node, election, candidate; in order.
+    /// The node, the epoch and the candidate, sorted.
     by: Vec<(NodeId, Epoch, NodeId)>,
 }
 
 impl Passed {
-    /// A node passes on the message of a candidate.
+    /// Records that a node forwards a candidate's message.
     ///
     /// # Errors
-    /// It does so for the second time in that epoch.
+    /// Fails if it has already done so in that epoch.
     pub fn pass(&mut self, node: NodeId, epoch: Epoch, candidate: NodeId) -> Held {
         self.by.retain(|(by, in_epoch, _)| *by != node || *in_epoch == epoch);
         match self.by.binary_search(&(node, epoch, candidate)) {
@@ -190,7 +190,7 @@ impl Passed {
     }
 }
 
-/// No message goes round forever.
+/// No message circulates forever.
 pub(super) fn passes_once() -> Invariant<Election> {
     Invariant::history(
         "passes-once",
@@ -233,7 +233,7 @@ pub(super) fn swallowed() -> Goal<Election> {
 pub(super) fn replaced() -> Goal<Election> {
     Goal::nodes(
         "leader-replaced",
-        "The highest node is down, and all others know a live node to lead.",
+        "The highest node is down, and all others know the same live leader.",
         |_, nodes| {
             let (last, others) = nodes.split_last().expect("a cluster has nodes");
             !last.up && others.iter().all(|node| node.up) && knows_one(nodes, others)
@@ -270,7 +270,7 @@ pub(super) fn draws_again() -> Goal<Election> {
     })
 }
 
-/// Returns whether these, the first of the nodes, all know the same live node to lead.
+/// Returns whether `these`, a prefix of `nodes`, all know the same live leader.
 fn knows_one(nodes: &Nodes<Election>, these: &Nodes<Election>) -> bool {
     let mut beliefs = these.iter().enumerate().map(|(at, node)| {
         let me = NodeId::at(at);

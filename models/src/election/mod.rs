@@ -3,11 +3,11 @@
 //! An election is *called* when no leader is known or the leader has crashed. It makes one node the
 //! leader and informs the others. The three algorithms do this under very different assumptions:
 //!
-//! | algorithm | nodes know | network | what goes wrong is noticed by | survives |
+//! | algorithm | nodes know | network | failure detection | tolerates |
 //! |---|---|---|---|---|
-//! | [`bully`] | all names | any to any, FIFO, bounded delay | silence | crashes and restarts |
-//! | [`ring`] | all names | to the next that is up | a perfect detector | crashes and restarts |
-//! | [`randomized`] | how many they are | to the next, FIFO | nobody | nothing |
+//! | [`bully`] | all ids | any to any, FIFO, bounded delay | timeouts | crashes and restarts |
+//! | [`ring`] | all ids | to the next that is up | a perfect detector | crashes and restarts |
+//! | [`randomized`] | their number | to the next, FIFO | none | no faults |
 //!
 //! Each has its own file, which can be read alongside its paper. This module has what they share:
 //! the protocol that delegates to the chosen algorithm, and a node's algorithm-independent status,
@@ -39,13 +39,13 @@
 //! schedule. This assumes that a timeout implies a crash.
 //!
 //! Not modelled:
-//! - What leaders are for, because it changes no election.
+//! - The leader's task, because it does not affect the election.
 //! - The bully's third phase, Ready, which hands out the task.
 //! - The bully algorithm's periodic check of the nodes: a restarted node calls an election.
 //! - Partial knowledge of the ring: the paper's nodes know only their successor, while these know
 //!   all nodes in order to skip crashed ones.
 //! - Byzantine nodes, and a cluster that grows or shrinks.
-//! - Elections by majority, which are Raft's and ZAB's.
+//! - Elections by majority, as in Raft and ZAB.
 //! - Crashes on the anonymous ring, which must know its own size.
 //! - Fairness: only simulations check that random ids eventually differ.
 //!
@@ -79,13 +79,13 @@ pub use model::ElectionModel;
 /// The protocol that each node of an election runs.
 #[data(Saved)]
 pub struct Election {
-    /// How a leader is elected.
+    /// The election algorithm.
     pub algorithm: Algorithm,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// How a leader is elected.
+/// The election algorithm.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Algorithm {
@@ -95,7 +95,7 @@ pub enum Algorithm {
     Ring,
     /// The ring algorithm with ids in a given order.
     RingInOrder {
-        /// Every node once, one digit each: 321 is n2, n1, n0, and then n2 again.
+        /// The ring order, one digit per node: 321 is n2, n1, n0.
         order: u32,
     },
     /// Anonymous nodes choose random ids: Itai & Rodeh 1990.
@@ -110,7 +110,7 @@ pub enum Algorithm {
 pub struct Epoch(pub u32);
 
 impl Epoch {
-    /// Returns the one after it.
+    /// Returns the next epoch.
     pub fn next(self) -> Epoch {
         Epoch(self.0 + 1)
     }
@@ -125,22 +125,22 @@ impl fmt::Display for Epoch {
 /// The state of one node.
 #[data]
 pub enum State {
-    /// Of the bully algorithm.
+    /// A node of the bully algorithm.
     Bully(bully::Member),
-    /// Of the ring.
+    /// A node of the ring.
     Ring(ring::Member),
-    /// Of the randomized ring.
+    /// A node of the randomized ring.
     Randomized(randomized::Member),
 }
 
 /// The messages between nodes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Message {
-    /// In the bully algorithm.
+    /// A message of the bully algorithm.
     Bully(bully::Message),
-    /// On the ring.
+    /// A message of the ring.
     Ring(ring::Message),
-    /// On the randomized ring.
+    /// A message of the randomized ring.
     Randomized(randomized::Message),
 }
 
@@ -155,7 +155,7 @@ impl fmt::Debug for Message {
     }
 }
 
-/// What the outside asks of a node.
+/// An external request to a node.
 #[data(Copy, Saved)]
 pub enum Input {
     /// Call an election.
@@ -167,20 +167,20 @@ pub enum Input {
 /// The events emitted by a node.
 #[data(Copy)]
 pub enum Event {
-    /// It leads now.
+    /// The node became the leader.
     Leads(Epoch),
-    /// It passed an election message of that candidate on along the ring.
+    /// The node forwarded a candidate's election message along the ring.
     Passes {
         /// The election.
         epoch: Epoch,
-        /// Who would lead if the message came home.
+        /// The candidate, which wins if the message returns to it.
         candidate: NodeId,
     },
     /// The node discarded an election message, because a higher one is in flight.
     Swallows {
-        /// Who would have led if the message had come home.
+        /// The candidate, which wins if the message returns to it.
         candidate: NodeId,
-        /// Who sent it here: the candidate itself, or a node that passed it on.
+        /// The sender: the candidate itself, or a node that forwarded the message.
         from: NodeId,
     },
     /// The node's random id tied with another, and it chooses again in that round.
@@ -196,7 +196,7 @@ pub enum Standing {
     Open,
     /// It leads.
     Leads(Epoch),
-    /// It knows that another leads: this one, where nodes have names.
+    /// It follows another node, whose id it knows unless nodes are anonymous.
     Follows(Epoch, Option<NodeId>),
 }
 
@@ -237,7 +237,7 @@ impl Protocol for Election {
             (State::Bully(member), Message::Bully(said)) => member.hear(self, from, said, out),
             (State::Ring(member), Message::Ring(said)) => member.hear(self, from, said, out),
             (State::Randomized(member), Message::Randomized(said)) => member.hear(self, said, out),
-            (state, message) => unreachable!("one algorithm runs: {message:?} at {state:?}"),
+            (state, message) => unreachable!("mixed algorithms: {message:?} at {state:?}"),
         }
     }
 
@@ -251,7 +251,7 @@ impl Protocol for Election {
     fn accepts(&self, me: NodeId, state: &State, input: &Input) -> bool {
         match (state, input) {
             (State::Bully(member), Input::Elect) => member.is_normal(),
-            // Only the leader's crash matters to the others; who else is up shows when it is asked.
+            // Only the leader's crash matters. An election reveals which other nodes are up.
             (State::Bully(member), Input::Report(Suspect(node))) => member.obeys(*node),
             (State::Ring(member), Input::Elect) => !member.participant,
             (State::Ring(member), Input::Report(Suspect(node))) => {
@@ -269,7 +269,9 @@ impl Protocol for Election {
             (State::Ring(member), Input::Elect) => member.elect(self, member.epoch.next(), out),
             (State::Ring(member), Input::Report(report)) => member.learn(self, report, out),
             (State::Randomized(member), Input::Elect) => member.elect(self, out),
-            (State::Randomized(_), Input::Report(_)) => unreachable!("it is not accepted"),
+            (State::Randomized(_), Input::Report(_)) => {
+                unreachable!("anonymous nodes accept no reports")
+            }
         }
     }
 
@@ -277,7 +279,7 @@ impl Protocol for Election {
         match crashed {
             State::Bully(_) => State::Bully(bully::Member::restart(self, out)),
             State::Ring(member) => State::Ring(member.restart(out)),
-            State::Randomized(_) => unreachable!("no scenario lets a node without a name crash"),
+            State::Randomized(_) => unreachable!("anonymous nodes never crash"),
         }
     }
 }

@@ -40,16 +40,11 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "Nodes.", default: 3, range: 2..=9 },
     Parameter {
         name: "callers",
-        about: "Nodes that call an election, from n0 on.",
+        about: "Nodes that call an election, starting from n0.",
         default: 0,
         range: 0..=9,
     },
-    Parameter {
-        name: "calls",
-        about: "Elections that each of them calls.",
-        default: 1,
-        range: 1..=10_000,
-    },
+    Parameter { name: "calls", about: "Elections per caller.", default: 1, range: 1..=10_000 },
     Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=9 },
     Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=9 },
     Parameter {
@@ -143,7 +138,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "ring-return",
-        about: "A node crashes and restarts, and the ring is closed twice.",
+        about: "A node crashes and restarts, so the ring changes twice.",
         engine: Engine::Explore,
         settings: &[("callers", 1), ("crashes", 1), ("restarts", 1)],
     },
@@ -173,7 +168,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "ring-crashes",
-        about: "Two nodes crash, and the third is left.",
+        about: "Two of three nodes crash.",
         engine: Engine::ExploreDeep,
         settings: &[("callers", 1), ("crashes", 2)],
     },
@@ -204,7 +199,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-randomized",
-        about: "Four anonymous nodes pause for a while, on a slow ring.",
+        about: "Four anonymous nodes pause, on a slow ring.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("callers", 4), ("calls", 6_000), ("ids", 4)],
     },

@@ -6,18 +6,18 @@
 //! deterministic algorithm can elect one of them, since whatever one does, all may do (Angluin
 //! 1980); and without knowing n, no algorithm can be sure to have elected only one.
 //!
-//! **An election.** A node that calls it is *active*: it chooses a random id and sends a token
-//! round the ring, with its id, its round (from 1), a count of hops (from 1) and whether the id is
-//! *unique* as far as the token knows (yes). The others are *passive*: they pass tokens on, one hop
-//! further. An active node that receives a token checks these cases in order:
+//! **An election.** A node that calls it is *active*. It chooses a random id and sends a token
+//! around the ring with that id, its round (from 1), a hop count (from 1) and a *unique* flag
+//! (initially true). The other nodes are *passive*: they increment the hop count and forward
+//! tokens. An active node that receives a token checks these cases in order:
 //!
-//! - it has travelled n hops: it is the node's own. If it is still unique, the node leads. If not,
-//!   the node chooses another id in the next round;
-//! - its round and id are the node's own, but it has travelled fewer hops: another node chose the
-//!   same. It is passed on, and is no longer unique;
-//! - its round, or its id in the same round, is higher: the node is passive from now on, and passes
-//!   it on;
-//! - it is lower: it goes no further.
+//! - It has travelled n hops, so it is the node's own. If it is still unique, the node leads.
+//!   Otherwise the node chooses a new id in the next round.
+//! - It has the node's round and id but fewer hops, so another node chose the same id. The node
+//!   clears the flag and forwards it.
+//! - It has a higher round, or a higher id in the same round. The node becomes passive and forwards
+//!   it.
+//! - It is lower. The node discards it.
 //!
 //! The hop count does the job of unique ids: it lets a node distinguish its own token from an
 //! identical one. Without it, two nodes that chose the same id mistake each other's token for their
@@ -41,7 +41,7 @@ use super::{Algorithm, Bug, Election, Epoch, Event, Standing};
 /// The state of a node.
 #[data(Copy, Default)]
 pub struct Member {
-    /// The last election it has heard of.
+    /// The latest election that it knows of.
     pub epoch: Epoch,
     /// The node's role in that election.
     pub stance: Stance,
@@ -53,12 +53,12 @@ pub enum Stance {
     /// It has heard of no election.
     #[default]
     Asleep,
-    /// It may still lead.
+    /// It is still a candidate.
     Active {
-        /// Its lot.
+        /// Its random id.
         lot: Lot,
     },
-    /// It will not lead.
+    /// It is no longer a candidate.
     Passive,
     /// It leads.
     Leader,
@@ -75,21 +75,21 @@ pub struct Lot {
     pub id: u8,
 }
 
-/// What nodes say to the next.
+/// The messages from a node to its successor.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// Somebody's lot.
+    /// A candidate's token.
     Token {
         /// The election.
         epoch: Epoch,
-        /// The lot.
+        /// The candidate's random id.
         lot: Lot,
         /// The number of links travelled on arrival.
         hop: u8,
-        /// Whether nobody on the way had the same.
+        /// Whether no node so far had the same id.
         unique: bool,
     },
-    /// Somebody leads.
+    /// Announces that there is a leader.
     Elected {
         /// The election.
         epoch: Epoch,
@@ -111,7 +111,7 @@ impl Member {
         match message {
             Message::Token { epoch, lot, hop, unique } => {
                 if epoch > self.epoch {
-                    // It did not call this election, and leaves it to those who did.
+                    // The node did not call this election, so it is not a candidate.
                     *self = Member { epoch, stance: Stance::Passive };
                 }
                 let token = Token { lot, hop, unique };
@@ -124,7 +124,7 @@ impl Member {
                     // stopped it, so this happens only without hop counts and rounds.
                     Stance::Passive => {}
                     Stance::Asleep => unreachable!("a token wakes a node up"),
-                    // With FIFO links none is left. If one were, it could not lead any more.
+                    // With FIFO links no token is left at this point, and one could no longer win.
                     Stance::Leader | Stance::Follower => {}
                 }
             }
@@ -137,7 +137,7 @@ impl Member {
         }
     }
 
-    /// An active node looks at a token: the four cases of the paper.
+    /// Handles a token at an active node, by the four cases of the paper.
     fn compare(&mut self, protocol: &Election, own: Lot, token: Token, out: &mut Out) {
         let home = usize::from(token.hop) == out.cluster();
         if protocol.bug == Some(Bug::RandNoRound)
@@ -158,12 +158,12 @@ impl Member {
             self.stance = Stance::Passive;
             self.pass_on(token, out);
         }
-        // Else it is lower, and goes no further.
+        // Otherwise the token is lower, and is discarded.
     }
 
     fn draw(&mut self, protocol: &Election, round: u8, out: &mut Out) {
         let Algorithm::Randomized { ids } = protocol.algorithm else {
-            unreachable!("only the randomized ring draws")
+            unreachable!("only the randomized ring chooses ids")
         };
         let id = out.choose(u32::from(ids)) as u8;
         let lot = Lot { round, id };
@@ -183,7 +183,7 @@ impl Member {
         send_next(Message::Token { epoch: self.epoch, lot, hop: hop + 1, unique }, out);
     }
 
-    /// Returns whether it is in no election now.
+    /// Returns whether the node has no election in progress.
     pub(super) fn is_at_rest(&self) -> bool {
         match self.stance {
             Stance::Asleep | Stance::Leader | Stance::Follower => true,
@@ -202,7 +202,7 @@ impl Member {
     }
 }
 
-/// A token of the election that its receiver is in.
+/// A token of the receiver's current election.
 struct Token {
     lot: Lot,
     hop: u8,

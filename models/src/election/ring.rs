@@ -49,14 +49,14 @@ use splitbrain::{NodeId, Outbox, data};
 use super::{Algorithm, Bug, Election, Epoch, Event, Standing};
 use crate::parts::detector::{Suspect, Suspects};
 
-/// The state of a node. Of it only the epoch survives a crash.
+/// The state of a node. Only the epoch survives a crash.
 #[data(Default)]
 pub struct Member {
-    /// The greatest election it has heard of.
+    /// The greatest epoch that it has seen.
     pub epoch: Epoch,
     /// Whether the node has sent its own id, or forwarded a higher one, in that election.
     pub participant: bool,
-    /// Who won it.
+    /// The winner of that election, if known.
     pub leader: Option<NodeId>,
     /// The nodes that it skips.
     pub suspects: Suspects,
@@ -65,21 +65,21 @@ pub struct Member {
 /// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// Round the ring: this one would lead.
+    /// Around the ring: a candidate's id.
     Election {
         /// The election.
         epoch: Epoch,
-        /// Who would lead if the message came home.
+        /// The candidate, which wins if the message returns to it.
         candidate: NodeId,
     },
-    /// Round the ring: this one leads.
+    /// Around the ring: the result.
     Elected {
         /// The election.
         epoch: Epoch,
-        /// Who won it.
+        /// The winner.
         leader: NodeId,
     },
-    /// To all: I am back, and this is the greatest election I know of.
+    /// To all nodes: the sender has restarted, and this is its epoch.
     Join(Epoch),
 }
 
@@ -94,13 +94,13 @@ impl Member {
         Member { epoch, ..Member::default() }
     }
 
-    /// Begins that election.
+    /// Starts the election of `epoch`.
     pub(super) fn elect(&mut self, protocol: &Election, epoch: Epoch, out: &mut Out) {
         self.follow(epoch);
         self.stand(protocol, out);
     }
 
-    /// Takes up a report of the detector.
+    /// Handles a report of the failure detector.
     pub(super) fn learn(&mut self, protocol: &Election, report: Suspect, out: &mut Out) {
         let Suspect(node) = report;
         let concerned = self.concerns(protocol, node, out);
@@ -123,7 +123,8 @@ impl Member {
                 if epoch == self.epoch && self.leader.is_none() {
                     self.consider(protocol, from, candidate, out);
                 } else if self.is_idle() {
-                    // Others call an election, but none that this one may still take part in.
+                    // The message is of an older election, so this restarted node calls one in its
+                    // own epoch.
                     self.stand(protocol, out);
                 }
             }
@@ -184,7 +185,7 @@ impl Member {
         self.send_on(protocol, Message::Elected { epoch: self.epoch, leader }, out);
     }
 
-    /// Follows a later election, and forgets the one before.
+    /// Adopts `epoch` if it is later, and forgets the previous election.
     fn follow(&mut self, epoch: Epoch) {
         if epoch > self.epoch {
             self.epoch = epoch;
@@ -206,18 +207,18 @@ impl Member {
         self.send_on(protocol, Message::Election { epoch, candidate }, out);
     }
 
-    /// Sends to the next node that is up, for all this one knows.
+    /// Sends to the next node that is not suspected.
     fn send_on(&self, protocol: &Election, message: Message, out: &mut Out) {
         out.send(self.successor(protocol, out), message.into());
     }
 
-    /// Returns the next node that is up, for all this one knows; itself if all others are down.
+    /// Returns the next node that is not suspected, or this one if all others are.
     fn successor(&self, protocol: &Election, out: &Out) -> NodeId {
         let mut others = protocol.after(out.me(), out.cluster());
         others.find(|&node| !self.suspects.contains(node)).unwrap_or(out.me())
     }
 
-    /// Returns whether it follows an election that it has heard nothing of: since it restarted.
+    /// Returns whether the node has seen nothing of its current election, as after a restart.
     fn is_idle(&self) -> bool {
         !self.participant && self.leader.is_none()
     }
@@ -229,13 +230,14 @@ impl Member {
         between.any(|node| !self.suspects.contains(node))
     }
 
-    /// Returns whether that node stands in the gap between this one and the next that is up.
+    /// Returns whether `node` lies between this node and its successor.
     fn skips(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
         let others = protocol.after(out.me(), out.cluster());
         others.take_while(|&other| self.suspects.contains(other)).any(|skipped| skipped == node)
     }
 
-    /// Returns whether that node's crash or return is this one's business: it leads or comes next.
+    /// Returns whether `node` is this node's leader or successor, so that its crash or restart
+    /// requires an election.
     fn concerns(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
         self.leader == Some(node) || self.successor(protocol, out) == node
     }
@@ -260,7 +262,7 @@ impl Election {
 
     fn place(&self, node: NodeId, nodes: usize) -> usize {
         let place = (0..nodes).find(|&place| self.node_at(place, nodes) == node);
-        place.expect("every node stands on the ring")
+        place.expect("every node is on the ring")
     }
 
     fn node_at(&self, place: usize, nodes: usize) -> NodeId {

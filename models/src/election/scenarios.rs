@@ -10,7 +10,7 @@ use super::{Algorithm, Bug, Election, Event, Input, Message, State, invariants};
 use crate::parts::detector::Suspect;
 use crate::parts::named::nodes_named;
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     let nodes = ask.get("nodes");
     let callers = ask.get("callers");
@@ -44,7 +44,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     Ok(goals(ask, algorithm).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// Returns the algorithm that a scenario is of, by its name.
+/// Returns the algorithm that a scenario's name selects.
 fn algorithm(ask: &Ask<'_>) -> Result<Algorithm, String> {
     let is_of = |name: &str| ask.scenario.trim_start_matches("storm-").starts_with(name);
     if is_of("bully") {
@@ -56,7 +56,7 @@ fn algorithm(ask: &Ask<'_>) -> Result<Algorithm, String> {
     }
 }
 
-/// Returns the ring with its nodes in the order asked for.
+/// Returns the ring with its nodes in the requested order.
 fn ring(ask: &Ask<'_>) -> Result<Algorithm, String> {
     let nodes = ask.get("nodes") as u8;
     let order = nodes_named(ask, "order", 0..nodes, "set `nodes` higher")?;
@@ -66,7 +66,8 @@ fn ring(ask: &Ask<'_>) -> Result<Algorithm, String> {
     let each_is_there = (0..nodes).all(|node| order.contains(&NodeId(node)));
     if !each_is_there || order.len() != usize::from(nodes) {
         return Err(format!(
-            "each of {nodes} nodes stands on the ring once: name them all in `order`, or set it to 0"
+            "each of {nodes} nodes must be on the ring once: name them all in `order`, or set it \
+             to 0"
         ));
     }
     let rises = order.windows(2).all(|pair| pair[1].0 == (pair[0].0 + 1) % nodes);
@@ -76,7 +77,7 @@ fn ring(ask: &Ask<'_>) -> Result<Algorithm, String> {
     Ok(Algorithm::RingInOrder { order: ask.get("order") as u32 })
 }
 
-/// Returns the node that an input is about. An election may be called whoever is up.
+/// Returns the node that an input concerns. The result is ignored for `Elect`.
 fn about(input: &Input) -> NodeId {
     match input {
         Input::Elect => NodeId(0),
@@ -90,7 +91,8 @@ fn mortal(ask: &Ask<'_>) -> Vec<NodeId> {
     (nodes.saturating_sub(mortal)..nodes).map(|node| NodeId(node as u8)).collect()
 }
 
-/// Returns the bully algorithm needs messages to crashed nodes to be dropped. The rings do not.
+/// Returns the fault budget. Only the bully algorithm needs messages to crashed nodes to be
+/// dropped.
 fn faults(ask: &Ask<'_>, algorithm: Algorithm) -> Faults {
     let crashes = ask.count("crashes");
     let drops = match algorithm {
@@ -103,7 +105,7 @@ fn faults(ask: &Ask<'_>, algorithm: Algorithm) -> Faults {
     Faults { crashes, restarts: ask.count("restarts"), drops, ..Faults::NONE }
 }
 
-/// Returns the bully's assumptions on the network.
+/// Adds the bully algorithm's assumptions about the network.
 fn bully(scenario: Scenario<Election>, ask: &Ask<'_>) -> Scenario<Election> {
     let scenario = scenario.links(Links::Fifo).may_crash(mortal(ask)).lost_only_when_down().timer(
         "retries",
@@ -127,11 +129,11 @@ fn bully(scenario: Scenario<Election>, ask: &Ask<'_>) -> Scenario<Election> {
     )
 }
 
-/// FIFO links, and a bound on rounds: a function for each number, since scenarios capture nothing.
-/// A simulation is over before there are too many.
+/// Adds FIFO links and a bound on rounds. Each bound has its own function, because a constraint
+/// cannot capture a value. Simulations need no bound.
 fn randomized(scenario: Scenario<Election>, ask: &Ask<'_>) -> Result<Scenario<Election>, String> {
     if ask.get("crashes") > 0 {
-        return Err("a ring without names survives no crash: set `crashes` to 0".to_string());
+        return Err("an anonymous ring survives no crash: set `crashes` to 0".to_string());
     }
     let scenario = scenario.links(Links::Fifo).may_crash([]);
     Ok(match ask.get("rounds") {
@@ -183,7 +185,7 @@ fn lanes(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
 ///
 /// - The bully: pauses and crashes. Loss and partitions would cause timeouts without a crash. The
 ///   simulator respects the scenario's timing assumption, so delays may be arbitrary.
-/// - The ring: pauses and crashes. Whoever passes a message on does not ask whether it arrived.
+/// - The ring: pauses and crashes. Forwarded messages are not acknowledged, so none may be lost.
 /// - The anonymous ring: pauses.
 ///
 /// No algorithm tolerates duplicates; FIFO links produce none.
@@ -219,7 +221,7 @@ fn goals(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Goal<Election>> {
         ],
     };
     let reachable = reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal));
-    // Where only some call, those may be the ones whose names go no further than the next node.
+    // If only some nodes call, their ids may all be discarded by the next node.
     let all_call = ask.get("callers") == ask.get("nodes");
     let names_meet = matches!(algorithm, Algorithm::RingInOrder { .. }) && all_call;
     let swallowed = names_meet.then(invariants::swallowed);

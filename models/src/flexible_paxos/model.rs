@@ -83,21 +83,21 @@ const WEIGHTS: u64 = 2;
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "alone",
-        about: "All of three replicas promise, and one accepts: what n0 proposes is chosen at once. \
-                n0 may lead, then n1.",
+        about: "All three replicas must promise and one accepts, so n0's proposals are chosen at \
+                once. n0 may lead, then n1.",
         engine: Engine::Explore,
         settings: ALONE,
     },
     ScenarioInfo {
         name: "counts",
-        about: "Three of four replicas promise, two accept: n2 lacks one promise, and must hear of \
-                what n0 and n1 have accepted.",
+        about: "Three of four replicas promise and two accept. n2 lacks one promise, and must \
+                learn what n0 and n1 have accepted.",
         engine: Engine::Explore,
         settings: &[("turns", 13), ("commands", 1), ("at", 1)],
     },
     ScenarioInfo {
         name: "grid",
-        about: "A column of a 2x2 grid promises, a row accepts: n3 hears of what n0's row has \
+        about: "A column of a 2x2 grid promises and a row accepts. n3 learns what n0's row has \
                 accepted, whichever column promises.",
         engine: Engine::Explore,
         settings: &[
@@ -125,8 +125,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "half-heard",
-        about: "A column of a 2x2 grid promises, a row accepts: n0 leads and proposes a command, also to \
-                those who have promised nothing.",
+        about: "A column of a 2x2 grid promises and a row accepts. n0 leads and proposes a \
+                command, even to replicas that have not promised.",
         engine: Engine::Explore,
         settings: &[
             ("system", GRID),

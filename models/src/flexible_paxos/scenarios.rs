@@ -1,4 +1,4 @@
-//! The scenarios in which Flexible Paxos is checked: their quorums, and what they must reach.
+//! The scenarios for Flexible Paxos, with their quorums and goals.
 
 use splitbrain::catalog::Ask;
 use splitbrain::{Goal, NodeId, Scenario, Step};
@@ -11,10 +11,10 @@ use crate::parts::quorum::{Phases, QuorumSystem};
 
 type Counter = MultiPaxos<Total>;
 
-/// Where it is asked whether every schedule recovers: where that takes little time.
+/// The scenarios that check recovery after faults stop, because it is cheap there.
 const RECOVERS: [&str; 3] = ["alone", "half-heard", "storm-grid"];
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let mut scenario = scenarios::system(ask, phases(ask)?)?;
     if let Some((name, steps)) = prefix(ask.scenario) {
@@ -94,7 +94,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::leads(), invariants::answered(), invariants::chosen_by_few()];
     match ask.scenario {
         "half-heard" | "storm" | "storm-grid" | "storm-weights" => {}
-        // n1 needs the promise of everyone, so n0 knows.
+        // n1 needs every replica's promise, so n0 knows that it no longer leads.
         "alone" => goals.push(invariants::taken_over()),
         _ => goals.extend([invariants::second_leader(), invariants::taken_over()]),
     }

@@ -6,7 +6,7 @@ use splitbrain::data;
 /// A known bug in the lock.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// The store takes every write.
+    /// The store accepts every write.
     NoFencing,
     /// The store compares tokens with "at least" and does not check numbers.
     TokenGe,
@@ -16,19 +16,19 @@ pub enum Bug {
     LeaseForgotten,
     /// A client relies on its lease until the very end, ignoring clock skew.
     ClockSkew,
-    /// The service frees the lock whoever says so.
+    /// The service frees the lock on a release from any client.
     ReleaseNotOwner,
     /// A client accepts a lease that expired in transit, counting it from its arrival.
     ReturnAfterExpiry,
     /// The service renews a lease that has expired.
     RenewAfterExpiry,
-    /// The store looks at the tokens of writes only.
+    /// The store checks the tokens of writes, but not of reads.
     ReadsUnfenced,
-    /// The service frees the lock when it is given back, and at no other time.
+    /// The service frees the lock only on a release.
     NeverExpires,
 }
 
-/// The catalog entries of the bugs. A short lease and margin make for traces with few ticks.
+/// The catalog entries of the bugs. A short lease and margin keep the traces short.
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "no-fencing",
@@ -43,7 +43,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: "token-ge",
         about: "The store accepts every write whose token is at least the newest, so a holder's \
                 delayed duplicate overwrites its next write.",
-        source: "Kleppmann 2016, whose tokens order holders and not the writes of one; a derivation",
+        source: "derived from Kleppmann 2016, whose tokens order holders but not one holder's \
+                 writes",
         invariant: "tokens-never-decrease",
         explored: ("copies", &[("clients", 1), ("writes", 2), ("ticks", 0), ("releases", 0)]),
         simulated: ("storm", &[]),
@@ -60,7 +61,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "lease-forgotten",
         about: "The service forgets on restart that the lock is held, and grants it again.",
-        source: "Kleppmann 2016 on Redlock, whose nodes may restart without what they had locked",
+        source: "Kleppmann 2016 on Redlock, whose nodes may forget their locks in a restart",
         invariant: "mutual-exclusion",
         explored: ("restart", &[("ticks", 0), ("writes", 0), ("releases", 0), ("retries", 0)]),
         simulated: ("storm", &[]),
@@ -102,10 +103,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "reads-unfenced",
-        about: "The store checks the tokens of writes and not of reads, so it takes a late write after \
-                the next holder has read, and that holder's own write undoes it.",
-        source: "Kleppmann 2016, \"Making the lock safe with fencing\", taken at its word: a token with \
-                 every write",
+        about: "The store checks the tokens of writes but not of reads. It accepts a delayed \
+                write after the next holder has read, and that holder then overwrites it.",
+        source: "Kleppmann 2016, \"Making the lock safe with fencing\", taken literally: a token \
+                 with every write",
         invariant: "updates-add-up",
         explored: ("reads", &[]),
         simulated: ("storm", &[]),

@@ -21,7 +21,7 @@ pub(super) fn one_holder_per_token() -> Invariant<Lock> {
     )
 }
 
-/// Nobody waits forever.
+/// No client waits forever.
 pub(super) fn served_in_the_end() -> Invariant<Lock> {
     Invariant::converges(
         "served-in-the-end",
@@ -39,21 +39,21 @@ pub(super) fn served_in_the_end() -> Invariant<Lock> {
     )
 }
 
-/// A lease expires while the lock is wanted.
+/// A lease expires while a client is waiting.
 pub(super) fn lease_expired() -> Goal<Lock> {
     Goal::event("lease-expired", "A lease expires, and the lock is passed on.", |event| {
         matches!(event, Event::Expired(_))
     })
 }
 
-/// A client that had to wait gets its turn.
+/// A waiting client is granted the lock.
 pub(super) fn waiter_served() -> Goal<Lock> {
     Goal::event("waiter-served", "A client that had to wait is granted the lock.", |event| {
         matches!(event, Event::Issued { waited: true, .. })
     })
 }
 
-/// The lock outlives its holder.
+/// The lock survives its holder's crash.
 pub(super) fn passed_on_after_crash() -> Goal<Lock> {
     Goal::nodes(
         "lock-passed-on-after-crash",
@@ -73,7 +73,7 @@ pub(super) fn passed_on_after_crash() -> Goal<Lock> {
     )
 }
 
-/// The service restarts with what it had promised.
+/// The service restarts with a lease on disk.
 pub(super) fn lease_survives_restart() -> Goal<Lock> {
     Goal::seen(
         "lease-survives-restart",

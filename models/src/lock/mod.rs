@@ -63,9 +63,9 @@ pub use uses::{FencedOperation, FencedOutput, FencedRegister};
 /// The lock service, its clients and the store.
 #[data(Saved)]
 pub struct Lock {
-    /// How many ticks a lease lasts; more than `skew`.
+    /// The length of a lease in ticks. It must exceed `skew`.
     pub lease: u64,
-    /// How many ticks before the end a client gives its lease up: as many as clocks may be apart.
+    /// The maximum clock skew in ticks. A client gives up its lease that much early.
     pub skew: u64,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -146,7 +146,7 @@ impl Protocol for Lock {
                 let answer = store.read(fence, self.bug, out);
                 out.send(from, answer);
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -154,7 +154,7 @@ impl Protocol for Lock {
         match (&mut *state, timer) {
             (State::Service(service), Timer::Expire) => self.pass_on(service, None, out),
             (State::Client(client), Timer::Retry) => client.retry(out),
-            (state, timer) => unreachable!("nobody sets {timer:?} at {state:?}"),
+            (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
     }
 
@@ -164,14 +164,14 @@ impl Protocol for Lock {
             (Stance::Idle, _) => true,
             (Stance::Waiting, _) | (Stance::Holding { .. }, Input::Acquire) => false,
             (Stance::Holding { .. }, Input::Renew | Input::Release) => true,
-            // One request at a time, so that the answers to a client come in its order.
+            // Allow one request at a time, so that responses arrive in order.
             (Stance::Holding { open, .. }, Input::Write | Input::Read) => open.is_none(),
         }
     }
 
     fn on_input(&self, state: &mut State, input: Input, out: &mut Outbox<Self>) {
         let State::Client(client) = state else {
-            unreachable!("only clients take inputs, not {state:?}")
+            unreachable!("only clients accept inputs, not {state:?}")
         };
         match (client.stance, input) {
             (Stance::Idle, Input::Acquire) => {
@@ -180,12 +180,12 @@ impl Protocol for Lock {
             }
             // The client has lost the lock, so the request is dropped.
             (Stance::Idle, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
-            // Releasing a lease that is over does no harm: it is the token that is released.
+            // Releasing an expired lease is harmless, because the release names its token.
             (Stance::Holding { .. }, Input::Release) => {
                 out.send(SERVICE, Message::Release(client.token));
                 client.give_up(out);
             }
-            // Here the client looks at its clock. What it sends may still arrive too late.
+            // The client checks its lease here, but its request may still arrive too late.
             (Stance::Holding { ends, .. }, _) if out.now() >= ends => client.give_up(out),
             (Stance::Holding { .. }, Input::Renew) => {
                 out.send(SERVICE, Message::Renew(client.token));
@@ -196,7 +196,7 @@ impl Protocol for Lock {
                 client.stance = Stance::Holding { ends, asked, open: Some(request), value };
                 store::invoke(request, Fence { token: client.token, number: asked }, out);
             }
-            (stance, input) => unreachable!("a client that is {stance:?} takes no {input:?}"),
+            (stance, input) => unreachable!("unexpected {input:?} at a client that is {stance:?}"),
         }
     }
 
@@ -252,8 +252,8 @@ impl store::UsesStore for Lock {
 
 /// The service.
 impl Lock {
-    /// Hands the lock to the first that waits if it is free or its lease has expired. `asker` is
-    /// the client whose request is being handled.
+    /// Grants the lock to the first waiting client, if it is free or its lease has expired. `asker`
+    /// is the client whose request is being handled.
     fn pass_on(&self, service: &mut Service, asker: Option<NodeId>, out: &mut Outbox<Self>) {
         let Some(&holder) = service.waiting.first() else { return };
         let now = out.now();
@@ -297,8 +297,7 @@ impl Lock {
         }
     }
 
-    /// Frees the lock if that token has it. An older token's release is a late one: its lease is
-    /// over and the lock another's.
+    /// Frees the lock if `token` holds it. A release with an older token is stale, and is ignored.
     fn release(&self, service: &mut Service, token: Token, out: &mut Outbox<Self>) {
         let Some(lease) = service.lease else { return };
         if lease.token != token {
@@ -347,12 +346,12 @@ impl Lock {
 }
 
 impl Client {
-    /// Returns whether at this tick of its own clock it believes that it holds the lock.
+    /// Returns whether the client believes that it holds the lock when its clock reads `now`.
     pub fn believes(&self, now: u64) -> bool {
         matches!(self.stance, Stance::Holding { ends, .. } if now < ends)
     }
 
-    /// Returns the write that made the value it works on, if it knows any.
+    /// Returns the write that produced the value that the client builds on, if it knows one.
     pub fn value(&self) -> Option<Fence> {
         match self.stance {
             Stance::Holding { value, .. } => value,
@@ -360,8 +359,8 @@ impl Client {
         }
     }
 
-    /// Asks again. Request, grant or answer may be lost, or the service may have crashed with its
-    /// queue.
+    /// Repeats the pending request. A message may have been lost, or the service may have lost its
+    /// queue in a crash.
     fn retry(&mut self, out: &mut Outbox<Lock>) {
         match self.stance {
             Stance::Waiting => ask(out),
@@ -369,11 +368,11 @@ impl Client {
             Stance::Holding { asked, open: Some(request), .. } => {
                 store::send(request, Fence { token: self.token, number: asked }, out);
             }
-            stance => unreachable!("a client that is {stance:?} has nothing to ask again"),
+            stance => unreachable!("a client that is {stance:?} has nothing to retry"),
         }
     }
 
-    /// Leaves the lock, and waits for no more answers.
+    /// Gives up the lock, and abandons any pending request.
     fn give_up(&mut self, out: &mut Outbox<Lock>) {
         if matches!(self.stance, Stance::Holding { open: Some(_), .. }) {
             out.emit(Event::Abandons);
@@ -382,14 +381,15 @@ impl Client {
         self.stance = Stance::Idle;
     }
 
-    /// The store answered its last request; answers to earlier ones are late copies.
+    /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
     fn answered(&mut self, fence: Fence, learned: Event, out: &mut Outbox<Lock>) {
         if let Stance::Holding { asked, open, value, .. } = &mut self.stance
             && open.is_some()
             && fence == (Fence { token: self.token, number: *asked })
         {
             *open = None;
-            // After a refusal it may go on from anything: nothing it writes will be taken.
+            // After a rejection the value does not matter, because all further writes are rejected
+            // too.
             *value = Some(if let Event::Found(newest) = learned { newest } else { fence });
             out.cancel_timer(Timer::Retry);
             out.emit(learned);
@@ -397,7 +397,7 @@ impl Client {
     }
 }
 
-/// Asks the service for the lock, and again after a while.
+/// Requests the lock and sets the retry timer.
 fn ask(out: &mut Outbox<Lock>) {
     out.send(SERVICE, Message::Acquire);
     store::set_retry(out);

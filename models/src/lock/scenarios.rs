@@ -45,8 +45,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
     let (lease, skew) = (ask.get("lease"), ask.get("skew"));
     if lease <= skew {
         return Err(format!(
-            "a lease of {lease} is over before it begins when clocks may be {skew} apart: \
-                 make `lease` greater than `skew`"
+            "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
+             greater than `skew`"
         ));
     }
     let bug = ask.bug.and_then(Bug::named);
@@ -72,49 +72,39 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "clients", about: "clients of the lock", default: 2, range: 1..=4 },
-    Parameter { name: "lease", about: "ticks a lease lasts", default: 2, range: 1..=1_000 },
+    Parameter { name: "clients", about: "Clients of the lock.", default: 2, range: 1..=4 },
+    Parameter {
+        name: "lease",
+        about: "The length of a lease, in ticks.",
+        default: 2,
+        range: 1..=1_000,
+    },
     Parameter {
         name: "skew",
-        about: "ticks clocks may be apart, and the margin clients keep",
+        about: "The maximum clock skew, and the clients' safety margin, in ticks.",
         default: 1,
         range: 1..=1_000,
     },
     Parameter {
         name: "ticks",
-        about: "ticks a clock makes in exploration",
+        about: "The number of ticks that clocks advance in exploration.",
         default: 2,
         range: 0..=100,
     },
-    Parameter {
-        name: "acquires",
-        about: "times each client asks for the lock",
-        default: 1,
-        range: 1..=10,
-    },
-    Parameter { name: "renews", about: "renewals each holder asks for", default: 0, range: 0..=10 },
-    Parameter { name: "writes", about: "writes of each holder", default: 1, range: 0..=10 },
+    Parameter { name: "acquires", about: "Lock requests per client.", default: 1, range: 1..=10 },
+    Parameter { name: "renews", about: "Renewals per holder.", default: 0, range: 0..=10 },
+    Parameter { name: "writes", about: "Writes per holder.", default: 1, range: 0..=10 },
     Parameter {
         name: "reads",
-        about: "reads of each holder before its writes, and again after them",
+        about: "Reads per holder before its writes, and again after them.",
         default: 0,
         range: 0..=10,
     },
-    Parameter {
-        name: "releases",
-        about: "whether holders give the lock back",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter { name: "retries", about: "client retries", default: 0, range: 0..=10 },
-    Parameter { name: "crashes", about: "nodes that crash", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "nodes that restart", default: 0, range: 0..=10 },
-    Parameter {
-        name: "duplicates",
-        about: "messages that are duplicated",
-        default: 0,
-        range: 0..=10,
-    },
+    Parameter { name: "releases", about: "1: holders release the lock.", default: 0, range: 0..=1 },
+    Parameter { name: "retries", about: "Client retries.", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
+    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=10 },
 ];
 
 /// No scenario has a loss budget: on unordered links a message may stay in flight forever, which is
@@ -122,7 +112,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "Two clients write under leases that expire, by clocks that disagree.",
+        about: "Two clients with skewed clocks write under leases that expire.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -134,13 +124,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "restart",
-        about: "The service crashes and restarts, and knows what it has promised.",
+        about: "The service crashes and restarts with its token and lease.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1), ("releases", 1), ("retries", 1)],
     },
     ScenarioInfo {
         name: "release",
-        about: "Two clients take turns, and may release a lease that is over.",
+        about: "Two clients take turns, and may release an expired lease.",
         engine: Engine::Explore,
         settings: &[("acquires", 2), ("writes", 0), ("releases", 1)],
     },
@@ -158,13 +148,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "reads",
-        about: "Holders read what the one before wrote and write over it, and no update is lost.",
+        about: "Holders read and overwrite each other's values, and no update is lost.",
         engine: Engine::Explore,
         settings: &[("reads", 1)],
     },
     ScenarioInfo {
         name: "three",
-        about: "Three clients want the lock, by clocks that may be two ticks apart.",
+        about: "Three clients compete for the lock, with clocks that may be two ticks apart.",
         engine: Engine::Explore,
         settings: &[("clients", 3), ("lease", 3), ("skew", 2), ("ticks", 3)],
     },
@@ -182,7 +172,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three clients under loss, duplication, pauses, crashes and clocks that disagree.",
+        about: "Three clients under loss, duplication, pauses, crashes and clock skew.",
         engine: Engine::Simulate,
         settings: &[
             ("clients", 3),
@@ -203,7 +193,7 @@ fn names(clients: usize) -> Vec<&'static str> {
     names
 }
 
-/// Everyone but the store has a clock.
+/// Every node except the store has a clock.
 fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
     Clocks {
         of: (0..nodes - 1).map(NodeId::at).collect(),
@@ -222,7 +212,7 @@ fn faults(ask: &Ask<'_>) -> Faults {
     }
 }
 
-/// What one client asks, in order.
+/// Returns one client's inputs, in order.
 fn workload(ask: &Ask<'_>) -> Vec<Input> {
     let times = |parameter: &str, input| vec![input; usize::from(ask.count(parameter))];
     let round = [
@@ -255,11 +245,11 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Lock>> {
     all
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Lock>> {
     let some = |parameter| ask.get(parameter) > 0;
     let contested = ask.get("clients") > 1;
-    // The simulator's clocks go on as long as its runs last.
+    // In simulation, clocks advance for the whole run.
     let run_out = ask.scenario == "storm" || ask.get("ticks") >= ask.get("lease");
     let passed_on = contested && (run_out || some("releases"));
     let doubled = some("duplicates") && ask.get("writes") > 1;
@@ -288,7 +278,7 @@ fn storm(clients: u8) -> Storm<Lock> {
         .progress(uses::acquired())
 }
 
-/// What a client of the simulator asks, over and over.
+/// Returns a simulated client's k-th request, from a repeating cycle.
 fn request(_: &Lock, client: ClientId, k: u32) -> Option<(To, Input)> {
     let round =
         [Input::Acquire, Input::Read, Input::Write, Input::Renew, Input::Write, Input::Release];

@@ -11,7 +11,7 @@ use splitbrain::{NodeId, data};
 pub struct Token(pub u32);
 
 impl Token {
-    /// Returns the next one issued.
+    /// Returns the next token.
     pub fn next(self) -> Token {
         Token(self.0 + 1)
     }
@@ -21,7 +21,7 @@ impl Token {
 /// number distinguishes a delayed duplicate from a new request.
 #[data(Copy, Default, Saved)]
 pub struct Fence {
-    /// The token of the lease it was asked under.
+    /// The token of the lease under which the request was sent.
     pub token: Token,
     /// The request's sequence number under that lease.
     pub number: u8,
@@ -33,7 +33,7 @@ impl fmt::Display for Token {
     }
 }
 
-/// `request 2 of token 7`.
+/// Formats as `request 2 of token 7`.
 impl fmt::Display for Fence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "request {} of token {}", self.number, self.token)
@@ -56,16 +56,16 @@ pub enum State {
 pub struct Service {
     /// The last token issued.
     pub issued: Token,
-    /// Who has the lock. A lease that expired stays here until the lock is passed on.
+    /// The current lease. An expired one stays here until the lock is granted again.
     pub lease: Option<Lease>,
     /// The waiting clients, in order of arrival.
     pub waiting: Vec<NodeId>,
 }
 
-/// A lease: the lock for a while.
+/// A lease, which grants the lock for a limited time.
 #[data(Copy)]
 pub struct Lease {
-    /// The client that has it.
+    /// The client that holds it.
     pub holder: NodeId,
     /// Its token.
     pub token: Token,
@@ -74,7 +74,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// Returns whether it lasts at this tick of the service's clock.
+    /// Returns whether the lease is valid when the service's clock reads `now`.
     pub fn lasts(&self, now: u64) -> bool {
         now < self.until
     }
@@ -83,7 +83,7 @@ impl Lease {
 /// A client of the lock.
 #[data(Copy, Default)]
 pub struct Client {
-    /// The highest token it ever took up. Grants that are not newer are late copies.
+    /// The highest token that it has accepted. Grants that are not newer are delayed duplicates.
     pub token: Token,
     /// The client's status with respect to the lock.
     pub stance: Stance,
@@ -97,13 +97,13 @@ pub enum Stance {
     Idle,
     /// It has asked for the lock.
     Waiting,
-    /// It was handed the lock.
+    /// It was granted the lock.
     Holding {
         /// The first tick of its own clock at which it no longer believes that it holds the lock.
         ends: u64,
-        /// How many requests it has sent to the store under this lease.
+        /// The number of requests that it has sent to the store under this lease.
         asked: u8,
-        /// The last of them, while it is not answered.
+        /// The last of those requests, if it is pending.
         open: Option<Request>,
         /// The write that produced the value that the client builds on: the one it last read, or
         /// its own later one. `None` if it knows no value yet.
@@ -111,12 +111,12 @@ pub enum Stance {
     },
 }
 
-/// What a client may want of the store.
+/// The kind of a client's request to the store.
 #[data(Copy)]
 pub enum Request {
-    /// Take a write.
+    /// A write.
     Write,
-    /// Say what it holds.
+    /// A read.
     Read,
 }
 
@@ -124,15 +124,15 @@ pub enum Request {
 /// identified by its fence, and the store keeps the fence of the last one accepted.
 #[data(Copy, Default)]
 pub struct Store {
-    /// The write it took last.
+    /// The last accepted write.
     pub newest: Fence,
     /// The highest token seen in any write or read.
     pub heard: Token,
 }
 
 impl Store {
-    /// Returns whether the request is older than one before: of an earlier lease, or of the same
-    /// lease and sent before the newest write.
+    /// Returns whether a request is stale: it belongs to an earlier lease, or to the same lease but
+    /// precedes the newest write.
     pub fn is_late(&self, fence: Fence) -> bool {
         fence.token < self.heard || fence < self.newest
     }
@@ -141,13 +141,13 @@ impl Store {
 /// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// Client to service: give me the lock.
+    /// Client to service: requests the lock.
     Acquire,
-    /// Client to service: let my lease last longer.
+    /// Client to service: requests a renewal.
     Renew(Token),
-    /// Client to service: I am done.
+    /// Client to service: releases the lock.
     Release(Token),
-    /// Service to client: the lock is yours until that tick of the service's clock.
+    /// Service to client: grants the lock until a tick of the service's clock.
     Granted {
         /// The lease's token.
         token: Token,
@@ -161,11 +161,11 @@ pub enum Message {
         /// The first tick of the service's clock at which the lease has expired.
         until: u64,
     },
-    /// Client to store: take this write.
+    /// Client to store: a write.
     Write(Fence),
-    /// Client to store: what do you hold?
+    /// Client to store: a read.
     Read(Fence),
-    /// Store to client: that write is taken.
+    /// Store to client: the write was accepted.
     Written(Fence),
     /// Store to client: the request was rejected as stale.
     Refused(Fence),
@@ -173,7 +173,7 @@ pub enum Message {
     Value {
         /// The read.
         of: Fence,
-        /// The write the store took last.
+        /// The last accepted write.
         newest: Fence,
     },
 }
@@ -181,24 +181,24 @@ pub enum Message {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A client that waits, for the lock or for the store's answer, asks again.
+    /// A client repeats its pending request to the service or the store.
     Retry,
-    /// The service looks whether the lease that others wait for has expired.
+    /// The service checks whether a contended lease has expired.
     Expire,
 }
 
-/// What a client's application asks of it.
+/// A request from a client's application.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Get the lock.
+    /// Acquire the lock.
     Acquire,
-    /// Keep it for longer.
+    /// Renew the lease.
     Renew,
     /// Write to the store.
     Write,
     /// Read from the store.
     Read,
-    /// Give the lock back.
+    /// Release the lock.
     Release,
 }
 
@@ -209,29 +209,29 @@ pub enum Event {
     Issued {
         /// The token.
         token: Token,
-        /// To whom.
+        /// The new holder.
         holder: NodeId,
         /// Whether it had to wait.
         waited: bool,
     },
-    /// The service found that a lease had expired while the lock was wanted.
+    /// The service found that a lease had expired while a client was waiting.
     Expired(Token),
-    /// A client acquired the lock it was handed.
+    /// A client accepted a grant.
     Acquired(Token),
-    /// A client learned that its lease lasts longer.
+    /// A client learned that its lease was renewed.
     Prolonged(Token),
-    /// The store took a write.
+    /// The store accepted a write.
     Stored(Fence),
-    /// The store turned a write away.
+    /// The store rejected a write.
     Fenced(Fence),
     /// A client sent a write to the store.
     Writes(Fence),
     /// A client sent a read to the store.
     Reads,
-    /// A client learned that its write is taken.
+    /// A client learned that its write was accepted.
     Wrote,
-    /// A client learned what the store holds.
+    /// A client received the result of a read.
     Found(Fence),
-    /// A client waits for the answer to its last request no more.
+    /// A client abandoned its pending request.
     Abandons,
 }

@@ -27,60 +27,59 @@ fn used<P: UsesStore>(observed: &Observed<'_, P>) -> Option<(NodeId, Use)> {
     Some((node, used))
 }
 
-/// What a client does with the store, or learns of it.
+/// A step of an operation on the store.
 #[derive(Clone, Copy, Debug)]
 enum Use {
-    /// It asks for this.
+    /// A client invokes an operation.
     Asks(Asked),
-    /// It has this answer.
+    /// A client receives a response.
     Learns(FencedOutput),
-    /// It waits for no answer any more. What it asked may still be done.
+    /// A client abandons its operation, which may still take effect.
     Leaves,
-    /// Not a client, but the store itself: it takes this write.
+    /// The store accepts a write.
     Takes(Fence),
 }
 
-/// What a client asks of the store.
+/// An operation on the store.
 #[data(Copy)]
 enum Asked {
-    /// Which write did you take last?
+    /// Reads the last accepted write.
     Read,
-    /// Take this write.
+    /// A write.
     Write {
         /// The write.
         fence: Fence,
-        /// The write that made the value which this one changes, if its client knows any.
+        /// The write whose value this one modifies, if the client knows one.
         over: Option<Fence>,
     },
 }
 
-/// The store as its clients see it: a register that turns away writes with an old fence.
+/// The specification of the store: a register that rejects writes with an old fence.
 ///
-/// A plain register would not do: it may accept a delayed write at any time. Only the fence forbids
-/// that.
+/// A plain register is too weak, because it may accept a delayed write at any time.
 #[data(Copy, Default)]
 pub struct FencedRegister {
-    /// The newest write it has taken.
+    /// The last accepted write.
     pub newest: Fence,
 }
 
-/// What is asked of a [`FencedRegister`].
+/// An operation on a [`FencedRegister`].
 #[data(Copy)]
 pub enum FencedOperation {
-    /// Take this write.
+    /// A write.
     Write(Fence),
-    /// Which write did you take last?
+    /// Reads the last accepted write.
     Read,
 }
 
-/// What a [`FencedRegister`] answers.
+/// A response of a [`FencedRegister`].
 #[data(Copy)]
 pub enum FencedOutput {
-    /// The write is taken.
+    /// The write was accepted.
     Written,
-    /// The write is older than one taken before.
+    /// The write was rejected, because it is older than an accepted one.
     Refused,
-    /// The write taken last.
+    /// The last accepted write.
     Holds(Fence),
 }
 
@@ -129,7 +128,8 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
     )
 }
 
-/// What the lock is for: a value that clients read, change and write back without losing a change.
+/// The specification of what the lock protects: a value that clients read, modify and write back
+/// without losing an update.
 ///
 /// A write takes effect only if the value is still the one that its client read: it is a
 /// compare-and-swap. This specification does not mention tokens or leases. If clients write what
@@ -137,7 +137,7 @@ pub(crate) fn store_linearizable<P: UsesStore>() -> Invariant<P> {
 /// with an unknown outcome.
 #[data(Copy, Default)]
 struct SharedValue {
-    /// The write that made it.
+    /// The write that produced the value.
     newest: Fence,
 }
 
@@ -163,8 +163,8 @@ impl Specification for SharedValue {
     }
 }
 
-/// Service, clients and store together keep one [`SharedValue`]. Whatever the store takes is the
-/// value from then on, as if somebody had read it there.
+/// The service, the clients and the store together implement one [`SharedValue`]. Each accepted
+/// write is checked as an immediate read that must return it.
 pub(crate) fn updates_add_up<P: UsesStore>() -> Invariant<P> {
     Invariant::history(
         "updates-add-up",

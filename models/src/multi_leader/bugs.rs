@@ -8,21 +8,21 @@ use splitbrain::data;
 pub enum Bug {
     /// The last writer wins by timestamps alone, and lost writes are not reported.
     LwwLostUpdate,
-    /// Of equal times a leader keeps its own.
+    /// On a timestamp tie, a leader keeps its own write.
     LwwTie,
     /// Timestamps come from unsynchronized clocks.
     WallClocks,
-    /// An update is taken although something that it depends on is missing.
+    /// An update is applied although one of its dependencies is missing.
     Order,
-    /// A write's number is that of the moment at which its user looked.
+    /// A write's number is chosen when its user opens the key.
     CheckThenSet,
-    /// A write's context is that of the moment at which it is saved.
+    /// A write's context is taken when it is saved.
     ContextAtSave,
-    /// The application's rule drops the versions that do not count.
+    /// The application's rule discards the losing versions.
     RuleDrops,
     /// Stores merge as the union of their versions.
     UnionMerge,
-    /// Leaders compare once and never again.
+    /// Leaders run anti-entropy only once.
     ExchangesOnce,
 }
 
@@ -59,8 +59,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::Order.name(),
         about: "A leader applies updates on arrival, and shows an effect without its cause.",
-        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by omitting what an \
-                 update depends on",
+        source: "ChrisWhealy/DistributedSystemNotes, Lecture 7 (of L. Kuper), by omitting the \
+                 dependencies of updates",
         invariant: "causal-order",
         explored: ("causes", &[]),
         simulated: ("storm-siblings", &[]),
@@ -77,10 +77,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ContextAtSave.name(),
-        about: "A write replaces what its leader has when it is saved, and not what its user was \
-                shown.",
-        source: "the README of ricardobcl/Dotted-Version-Vectors, by taking the server's context \
-                 for the client's",
+        about: "A write replaces the versions that its leader has when it is saved, instead of \
+                those that its user saw.",
+        source: "the README of ricardobcl/Dotted-Version-Vectors, by using the server's context \
+                 instead of the client's",
         invariant: "no-silent-loss",
         explored: ("siblings", &[]),
         simulated: ("storm-siblings", &[]),
@@ -97,7 +97,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::UnionMerge.name(),
         about: "Stores merge as the union of their versions, so a replaced version reappears.",
-        source: "happy-simulator 0.2.5, whose OR-set merges so",
+        source: "happy-simulator 0.2.5, whose OR-set merges this way",
         invariant: "no-silent-loss",
         explored: ("repair", &[]),
         simulated: ("storm-siblings", &[]),
@@ -105,7 +105,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::ExchangesOnce.name(),
         about: "A leader runs anti-entropy only once, so later losses are never repaired.",
-        source: "Demers et al. 1987, §1.3, by omitting the rule that anti-entropy goes on",
+        source: "Demers et al. 1987, §1.3, by not repeating anti-entropy",
         invariant: "converges",
         explored: ("repair", &[]),
         simulated: ("storm-siblings", &[]),

@@ -1,4 +1,4 @@
-//! The invariants and goals of leaders that all take writes.
+//! The invariants and goals of multi-leader replication.
 
 use splitbrain::invariants::{CausalOrder, Held};
 use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken, data};
@@ -6,7 +6,7 @@ use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken, data};
 use super::{Event, Leader, MultiLeader, Version, is_in, union};
 use crate::parts::dots::Dot;
 
-/// Equal pasts, equal values.
+/// Leaders that have seen the same writes have the same values.
 pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
     Invariant::nodes(
         "same-writes-same-values",
@@ -31,7 +31,7 @@ pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
     )
 }
 
-/// In the end everybody has seen everything.
+/// Every leader eventually sees every write.
 pub(super) fn converges() -> Invariant<MultiLeader> {
     Invariant::recovers_despite_loss(
         "converges",
@@ -53,7 +53,7 @@ pub(super) fn converges() -> Invariant<MultiLeader> {
     )
 }
 
-/// What a leader has: "n0.1 of time 1, n1.1 of time 1".
+/// Formats a leader's versions, such as "n0.1 of time 1, n1.1 of time 1".
 fn in_words(leader: &Leader) -> String {
     let versions = leader.values.iter().flatten();
     let told: Vec<String> =
@@ -78,16 +78,16 @@ fn words(leader: &Leader, versions: &[Dot]) -> Vec<Dot> {
 /// version vectors.
 #[data(Default)]
 pub struct Accounts {
-    /// What users were shown and have not replaced yet, by leader and editor, in order.
+    /// The versions that each user has opened and not yet saved, sorted by leader and editor.
     shown: Vec<((NodeId, u8), Shown)>,
-    /// The writes, in order, each with what its user was shown and put it in place of: versions,
-    /// and those of their words that it did not keep.
+    /// The writes, sorted, each with what it replaced: the versions that its user saw, and those
+    /// parts of their content that it did not keep.
     writes: Vec<(Dot, Shown)>,
     /// The writes that were reported lost, sorted.
     told: Vec<Dot>,
 }
 
-/// What a user is shown of a key.
+/// The state of a key as a user sees it.
 #[data(Default)]
 pub struct Shown {
     /// The versions.
@@ -97,7 +97,7 @@ pub struct Shown {
 }
 
 impl Accounts {
-    /// A user is shown these versions, to replace them.
+    /// Records that a user has opened these versions.
     pub fn shows(&mut self, user: (NodeId, u8), shown: Shown) {
         self.shown.retain(|(other, _)| *other != user);
         let at = self.shown.partition_point(|(other, _)| *other < user);
@@ -120,7 +120,7 @@ impl Accounts {
         }
     }
 
-    /// What the crash of a leader does: its users' drafts are gone.
+    /// Records a leader's crash, which discards its users' drafts.
     fn crashes(&mut self, leader: NodeId) {
         self.shown.retain(|((at, _), _)| *at != leader);
     }
@@ -150,7 +150,7 @@ impl Accounts {
     }
 }
 
-/// Every conflict surfaces or merges.
+/// No write is lost silently.
 pub(super) fn no_silent_loss() -> Invariant<MultiLeader> {
     Invariant::history(
         "no-silent-loss",
@@ -188,7 +188,7 @@ pub(super) fn no_silent_loss() -> Invariant<MultiLeader> {
 pub(super) fn causal_order(leaders: usize) -> Invariant<MultiLeader> {
     Invariant::history(
         "causal-order",
-        "No leader has seen a write without all that the writing leader had seen before.",
+        "A leader sees a write only after all writes that the writing leader had seen.",
         CausalOrder::<NodeId, Dot>::among(leaders),
         |order, observed| match observed {
             Observed::Event { node, event: Event::Writes { dot, .. }, .. } => {
@@ -203,21 +203,21 @@ pub(super) fn causal_order(leaders: usize) -> Invariant<MultiLeader> {
     )
 }
 
-/// A write arrives.
+/// A write is replicated.
 pub(super) fn replicated() -> Goal<MultiLeader> {
-    Goal::event("replicated", "A leader sees another one's write.", |event| {
+    Goal::event("replicated", "A leader sees another leader's write.", |event| {
         matches!(event, Event::Sees { .. })
     })
 }
 
-/// A conflict stands.
+/// A key has conflicting versions.
 pub(super) fn conflict() -> Goal<MultiLeader> {
     Goal::node("conflict", "A key has two versions side by side.", |node| {
         node.state.values.iter().any(|versions| versions.len() > 1)
     })
 }
 
-/// A conflict is settled by a user.
+/// A user sees a conflict.
 pub(super) fn settled_by_user() -> Goal<MultiLeader> {
     Goal::seen("conflict-shown", "A user is shown two writes that conflict.", |_, observed| {
         match observed {
@@ -239,19 +239,19 @@ pub(super) fn goes_on() -> Goal<MultiLeader> {
     })
 }
 
-/// A conflict is settled by time.
+/// Last-writer-wins resolves a conflict.
 pub(super) fn loss_told() -> Goal<MultiLeader> {
     Goal::event("loss-told", "A lost write is reported.", |event| matches!(event, Event::Loses(_)))
 }
 
-/// A write comes too early.
+/// A write arrives before its cause.
 pub(super) fn cause_missing() -> Goal<MultiLeader> {
-    Goal::event("cause-missing", "A write comes before one that it depends on.", |event| {
+    Goal::event("cause-missing", "A write arrives before one that it depends on.", |event| {
         matches!(event, Event::Misses(_))
     })
 }
 
-/// Anti-entropy makes something good.
+/// Anti-entropy repairs a loss.
 pub(super) fn repaired() -> Goal<MultiLeader> {
     Goal::event("repaired", "A leader catches up by anti-entropy.", |event| {
         matches!(event, Event::Sees { repaired: true, .. })

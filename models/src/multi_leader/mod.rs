@@ -21,11 +21,11 @@
 //!   replaces them (CouchDB's losing revisions). The rule must not drop them: the winner may be
 //!   replaced by a version that would lose to them, and the result would then depend on arrival
 //!   order.
-//! - *Last writer wins*: the version with the largest Lamport time is kept. It may drop the others,
-//!   since whatever replaces the largest has a larger time still. Wall clocks do not promise that:
-//!   one that is behind gives a write an earlier time than that of the write it replaces (the bug
-//!   `wall-clocks`). A lost write is reported. That needs vectors: by timestamps alone, a lost
-//!   write looks like one that was replaced.
+//! - *Last writer wins*: the version with the largest Lamport time is kept. The others can be
+//!   dropped, because whatever replaces it has an even larger time. Wall clocks do not guarantee
+//!   that: a lagging clock gives a write an earlier time than the write that it replaces (the bug
+//!   `wall-clocks`). A lost write is reported. That needs vectors, because by timestamps alone a
+//!   lost write looks like one that was replaced.
 //!
 //! **Causal order.** An update lists what its leader had seen, across all keys, and is applied only
 //! where all of that has been seen. Otherwise the receiver drops it and asks the sender for its
@@ -37,9 +37,9 @@
 //! has seen its write, and is new otherwise. This repairs lost messages, partitions and crashes.
 //!
 //! Not modelled:
-//! - Deleted keys, because a deletion is a write of nothing.
-//! - Leaders that come and go, whose entries would have to be forgotten.
-//! - Logs: versions and a vector are all that is ever sent again.
+//! - Deleted keys, because a deletion is a write of an empty value.
+//! - Leaders that join and leave, whose vector entries would have to be removed.
+//! - Logs: only versions and a vector are ever resent.
 //! - Leaders that lose their disk, which would reuse their dots.
 //!
 //! Sources: D. S. Parker et al., *Detection of Mutual Inconsistency in Distributed Systems*, IEEE
@@ -69,19 +69,19 @@ pub use state::{
 /// The protocol that each leader runs.
 #[data(Saved)]
 pub struct MultiLeader {
-    /// How conflicts are settled.
+    /// How conflicts are resolved.
     pub resolution: Resolution,
-    /// How many keys there are.
+    /// The number of keys.
     pub keys: u8,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// How conflicts are settled.
+/// How conflicts are resolved.
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Resolution {
-    /// All versions are kept, and the next user who writes settles it.
+    /// All versions are kept until the next user's write replaces them.
     Siblings,
     /// The version with the largest timestamp is kept, and the others are reported lost.
     LastWriter,
@@ -148,7 +148,7 @@ impl Protocol for MultiLeader {
                 out.emit(Event::Opens { editor, shown });
             }
             Input::Save { editor, key } => {
-                // A draft that a crash took with it is never saved.
+                // A draft that was lost in a crash is never saved.
                 let at = leader.drafts.iter().position(|draft| draft.editor == editor);
                 let Some(at) = at else { return };
                 let draft = leader.drafts.remove(at);
@@ -157,18 +157,17 @@ impl Protocol for MultiLeader {
         }
     }
 
-    /// An update whose write was seen changes nothing, nor does a store with nothing new: what was
-    /// seen stays seen.
+    /// Ignores updates and stores that contain nothing new, because a leader never forgets a write.
     fn ignores(&self, _: NodeId, leader: &Leader, _: NodeId, message: &Message) -> bool {
         match message {
             Message::Update(update) => is_in(update.dot, &leader.seen),
             Message::Store { seen, .. } => leader.seen.includes(seen),
-            // Who has seen more by then answers.
+            // The receiver may have more to send by then.
             Message::Pull(_) | Message::Digest(_) => false,
         }
     }
 
-    /// Everything is on disk but what users have not saved.
+    /// Everything is durable except the drafts.
     fn restart(&self, crashed: &Leader, out: &mut Out) -> Leader {
         out.set_timer(Timer::Exchange, 200.ms()..400.ms());
         Leader { drafts: Vec::new(), ..crashed.clone() }
@@ -176,7 +175,7 @@ impl Protocol for MultiLeader {
 }
 
 impl MultiLeader {
-    /// Takes a user's write, and sends it to the others.
+    /// Accepts a user's write, and sends it to the other leaders.
     fn save(&self, leader: &mut Leader, key: u8, draft: Draft, out: &mut Out) {
         let me = out.me();
         let Draft { editor, mut context, mut items } = draft;
@@ -204,7 +203,8 @@ impl MultiLeader {
         out.broadcast(Message::Update(update));
     }
 
-    /// Takes another leader's write, if all that it depends on was seen; else asks for that.
+    /// Applies another leader's write if all of its dependencies were seen, and requests them
+    /// otherwise.
     fn take(&self, leader: &mut Leader, from: NodeId, update: &Update, out: &mut Out) {
         if is_in(update.dot, &leader.seen) {
             return;
@@ -222,10 +222,10 @@ impl MultiLeader {
         out.emit(Event::Sees { dots: vec![update.dot], repaired: false });
     }
 
-    /// The version that a write makes.
+    /// Returns the version that a write creates.
     fn version(&self, update: &Update, out: &mut Out) -> Version {
         let mut version = update.version();
-        // A clock that goes by itself: it counts the writes of its own leader.
+        // The bug's unsynchronized clock counts only its own leader's writes.
         if self.bug == Some(Bug::WallClocks) && version.time != update.dot.number {
             out.mark(Bug::WallClocks.name());
             version.time = update.dot.number;
@@ -233,7 +233,7 @@ impl MultiLeader {
         version
     }
 
-    /// Merges all that another leader has.
+    /// Merges another leader's full state.
     fn merge(&self, leader: &mut Leader, seen: &VersionVector, values: &Values, out: &mut Out) {
         let dots = leader.lacks(seen);
         if dots.is_empty() {
@@ -265,7 +265,7 @@ impl MultiLeader {
             Resolution::LastWriter if self.bug == Some(Bug::LwwTie) => {
                 let time = versions.iter().map(|one| one.time).max();
                 let mut latest = versions.iter().filter(|one| Some(one.time) == time);
-                // Of equal times that which was there before: its own, or else any.
+                // On a tie, the bug prefers the leader's own version.
                 let own = latest.clone().find(|one| one.dot.by.node() == out.me());
                 if latest.clone().count() > 1 {
                     out.mark(Bug::LwwTie.name());
@@ -299,7 +299,7 @@ impl MultiLeader {
     }
 }
 
-/// Sends another leader everything.
+/// Sends the full state to another leader.
 fn send_all(leader: &Leader, to: NodeId, out: &mut Out) {
     let Leader { seen, values, .. } = leader;
     out.send(to, Message::Store { seen: seen.clone(), values: values.clone() });

@@ -38,14 +38,14 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "keys", about: "Keys.", default: 1, range: 1..=9 },
     Parameter {
         name: "writers",
-        about: "Leaders that have users, from n0 on.",
+        about: "Leaders that have users, starting from n0.",
         default: 3,
         range: 1..=9,
     },
-    Parameter { name: "editors", about: "Users of each of them.", default: 1, range: 1..=9 },
+    Parameter { name: "editors", about: "Users per leader.", default: 1, range: 1..=9 },
     Parameter {
         name: "saves",
-        about: "How often each of them opens a key and saves it.",
+        about: "The number of times that each user opens and saves a key.",
         default: 1,
         range: 1..=100,
     },
@@ -57,7 +57,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "siblings",
-        about: "Two of three leaders take writes of one key; versions are kept until replaced.",
+        about: "Two of three leaders accept writes to one key; versions are kept until replaced.",
         engine: Engine::Explore,
         settings: &[("writers", 2), ("saves", 2)],
     },
@@ -69,13 +69,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "last-writer",
-        about: "Three leaders take writes of one key, and the last writer wins.",
+        about: "Three leaders accept writes to one key, and the last writer wins.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "merge",
-        about: "Three leaders take writes of one key, whose values are sets.",
+        about: "Three leaders accept writes to one key, whose values are sets.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -88,7 +88,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "causes",
-        about: "A write of one key depends on that of another, and overtakes it.",
+        about: "A write to one key depends on a write to another, and overtakes it.",
         engine: Engine::Explore,
         settings: &[("keys", 2), ("writers", 2)],
     },
@@ -142,7 +142,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-custom",
-        about: "A rule of the application's decides, under every kind of fault except disk loss.",
+        about: "An application rule picks the winner, under every kind of fault except disk loss.",
         engine: Engine::Simulate,
         settings: &[("keys", 2)],
     },

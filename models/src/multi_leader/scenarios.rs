@@ -1,4 +1,4 @@
-//! The scenarios: leaders, their users, faults, and what must hold and be reached.
+//! The scenarios for multi-leader replication.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -6,9 +6,9 @@ use splitbrain::{ClientId, Faults, Firing, Goal, Invariant, NodeId, Scenario, To
 
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
 
-/// How many leaders the simulator lets write.
+/// The number of leaders in a simulation.
 const SIMULATED_NODES: u64 = 3;
-/// How often a user of the simulator writes: what became of every write is kept.
+/// The number of writes per simulated user. It is bounded because the monitor records every write.
 const SAVES: u32 = 12;
 
 /// Builds the scenario, with the resolution that its name implies.
@@ -48,7 +48,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
     Ok(goals(ask, resolution).into_iter().fold(scenario, Scenario::goal))
 }
 
-/// How a scenario settles conflicts, by its name.
+/// Returns the resolution that a scenario's name selects.
 fn resolution(ask: &Ask<'_>) -> Resolution {
     let is_of = |name: &str| ask.scenario.trim_start_matches("storm-").starts_with(name);
     if is_of("last-writer") {
@@ -62,8 +62,8 @@ fn resolution(ask: &Ask<'_>) -> Resolution {
     }
 }
 
-/// Each user opens a key and saves it, one key after another; the leaders' users begin with
-/// different ones.
+/// Returns the client scripts. Each user opens and saves one key after another, and each leader's
+/// users start with a different key.
 fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
     let writers = ask.get("writers").min(ask.get("leaders")) as u8;
     let (editors, keys) = (ask.get("editors") as u8, ask.get("keys"));
@@ -78,8 +78,8 @@ fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
     users.map(lane).collect()
 }
 
-/// What a user of the simulator asks: to open a key and to save it, at one leader after another, so
-/// that some of them meet.
+/// Returns a simulated user's k-th request. Users open and save keys at one leader after another,
+/// so that some of them share a leader.
 fn request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Input)> {
     let save = k / 2;
     if save >= SAVES {
@@ -107,13 +107,13 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<MultiLeader>> {
     all
 }
 
-/// What must be seen to be reached.
+/// Returns the goals of each scenario.
 fn goals(ask: &Ask<'_>, resolution: Resolution) -> Vec<Goal<MultiLeader>> {
     let storm = ask.scenario.starts_with("storm-");
     let several = |parameter| storm || ask.get(parameter) > 1;
     let same_key = ask.get("keys") == 1 || several("saves");
     let contested = storm || several("writers") && same_key;
-    // Two writes that conflict, and somebody who is shown them.
+    // Showing a conflict takes two conflicting writes and a third user.
     let writers = ask.get("writers").min(ask.get("leaders"));
     let writes = writers * ask.get("editors") * ask.get("saves");
     let again = storm || writes > 2 * ask.get("keys");

@@ -14,35 +14,37 @@ pub fn is_in(write: Dot, seen: &VersionVector) -> bool {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Version {
-    /// The write it is of.
+    /// The write that created the version.
     pub dot: Dot,
-    /// How many writes its leader had seen with it: a Lamport time, for the last writer to win by.
+    /// The Lamport time for last-writer-wins: the number of writes that its leader had seen,
+    /// including this one.
     pub time: u32,
     /// The value: the writes whose content it includes, sorted. That is only its own write, unless
     /// values are merged or users build on the winner.
     pub items: Vec<Dot>,
 }
 
-/// The keys of a leader with the versions of each. What is not here was written over, or lost.
+/// The current versions of each key. All others were replaced or lost.
 pub type Values = Vec<Vec<Version>>;
 
 /// The state of one leader.
 #[data(Default)]
 pub struct Leader {
-    /// Which writes it has seen.
+    /// The writes that it has seen.
     pub seen: VersionVector,
-    /// What they left, by key.
+    /// The current versions, by key.
     pub values: Values,
-    /// What its users are about to write, by editor.
+    /// The users' unsaved drafts, sorted by editor.
     pub drafts: Vec<Draft>,
 }
 
-/// A user has opened a key, and has not saved it yet.
+/// A key that a user has opened and not yet saved.
 #[data]
 pub struct Draft {
-    /// The node at which the event happened.
+    /// The user.
     pub editor: u8,
-    /// Which writes the leader had seen when the user looked: the *context* of what will be saved.
+    /// The writes that the leader had seen when the key was opened: the *context* of the coming
+    /// write.
     pub context: VersionVector,
     /// The content that the user builds on.
     pub items: Vec<Dot>,
@@ -57,11 +59,11 @@ pub enum Message {
     Digest(VersionVector),
     /// Requests the writes that the sender lacks.
     Pull(VersionVector),
-    /// All that somebody has.
+    /// A leader's full state.
     Store {
-        /// Which writes it has seen.
+        /// The writes that it has seen.
         seen: VersionVector,
-        /// What they left, by key.
+        /// The current versions, by key.
         values: Values,
     },
 }
@@ -70,20 +72,20 @@ pub enum Message {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Update {
-    /// Which key.
+    /// The key.
     pub key: u8,
-    /// Its name.
+    /// The write's id.
     pub dot: Dot,
     /// The writes that its leader had seen before it: its causal dependencies.
     pub after: VersionVector,
-    /// Which writes its user had seen: what it replaces.
+    /// The writes that its user had seen, which it replaces.
     pub context: VersionVector,
-    /// Returns the value that a reader sees.
+    /// The value: the writes whose content it includes.
     pub items: Vec<Dot>,
 }
 
 impl Update {
-    /// Returns the version that it makes.
+    /// Returns the version that this write creates.
     pub fn version(&self) -> Version {
         let seen: u32 = self.after.iter().map(|(_, number)| number).sum();
         Version { dot: self.dot, time: seen + 1, items: self.items.clone() }
@@ -93,25 +95,25 @@ impl Update {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// Compare with another leader.
+    /// Starts anti-entropy with another leader.
     Exchange,
 }
 
-/// What users ask of a leader.
+/// A user's request to a leader.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Show that key to that editor, who means to change it.
+    /// Open a key for editing.
     Open {
-        /// Who looks.
+        /// The user.
         editor: u8,
-        /// At what.
+        /// The key.
         key: u8,
     },
-    /// Replace what that editor was shown by what it made of it.
+    /// Save a key, replacing the versions that the user saw.
     Save {
-        /// Who writes.
+        /// The user.
         editor: u8,
-        /// Where.
+        /// The key.
         key: u8,
     },
 }
@@ -121,30 +123,30 @@ pub enum Input {
 pub enum Event {
     /// An editor was shown a key.
     Opens {
-        /// Who looks.
+        /// The user.
         editor: u8,
-        /// The versions it was shown, the one that counts first.
+        /// The versions that the user saw, with the winner first.
         shown: Vec<Dot>,
     },
-    /// The leader took a write.
+    /// The leader accepted a write.
     Writes {
-        /// Who wrote.
+        /// The user.
         editor: u8,
         /// The write.
         dot: Dot,
-        /// Which writes are kept in it: what its user went on from.
+        /// The writes whose content the user kept.
         kept: Vec<Dot>,
     },
-    /// A write came before one that it depends on.
+    /// A write arrived before one that it depends on.
     Misses(Dot),
-    /// The leader has seen these writes now, all at once.
+    /// The leader applied these writes atomically.
     Sees {
         /// The writes, in order.
         dots: Vec<Dot>,
         /// Whether they arrived by anti-entropy.
         repaired: bool,
     },
-    /// Two users wrote without knowing of each other, and this one's write lost.
+    /// This write lost against a concurrent one.
     Loses(Dot),
 }
 
@@ -154,7 +156,7 @@ impl Leader {
         Leader { values: vec![Vec::new(); usize::from(keys)], ..Leader::default() }
     }
 
-    /// Puts a version in place of those that its user had seen.
+    /// Inserts a version, replacing those that its user had seen.
     pub fn put(&mut self, key: u8, version: Version, context: &VersionVector) {
         let versions = &mut self.values[usize::from(key)];
         versions.retain(|one| !is_in(one.dot, context));
@@ -173,7 +175,7 @@ impl Leader {
         self.seen.merge(seen);
     }
 
-    /// Returns the writes that others have seen and this one has not, in order.
+    /// Returns the writes in `seen` that this leader lacks, in order.
     pub fn lacks(&self, seen: &VersionVector) -> Vec<Dot> {
         let ours = &self.seen;
         let of = |(leader, last): (NodeId, u32)| {
@@ -183,14 +185,13 @@ impl Leader {
     }
 }
 
-/// Returns the versions of a key, as a user is shown them: the one that counts by the application's
-/// rule first. Versions are in order of their leaders, and the rule is that the first leader's
-/// users go before the others.
+/// Returns a key's versions as a user sees them, with the winner of the application's rule first.
+/// That rule gives priority to lower leaders, which is the order in which versions are kept.
 pub fn shown(versions: &[Version]) -> Vec<Dot> {
     versions.iter().map(|one| one.dot).collect()
 }
 
-/// What all versions of a key say together, for values that are sets.
+/// Returns the union of the versions' contents.
 pub fn union(versions: &[Version]) -> Vec<Dot> {
     let mut items: Vec<Dot> = versions.iter().flat_map(|one| one.items.iter().copied()).collect();
     items.sort_unstable();

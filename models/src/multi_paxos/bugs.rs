@@ -7,34 +7,34 @@ use splitbrain::data;
 /// it departs from the protocol, and marks the step if that changes the behavior.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A replica executes what it learns, though it does not know what comes before.
+    /// A replica executes a chosen slot before the earlier ones.
     ExecuteGap,
     /// A new leader treats every slot that it has not accepted itself as a gap.
     NoopOverwrites,
     /// A leader that has led before skips phase 1.
     StaleLeaderBallot,
-    /// An acceptor stores what lies beyond the end of its log at its end.
+    /// An acceptor appends an entry that lies beyond the end of its log.
     AppendAtLast,
-    /// A new leader does not check what is in the promises.
+    /// A new leader ignores the values reported in promises.
     IgnorePromisedLog,
     /// An acceptor's acknowledgement of a slot covers all earlier slots.
     GappedCumulativeAck,
-    /// A candidate goes on under the ballot that it was preempted by.
+    /// A candidate adopts the ballot that preempted it.
     AdoptsForeignBallot,
-    /// A leader does not ask again for what was not accepted.
+    /// A leader never resends an accept request.
     AcceptSentOnce,
-    /// Half of the acceptors promise, though only half accept.
+    /// Half of the acceptors form a quorum in both phases.
     CountsTooSmall,
-    /// A majority promises, though less than a majority accepts.
+    /// Phase 1 uses a majority, although phase 2 uses less.
     MajorityRecovery,
-    /// A row of the grid promises, though a row accepts.
+    /// Both phases use rows of the grid.
     GridRowRow,
-    /// An acceptor takes no part in a ballot that it was not asked to promise.
+    /// An acceptor ignores ballots that it was not asked to promise.
     OnlyAsPromised,
 }
 
 impl Bug {
-    /// Those of Multi-Paxos.
+    /// The bugs of Multi-Paxos.
     pub const OF_MULTI_PAXOS: [Bug; 8] = [
         Bug::ExecuteGap,
         Bug::NoopOverwrites,
@@ -46,7 +46,7 @@ impl Bug {
         Bug::AcceptSentOnce,
     ];
 
-    /// Those of quorums that need not intersect.
+    /// The bugs of Flexible Paxos.
     pub const OF_FLEXIBLE_PAXOS: [Bug; 4] =
         [Bug::CountsTooSmall, Bug::MajorityRecovery, Bug::GridRowRow, Bug::OnlyAsPromised];
 }
@@ -64,7 +64,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::NoopOverwrites.name(),
         about: "A new leader fills every slot that it has not accepted itself with a no-op, \
-                whatever the promises say was accepted there.",
+                ignoring the values reported in promises.",
         source: "PMS §3, on gaps, by ignoring the values that promises report",
         invariant: "agreement",
         explored: ("takeover", &[]),
@@ -81,8 +81,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::AppendAtLast.name(),
-        about: "An acceptor that lacks earlier slots stores what it accepts after its last one, \
-                and acknowledges the slot it was asked for.",
+        about: "An acceptor that lacks earlier slots stores an accepted value in its next free \
+                slot, but acknowledges the requested one.",
         source: "seen in happy-simulator 0.2.5",
         invariant: "agreement",
         explored: ("slots", &[]),
@@ -99,8 +99,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::GappedCumulativeAck.name(),
-        about: "An acceptor acknowledges all slots up to the one it accepts, those that it has \
-                not received included.",
+        about: "An acceptor acknowledges all slots up to the one that it accepts, including those \
+                that it has not received.",
         source: "oxia-db/oxia#1239",
         invariant: "durability",
         explored: ("slots", &[]),

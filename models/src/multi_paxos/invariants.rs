@@ -13,7 +13,7 @@ use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Replies, StateMachine};
 use crate::parts::quorum::QuorumSystem;
 
-/// All of them, for a protocol like this.
+/// Returns all safety invariants for `protocol`.
 pub(crate) fn all<S: StateMachine>(protocol: &MultiPaxos<S>) -> Vec<Invariant<MultiPaxos<S>>> {
     vec![
         agreement(protocol.phases.accept.clone()),
@@ -24,7 +24,7 @@ pub(crate) fn all<S: StateMachine>(protocol: &MultiPaxos<S>) -> Vec<Invariant<Mu
     ]
 }
 
-/// What was accepted, as far as it may still be chosen, and what was chosen, known or not.
+/// The monitor's record of open votes and chosen values.
 ///
 /// A value is chosen as soon as a quorum has accepted it in one ballot, even if no node ever learns
 /// that. An acceptor overwrites earlier acceptances, so the monitor records them as they happen.
@@ -32,19 +32,20 @@ pub(crate) fn all<S: StateMachine>(protocol: &MultiPaxos<S>) -> Vec<Invariant<Mu
 pub struct Votes<C> {
     /// The quorums of phase 2.
     quorums: QuorumSystem,
-    /// Who accepted what, in order. Votes for what is chosen already say nothing new.
+    /// The acceptors of each proposal, sorted. Votes for a value that is already chosen are not
+    /// kept.
     cast: Vec<(Slot, Proposal<C>, Vec<NodeId>)>,
-    /// What was chosen.
+    /// The chosen value of each slot.
     chosen: Agreement<Slot, Value<C>>,
 }
 
 impl<C: Data> Votes<C> {
-    /// Nobody has accepted anything.
+    /// Creates a record without votes.
     pub fn new(quorums: QuorumSystem) -> Votes<C> {
         Votes { quorums, cast: Vec::new(), chosen: Agreement::new() }
     }
 
-    /// An acceptor accepts a proposal.
+    /// Records that an acceptor accepts a proposal.
     ///
     /// # Errors
     /// Fails if that chooses a second value for the slot.
@@ -70,7 +71,7 @@ impl<C: Data> Votes<C> {
         })
     }
 
-    /// That value is chosen in that slot, for this reason.
+    /// Records that `value` is chosen in `slot`. `why` describes the evidence.
     ///
     /// # Errors
     /// Fails if a different value was chosen before.
@@ -116,10 +117,10 @@ pub fn one_leader_per_ballot<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     )
 }
 
-/// Whether this is the one replica that may lead in the ballot.
+/// Checks that `leader` is the ballot's proposer.
 ///
 /// # Errors
-/// The ballot is another's.
+/// Fails if the ballot belongs to another replica.
 pub fn is_led_by(ballot: Ballot, leader: NodeId) -> Held {
     match ballot.proposer == leader {
         true => Ok(()),
@@ -153,7 +154,7 @@ pub fn durability<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     )
 }
 
-/// What durability says of a slot that this replica has executed.
+/// Checks durability for one slot that `executor` has executed.
 fn is_durable<S: StateMachine>(
     protocol: &MultiPaxos<S>,
     nodes: &Nodes<MultiPaxos<S>>,
@@ -161,7 +162,7 @@ fn is_durable<S: StateMachine>(
     slot: Slot,
 ) -> Held {
     let Some(value) = nodes[executor.index()].state.chosen.get(slot) else {
-        return Ok(()); // It was left out, which prefix order is about.
+        return Ok(()); // The slot was skipped, which prefix order reports.
     };
     let holds = |node: &NodeId| {
         let accepted = nodes[node.index()].state.accepted.get(slot);
@@ -179,7 +180,7 @@ fn is_durable<S: StateMachine>(
     ))
 }
 
-/// What replicas have executed: the longest history there is, and how much of it each one has.
+/// The longest executed history, and each replica's position in it.
 #[data]
 pub struct Executions<C> {
     order: Vec<Value<C>>,
@@ -187,12 +188,12 @@ pub struct Executions<C> {
 }
 
 impl<C: Data> Executions<C> {
-    /// Nobody has executed anything.
+    /// Creates an empty record.
     pub fn new() -> Executions<C> {
         Executions { order: Vec::new(), done: Vec::new() }
     }
 
-    /// A replica executes what is in a slot.
+    /// Records that a replica executes a slot.
     ///
     /// # Errors
     /// Fails if it skips a slot, or another replica executed a different value there.
@@ -225,7 +226,7 @@ impl<C: Data> Default for Executions<C> {
     }
 }
 
-/// *Prefix order*: of two replicas, one has executed what the other has, and perhaps more.
+/// *Prefix order*: of any two replicas' histories, one is a prefix of the other.
 pub fn prefix_order<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::history(
         "prefix-order",
@@ -259,7 +260,7 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> 
     )
 }
 
-/// Nobody waits forever: there is a leader, and nothing that it knows of is left undone.
+/// A leader emerges, and every command that it knows of is executed.
 pub(crate) fn executed_in_the_end<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::recovers_despite_loss(
         "executed-in-the-end",
@@ -292,7 +293,7 @@ pub(crate) fn leads<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     })
 }
 
-/// A leader takes over while the one before has not heard of it.
+/// A new leader is elected before the old one learns of it.
 pub(crate) fn second_leader<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::nodes("second-leader", "Two replicas lead, in different ballots.", |_, nodes| {
         let leaders = nodes.iter().map(|node| &node.state).filter(|state| state.leads());
@@ -308,16 +309,16 @@ pub(crate) fn answered<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     })
 }
 
-/// A command is executed at the leader, where all are asked of others.
+/// The leader answers a command, in a scenario where all commands are forwarded.
 pub(crate) fn forwarded_answered<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::event(
         "forwarded-answered",
-        "The leader answers a command that was asked of another replica.",
+        "The leader answers a command that another replica forwarded.",
         |event| matches!(event, Event::Replied { .. }),
     )
 }
 
-/// A leader proposes what an earlier one did.
+/// A new leader proposes an earlier leader's value.
 pub(crate) fn taken_over<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::event("taken-over", "A new leader proposes the value that was accepted.", |event| {
         matches!(event, Event::TookOver { .. })
@@ -347,7 +348,7 @@ pub(crate) fn caught_up<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     })
 }
 
-/// Something is chosen before what comes before it.
+/// Slots are chosen out of order.
 pub(crate) fn chosen_out_of_order<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::node(
         "chosen-out-of-order",
@@ -356,7 +357,7 @@ pub(crate) fn chosen_out_of_order<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     )
 }
 
-/// A command that is chosen twice.
+/// A command is chosen twice.
 pub(crate) fn chosen_twice<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::node("chosen-twice", "A retried command is executed from two slots.", |node| {
         let executed: Vec<_> = node
@@ -370,7 +371,7 @@ pub(crate) fn chosen_twice<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     })
 }
 
-/// No majority was needed.
+/// A value is chosen without a majority.
 pub(crate) fn chosen_by_few<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::nodes(
         "chosen-by-few",
@@ -388,7 +389,7 @@ pub(crate) fn chosen_by_few<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     )
 }
 
-/// A replica restarts with what it had accepted.
+/// A replica restarts with its accepted values.
 pub(crate) fn restarted<S: StateMachine>() -> Goal<MultiPaxos<S>> {
     Goal::seen(
         "restarted",

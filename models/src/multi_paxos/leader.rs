@@ -1,4 +1,4 @@
-//! What a candidate does in phase 1, and a leader in phase 2.
+//! Phase 1 at a candidate, and phase 2 at a leader.
 
 use splitbrain::NodeId;
 
@@ -36,7 +36,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             unreachable!("only candidates wait for promises");
         };
         let Err(at) = promises.binary_search(&from) else {
-            return; // It asked twice, and was answered twice.
+            return; // A duplicate promise.
         };
         promises.insert(at, from);
         for (slot, proposal) in accepted {
@@ -99,9 +99,9 @@ impl<S: StateMachine> MultiPaxos<S> {
             Seen::Again(output) => out.emit(Event::Replied { client, serial, output }),
             // The client has sent a later command, so it no longer waits for this one.
             Seen::Old => {}
-            // It is in flight, so that copies of a forwarded command take no slots.
+            // The command is already proposed, so a duplicate takes no further slot.
             Seen::New if state.proposes(&request) => {}
-            // An earlier leader may have proposed it elsewhere: the sessions see to that.
+            // An earlier leader may have proposed it in another slot; sessions deduplicate it.
             Seen::New => {
                 let last = state.accepted.last().max(state.chosen.last());
                 self.propose(state, last.next(), Value::Command(request), out);
@@ -109,7 +109,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
     }
 
-    /// Begins phase 2 for a slot, with its own acceptance.
+    /// Starts phase 2 for a slot, and accepts the value locally.
     fn propose(
         &self,
         state: &mut State<S>,
@@ -126,7 +126,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         self.note_accepted(state, out.me(), slot, out);
     }
 
-    /// Records that an acceptor has accepted; with a quorum of them the value is chosen.
+    /// Records an acceptor's acknowledgement. With a quorum, the value is chosen.
     pub(super) fn note_accepted(
         &self,
         state: &mut State<S>,
@@ -138,7 +138,7 @@ impl<S: StateMachine> MultiPaxos<S> {
             unreachable!("only leaders wait for acceptors");
         };
         let Some(Pending { value, accepted_by }) = pending.get_mut(slot) else {
-            return; // It is chosen without this acceptor.
+            return; // The slot is already chosen.
         };
         if let Err(at) = accepted_by.binary_search(&from) {
             accepted_by.insert(at, from);

@@ -3,13 +3,13 @@
 //! Lamport, *Paxos Made Simple* (2001), §3 (PMS), which outlines it in two pages; van Renesse and
 //! Altinbuken, *Paxos Made Moderately Complex* (2015), which fills in the details (PMMC); Chandra,
 //! Griesemer and Redstone, *Paxos Made Live: An Engineering Perspective* (2007). Here every node is
-//! replica, acceptor and, at times, leader in one. PMMC keeps them apart; its scout is what a
-//! candidate does here, its commanders are what a leader does for each slot.
+//! a replica, an acceptor and at times a leader. PMMC separates these roles: its scout corresponds
+//! to a candidate here, and its commanders to a leader's work on each slot.
 //!
-//! **Slots.** The commands are executed in the order of *slots* 1, 2, 3 and so on. Each slot has an
-//! instance of Paxos of its own, which chooses its value: a leader proposes a value under its
-//! ballot, and what a quorum of acceptors accepts in one ballot is chosen. Slots are chosen
-//! independently, so 2 may be before 1; they are *executed* in order and without gaps.
+//! **Slots.** Commands are executed in the order of *slots* 1, 2, 3 and so on. Each slot's value is
+//! chosen by its own instance of Paxos: a leader proposes a value under its ballot, and a value
+//! that a quorum of acceptors accepts in one ballot is chosen. Slots are chosen independently, so 2
+//! may be chosen before 1, but they are *executed* in order and without gaps.
 //!
 //! **A stable leader (PMS §3).** Phase 1 does not mention values, so it runs for all slots at once:
 //! a candidate asks every acceptor to *promise* to reject lower ballots and to report what it has
@@ -38,13 +38,14 @@
 //!
 //! Not modelled:
 //! - Reconfiguration (PMS §3, a window of α slots): the cluster is fixed.
-//! - Compaction: slots are few, and remembered.
+//! - Compaction: there are few slots, and all are kept.
 //! - Leases and reads that bypass the slots: every request is decided in a slot.
 //! - Batching, and disks that fail (Paxos Made Live §5.1): a handler's change is durable when its
 //!   messages are sent.
 //! - Replaying chosen commands after a restart: that would rebuild the same state machine, so it is
 //!   kept.
-//! - Connections: the leader that executes a command answers its client, whichever replica took it.
+//! - Connections: the leader that executes a command answers its client, whichever replica received
+//!   it.
 //! - Leaders that step down when no quorum responds: a leader that can send but not receive stays
 //!   leader, and its clients wait.
 
@@ -79,7 +80,7 @@ const HEARTBEAT: Span = Span::millis(150);
 /// The Multi-Paxos protocol, replicating the state machine `S`.
 #[data(Saved)]
 pub struct MultiPaxos<S> {
-    /// The state machine as every replica starts with it.
+    /// The initial state machine of every replica.
     pub machine: S,
     /// The quorums of the two phases.
     pub phases: Phases,
@@ -109,7 +110,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         }
     }
 
-    /// The transition table: what a replica of each role does about each message.
+    /// The transition table: how each role handles each message.
     fn on_message(
         &self,
         state: &mut State<S>,
@@ -143,7 +144,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             {
                 self.note_promise(state, from, accepted, out);
             }
-            // A quorum has promised already, or promised a ballot that it has given up.
+            // The candidate already has a quorum, or has abandoned that ballot.
             (_, Message::Promise { .. }) => {}
 
             (_, Message::Accept { slot, value, .. }) => {
@@ -156,19 +157,19 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             {
                 self.note_accepted(state, from, slot, out);
             }
-            // Another leads by now, and asks for itself.
+            // Another replica leads now, and collects its own acknowledgements.
             (_, Message::Accepted { .. }) => {}
 
             (role, Message::Preempted { by }) => {
                 if by <= state.promised {
-                    // It was asked under a ballot that this replica has given up.
+                    // This responds to a ballot that the replica has already abandoned.
                 } else if self.bug == Some(Bug::AdoptsForeignBallot)
                     && matches!(role, Role::Candidate { .. })
                 {
                     out.mark(Bug::AdoptsForeignBallot.name());
                     state.promised = by;
                 } else {
-                    // To promise a ballot unasked does no harm. The next one will be above it.
+                    // Promising a ballot unasked is harmless, and makes the next own ballot higher.
                     follow(state, by, out);
                 }
             }
@@ -195,7 +196,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             }
 
             (Role::Leader { .. }, Message::Forward(request)) => self.serve(state, request, out),
-            // Forwarded once more it might go round in circles; its client will ask again.
+            // Forwarding again could loop, so drop the command. Its client will retry.
             (Role::Follower | Role::Candidate { .. }, Message::Forward(_)) => {}
         }
     }
@@ -219,14 +220,16 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 }
                 out.set_timer(Timer::Heartbeat, HEARTBEAT);
             }
-            (Role::Leader { .. }, Timer::Election) => unreachable!("a leader waits for no leader"),
+            (Role::Leader { .. }, Timer::Election) => {
+                unreachable!("a leader has no election timer")
+            }
             (Role::Follower | Role::Candidate { .. }, Timer::Heartbeat) => {
                 unreachable!("only leaders send heartbeats")
             }
         }
     }
 
-    /// A replica takes commands if it leads or knows who does.
+    /// A replica accepts commands if it leads or knows the leader.
     fn accepts(&self, me: NodeId, state: &State<S>, _: &Self::Input) -> bool {
         state.leads() || state.knows_leader(me).is_some()
     }
@@ -238,7 +241,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                 out.send(leader, Message::Forward(request));
             }
             (Role::Follower | Role::Candidate { .. }, None) => {
-                unreachable!("a replica that knows no leader takes no command")
+                unreachable!("a replica without a leader accepts no command")
             }
         }
     }
@@ -294,7 +297,7 @@ fn hear_of_leader<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
     }
 }
 
-/// Promises a higher ballot, and leaves its own if it has one.
+/// Promises a higher ballot, and abandons its own if it has one.
 fn follow<S: StateMachine>(state: &mut State<S>, ballot: Ballot, out: &mut Out<S>) {
     if state.leads() {
         out.cancel_timer(Timer::Heartbeat);
@@ -342,7 +345,7 @@ impl<S: StateMachine> MultiPaxos<S> {
 
 /// The learner.
 impl<S: StateMachine> MultiPaxos<S> {
-    /// Learns what is chosen in a slot, and executes what it can.
+    /// Learns a slot's chosen value, and executes all slots that are ready.
     fn learn(
         &self,
         state: &mut State<S>,
@@ -362,7 +365,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
     }
 
-    /// The slot to execute next, if it is known what is chosen there.
+    /// Returns the next slot to execute, if its value is known.
     fn next_to_execute(&self, state: &State<S>, out: &mut Out<S>) -> Option<Slot> {
         let next = state.executed.next();
         if state.chosen.has(next) {
@@ -376,7 +379,7 @@ impl<S: StateMachine> MultiPaxos<S> {
         None
     }
 
-    /// Executes what is chosen in a slot: a command once, in however many slots it is.
+    /// Executes a slot. A command that is chosen in several slots is applied only once.
     fn execute(&self, state: &mut State<S>, slot: Slot, out: &mut Out<S>) {
         state.executed = slot;
         let value = state.chosen.get(slot).expect("a slot whose value is known").clone();

@@ -50,7 +50,8 @@ pub(crate) const ELECTIONS: Parameter = Parameter {
 };
 pub(crate) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any replica.",
+    about: "The replicas whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any \
+            replica.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -58,14 +59,14 @@ pub(crate) const HEARTBEATS: Parameter =
     Parameter { name: "heartbeats", about: "Heartbeat timeouts.", default: 0, range: 0..=20 };
 pub(crate) const COMMANDS: Parameter = Parameter {
     name: "commands",
-    about: "Commands, each of a client of its own.",
+    about: "Commands, each from a separate client.",
     default: 0,
     range: 0..=9,
 };
 pub(crate) const AT: Parameter = Parameter {
     name: "at",
-    about: "Where the commands are asked, one digit each: 12 is n0, n1. 0 is any replica that \
-            leads or knows who does.",
+    about: "The replicas that receive the commands, one digit each: 12 is n0, n1. 0 is any \
+            replica that knows a leader.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -104,39 +105,39 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "takeover",
-        about: "n0 may lead, then n1, who takes over what n0 may have had chosen.",
+        about: "n0 may lead, then n1, which takes over any value that n0 got chosen.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 1), ("at", 1)],
     },
     ScenarioInfo {
         name: "rivals",
-        about: "n0 leads and then n1, who has not heard of n0's command: each has proposed one for \
+        about: "n0 leads, then n1, which has not seen n0's command; both propose a command for \
                 slot 1.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 2), ("at", 12)],
     },
     ScenarioInfo {
         name: "gap",
-        about: "n1 leads and has heard of n0's second command only: it fills the gap before it.",
+        about: "n1 leads and has seen only n0's second command, so it fills the gap before it.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 2), ("at", 11)],
     },
     ScenarioInfo {
         name: "forward",
-        about: "n0 leads, and a command is asked of n1.",
+        about: "n0 leads, and n1 forwards a command to it.",
         engine: Engine::Explore,
         settings: &[("turns", 1), ("commands", 1), ("at", 2)],
     },
     ScenarioInfo {
         name: "catch-up",
-        about: "n0 leads, and a replica that missed what was chosen hears its heartbeat.",
+        about: "n0 leads, and a replica that missed a chosen value catches up after a heartbeat.",
         engine: Engine::Explore,
         settings: &[("turns", 1), ("commands", 1), ("at", 1), ("heartbeats", 1)],
     },
     ScenarioInfo {
         name: "crash",
-        about: "A replica crashes and restarts while n0 leads, then n1: what it has promised and \
-                accepted is on its disk. Each message arrives at most once.",
+        about: "A replica crashes and restarts with its promises and accepted values while n0 \
+                leads, then n1. Each message arrives at most once.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 1), ("at", 1), ("crashes", 1), ("set-links", 0)],
     },
@@ -154,8 +155,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "three-ballots",
-        about: "n0 leads, then n1, then n0 again, who hears of two values for a slot: that of the \
-                higher ballot may be chosen.",
+        about: "n0 leads, then n1, then n0 again, which learns of two values for a slot. The one \
+                with the higher ballot may be chosen.",
         engine: Engine::ExploreDeep,
         settings: &[("turns", 121), ("commands", 2), ("at", 12)],
     },

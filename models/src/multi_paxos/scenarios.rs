@@ -13,7 +13,7 @@ use crate::parts::quorum::Phases;
 
 type Counter = MultiPaxos<Total>;
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = ask.get("nodes");
     let mut scenario =
@@ -32,7 +32,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
 const RECOVERS: [&str; 8] =
     ["election", "takeover", "rivals", "gap", "forward", "catch-up", "crash", "storm"];
 
-/// A cluster with these quorums, with everything but its goals.
+/// Builds a scenario with these quorums, without its goals.
 pub(crate) fn system(ask: &Ask<'_>, phases: Phases) -> Result<Scenario<Counter>, String> {
     let nodes = phases.accept.size();
     let bug = ask.bug.and_then(Bug::named);
@@ -92,13 +92,13 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
     }
 }
 
-/// A replica stands for election in its ballot.
+/// Returns the step in which a ballot's proposer becomes a candidate.
 pub(crate) fn stands(ballot: Ballot) -> Step<Counter> {
     Step::new(ballot.proposer, Act::Timeout(Timer::Election))
 }
 
-/// An acceptor that has accepted this promises, and the candidate hears it. Nobody has executed
-/// anything.
+/// Returns the steps in which an acceptor promises and the candidate receives the promise. No slot
+/// may be executed yet.
 pub(crate) fn promised(
     ballot: Ballot,
     by: NodeId,
@@ -113,13 +113,13 @@ pub(crate) fn promised(
     ]
 }
 
-/// A client's command is asked of that replica.
+/// Returns the step in which a client sends its command to `node`.
 pub(crate) fn asked(client: u8, node: NodeId) -> Step<Counter> {
     let input = first_request(client);
     Step::new(node, Act::Input { client: ClientId(client), input })
 }
 
-/// An acceptor accepts a client's command.
+/// Returns the step in which an acceptor accepts a client's command.
 pub(crate) fn accepts(ballot: Ballot, slot: Slot, by: NodeId, client: u8) -> Step<Counter> {
     let message = Message::Accept { ballot, slot, value: Value::Command(first_request(client)) };
     Step::new(by, Act::Deliver { from: ballot.proposer, message })
@@ -138,7 +138,7 @@ fn first_request(client: u8) -> Request<Add> {
     Request { client: ClientId(client), serial: Serial(0), command }
 }
 
-/// How there may be more nodes to name.
+/// The advice in the error for a digit that names no node.
 const LARGER: &str = "take a larger cluster";
 
 /// Returns how election timers fire: in the order of `turns` if set, otherwise a bounded number of
@@ -154,7 +154,7 @@ fn elections(ask: &Ask<'_>, nodes: u8) -> Result<Firing, String> {
 /// One client's script: its requests and their destinations.
 type Lane = Vec<(To, Request<Add>)>;
 
-/// One client for each command.
+/// Returns one client script for each command.
 fn lanes(ask: &Ask<'_>, nodes: u8) -> Result<Vec<Lane>, String> {
     let at = nodes_named(ask, "at", 0..nodes, LARGER)?;
     let tries = usize::from(ask.count("retries")) + 1;
@@ -183,7 +183,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
             invariants::chosen_out_of_order(),
             invariants::gap_filled(),
         ],
-        // Only n0 leads, and only n1 is asked.
+        // Only n0 leads, and only n1 receives commands.
         "forward" if only_forwarded(ask) => vec![invariants::forwarded_answered()],
         "catch-up" => vec![invariants::answered(), invariants::caught_up()],
         "retry" => vec![invariants::taken_over(), invariants::chosen_twice()],
@@ -196,7 +196,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
     goals
 }
 
-/// Returns whether a command can reach its leader in no other way than from n1.
+/// Returns whether every command must be forwarded by n1.
 fn only_forwarded(ask: &Ask<'_>) -> bool {
     ["turns", "at", "commands", "retries"].map(|parameter| ask.get(parameter)) == [1, 2, 1, 0]
 }

@@ -32,7 +32,7 @@ impl fmt::Display for Slot {
 pub struct Slots<T>(Vec<(Slot, T)>);
 
 impl<T> Slots<T> {
-    /// Nothing for any slot.
+    /// Creates an empty map.
     pub fn new() -> Slots<T> {
         Slots(Vec::new())
     }
@@ -108,18 +108,18 @@ impl<T> IntoIterator for Slots<T> {
     }
 }
 
-/// What is chosen in a slot.
+/// The value of a slot.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Value<C> {
-    /// A command that leaves the state machine as it is (*Paxos Made Simple*, §3).
+    /// A command that leaves the state machine unchanged (*Paxos Made Simple*, §3).
     NoOp,
-    /// What a client asked.
+    /// A client's command.
     Command(Request<C>),
 }
 
-/// A value under a ballot, which is what acceptors accept. With its slot it is what *Paxos Made
-/// Moderately Complex* calls a pvalue.
+/// A value with its ballot, as acceptors accept it. With its slot, it is a *pvalue* of *Paxos Made
+/// Moderately Complex*.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Proposal<C> {
@@ -129,7 +129,7 @@ pub struct Proposal<C> {
     pub value: Value<C>,
 }
 
-/// A value that a leader has proposed, while it is not known to be chosen.
+/// A leader's proposal that is not yet known to be chosen.
 #[data]
 pub struct Pending<C> {
     /// The value.
@@ -144,33 +144,33 @@ pub struct Pending<C> {
 pub enum Role<C> {
     /// Responds to leaders and candidates.
     Follower,
-    /// It does phase 1, for all slots at once.
+    /// Runs phase 1 for all slots at once.
     Candidate {
         /// The acceptors that have promised, itself included, in order.
         promises: Vec<NodeId>,
-        /// What they have accepted: for each slot the proposal of the highest ballot.
+        /// The highest-ballot proposal that they reported for each slot.
         reported: Slots<Proposal<C>>,
     },
-    /// It has done phase 1, and does phase 2 for one slot after the other.
+    /// Has completed phase 1, and runs phase 2 for each slot.
     Leader {
-        /// What it has proposed and does not know to be chosen.
+        /// Its proposals that are not yet known to be chosen.
         pending: Slots<Pending<C>>,
     },
 }
 
-/// What one replica remembers: it is acceptor, learner and, at times, leader in one.
+/// The state of one replica, which is an acceptor, a learner and at times a leader.
 #[data]
 pub struct State<S: StateMachine> {
     /// The acceptor's promise to reject lower ballots. The ballot's proposer is the presumed
     /// leader. Durable.
     pub promised: Ballot,
-    /// The acceptor: for each slot the last proposal it accepted. Durable.
+    /// The acceptor's last accepted proposal for each slot. Durable.
     pub accepted: Slots<Proposal<S::Operation>>,
-    /// The learner: what it knows to be chosen. Durable.
+    /// The values that the learner knows to be chosen. Durable.
     pub chosen: Slots<Value<S::Operation>>,
-    /// The learner: the last slot it has executed; the one before PMMC's `slot_out`. Durable.
+    /// The last executed slot, which precedes PMMC's `slot_out`. Durable.
     pub executed: Slot,
-    /// The state machine, with everything up to there executed. Durable.
+    /// The state machine with all executed slots applied. Durable.
     pub applied: Applied<S>,
     /// The server's role. Volatile.
     pub role: Role<S::Operation>,
@@ -191,8 +191,7 @@ impl<S: StateMachine> State<S> {
         })
     }
 
-    /// Returns the leader it knows of, itself not counted. It may be one that has not finished
-    /// phase 1.
+    /// Returns the presumed leader, unless that is this replica. It may not have completed phase 1.
     pub fn knows_leader(&self, me: NodeId) -> Option<NodeId> {
         let proposer = self.promised.proposer;
         (self.promised > Ballot::NONE && proposer != me).then_some(proposer)
@@ -203,18 +202,18 @@ impl<S: StateMachine> State<S> {
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message<C> {
-    /// Phase 1a, for all slots from one on.
+    /// Phase 1a, for all slots from `first` on.
     Prepare {
         /// The candidate's ballot.
         ballot: Ballot,
-        /// The first slot that the candidate has not executed: of those before it knows all.
+        /// The first slot that the candidate has not executed. It knows all earlier ones.
         first: Slot,
     },
-    /// Phase 1b: the sender takes part in no lower ballot.
+    /// Phase 1b: the sender rejects lower ballots from now on.
     Promise {
         /// The ballot that is promised.
         ballot: Ballot,
-        /// What the sender has accepted from the candidate's first slot on.
+        /// The sender's accepted proposals from the candidate's first slot on.
         accepted: Slots<Proposal<C>>,
     },
     /// Phase 2a: accept this value in this slot.
@@ -233,33 +232,33 @@ pub enum Message<C> {
         /// The slot.
         slot: Slot,
     },
-    /// A nack: the sender has promised a higher ballot than the one it was asked under.
+    /// A nack: the sender has promised a higher ballot than that of the request.
     Preempted {
         /// The higher ballot.
         by: Ballot,
     },
-    /// That value is chosen in that slot.
+    /// Announces a slot's chosen value.
     Chosen {
         /// The slot.
         slot: Slot,
         /// The value.
         value: Value<C>,
     },
-    /// The leader is there.
+    /// The leader's heartbeat.
     Heartbeat {
         /// Its ballot.
         ballot: Ballot,
         /// The last slot it has executed.
         executed: Slot,
     },
-    /// What is chosen from that slot on?
+    /// Requests the chosen values from a slot on.
     Learn {
         /// The first slot that the sender has not executed.
         first: Slot,
     },
-    /// What the sender knows to be chosen: the answer to Learn.
+    /// The response to `Learn`.
     Learned {
-        /// By slot.
+        /// The chosen values, by slot.
         values: Slots<Value<C>>,
     },
     /// A client's command, for the leader.
@@ -267,7 +266,7 @@ pub enum Message<C> {
 }
 
 impl<C> Message<C> {
-    /// Returns the ballot under which it asks an acceptor for something.
+    /// Returns the ballot, if this is a request to an acceptor.
     pub fn asks_under(&self) -> Option<Ballot> {
         match self {
             Message::Prepare { ballot, .. }
@@ -297,29 +296,29 @@ pub enum Timer {
 /// The events emitted by a replica.
 #[data]
 pub enum Event<S: StateMachine> {
-    /// It leads from now on, under that ballot.
+    /// The replica became the leader of a ballot.
     Leads {
         /// The ballot.
         ballot: Ballot,
     },
-    /// As a new leader it proposes what an acceptor has accepted in an earlier ballot.
+    /// A new leader proposed a value that was accepted in an earlier ballot.
     TookOver {
         /// The slot.
         slot: Slot,
     },
     /// It accepted a proposal.
     Accepted {
-        /// For that slot.
+        /// The slot.
         slot: Slot,
         /// The proposal.
         proposal: Proposal<S::Operation>,
     },
-    /// It learned, when it asked, what it had missed.
+    /// The replica caught up on missed slots.
     CaughtUp {
         /// The last slot it has executed now.
         executed: Slot,
     },
-    /// It executed what is chosen in a slot.
+    /// The replica executed a slot.
     Executed {
         /// The slot.
         slot: Slot,
@@ -328,11 +327,11 @@ pub enum Event<S: StateMachine> {
     },
     /// The leader answered a client.
     Replied {
-        /// Who asked.
+        /// The client.
         client: ClientId,
-        /// Which of its commands is answered.
+        /// The serial number of the request.
         serial: Serial,
-        /// The answer.
+        /// The response.
         output: S::Output,
     },
 }

@@ -36,7 +36,7 @@ impl Ballot {
     }
 }
 
-/// `2.n1`: the second round, by n1.
+/// Formats the second round of n1 as `2.n1`.
 impl fmt::Display for Ballot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.round, self.proposer)

@@ -11,7 +11,7 @@ use splitbrain::{NodeId, data};
 
 use super::version_vector::VersionVector;
 
-/// A span in words: `1 tick`, `2 ticks`.
+/// Formats a number of ticks: `1 tick`, `2 ticks`.
 pub(crate) fn ticks(number: u64) -> String {
     format!("{number} {}", if number == 1 { "tick" } else { "ticks" })
 }
@@ -81,7 +81,7 @@ pub struct LamportStamp {
     pub node: NodeId,
 }
 
-/// `2.n1`: time 2 at n1.
+/// Formats time 2 at n1 as `2.n1`.
 impl fmt::Display for LamportStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.time, self.node)
@@ -169,7 +169,7 @@ pub struct HybridStamp {
     pub counter: u32,
 }
 
-/// `5+2`: the second event after the first one of physical time 5.
+/// Formats physical time 5 with counter 2 as `5+2`.
 impl fmt::Display for HybridStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}+{}", self.physical, self.counter)
@@ -216,7 +216,7 @@ pub struct HybridLogicalClock {
 pub struct TooFarAhead {
     /// The message's timestamp.
     pub sent: HybridStamp,
-    /// The physical time here.
+    /// The local physical time.
     pub now: u64,
     /// The maximum allowed lead over physical time.
     pub guard: u64,
@@ -238,7 +238,7 @@ impl HybridLogicalClock {
         HybridLogicalClock { stamp: HybridStamp { physical: 0, counter: 0 }, guard: None }
     }
 
-    /// A clock that refuses messages more than that many ticks ahead of physical time.
+    /// Creates a clock that rejects timestamps more than `ticks` ahead of physical time.
     pub const fn guarded(ticks: u64) -> HybridLogicalClock {
         HybridLogicalClock { guard: Some(ticks), ..HybridLogicalClock::unguarded() }
     }
@@ -261,7 +261,7 @@ impl HybridLogicalClock {
     /// Records a receive event and returns its time, which exceeds both the clock's and `sent`.
     ///
     /// # Errors
-    /// The message is further ahead of `now` than the guard allows.
+    /// Fails if the message is further ahead of `now` than the guard allows.
     pub fn receive(&mut self, now: u64, sent: HybridStamp) -> Result<HybridStamp, TooFarAhead> {
         match self.guard {
             Some(guard) if sent.physical > now.saturating_add(guard) => {
@@ -271,8 +271,8 @@ impl HybridLogicalClock {
         }
     }
 
-    /// The paper's Figure 5: *l* becomes the largest of the physical times, and *c* goes above
-    /// those counted at that time.
+    /// Implements the paper's Figure 5: *l* becomes the maximum of the physical times, and *c*
+    /// exceeds every counter at that time.
     fn advance(&mut self, now: u64, sent: Option<HybridStamp>) -> HybridStamp {
         let heard = sent.map_or(0, |sent| sent.physical);
         let physical = now.max(self.stamp.physical).max(heard);

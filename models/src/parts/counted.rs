@@ -12,7 +12,7 @@ use super::machine::{Add, Replies, Serial, Total};
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
-    /// Who asks.
+    /// The client.
     pub client: ClientId,
     /// The request's serial number.
     pub serial: Serial,

@@ -4,7 +4,7 @@
 //! (Chandra & Toueg, *Unreliable Failure Detectors for Reliable Distributed Systems*, JACM 1996).
 //! The perfect one, their class P, is
 //!
-//! - **strongly complete**: in the end every node that crashed is suspected by each that runs;
+//! - **strongly complete**: every crashed node is eventually suspected by every running node;
 //! - **strongly accurate**: no node is suspected before it crashes.
 //!
 //! No detector can guarantee this in an asynchronous network, so it is an assumption about the
@@ -38,14 +38,14 @@
 
 use splitbrain::{NodeId, data};
 
-/// What the detector reports: that node is down.
+/// A report that a node is down.
 #[data(Copy, Saved)]
 pub struct Suspect(pub NodeId);
 
 /// The nodes that a node suspects.
 #[data(Default)]
 pub struct Suspects {
-    /// In order, each once.
+    /// Sorted, without duplicates.
     nodes: Vec<NodeId>,
 }
 
@@ -82,7 +82,7 @@ impl Suspects {
         &self.nodes
     }
 
-    /// Returns whether a report is still to come, given which nodes are down.
+    /// Returns whether one of the nodes that are `down` has not been reported yet.
     pub fn lacks(&self, mut down: impl Iterator<Item = NodeId>) -> bool {
         down.any(|node| !self.contains(node))
     }

@@ -1,11 +1,11 @@
-//! Dots: names for single updates, and the set of all updates that somebody has seen.
+//! Dots, which identify single updates, and sets of dots.
 //!
 //! A [`Dot`] is the k-th update of one replica. A [`DotContext`] is a set of them, the *causal
-//! context* of a replicated value: it says which updates went into the value, also those that left
-//! no trace in it. An update that is in the context but not in the value was removed.
+//! context* of a replicated value. It lists all updates that the value reflects, including those
+//! that left no trace in it. An update that is in the context but not in the value was removed.
 //!
-//! Updates of a replica mostly come in order, so a context is a number for each replica, and
-//! beyond it the few dots that came early:
+//! A replica's updates mostly arrive in order, so a context stores one number per replica, plus the
+//! few dots that arrived early:
 //!
 //! ```
 //! use splitbrain_models::parts::dots::{Dot, DotContext, ReplicaId};
@@ -106,7 +106,7 @@ pub struct Dot {
 }
 
 impl Dot {
-    /// Its place in the order, as one number.
+    /// Returns a single number as the sort key.
     pub(crate) const fn place(self) -> u64 {
         (self.by.place() as u64) << 32 | self.number as u64
     }
@@ -172,12 +172,13 @@ impl<'de> Deserialize<'de> for Dot {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(from = "Written", into = "Written")]
 pub struct DotContext {
-    /// For each replica, up to which number all its dots are in the set; never 0. In order.
+    /// For each replica, the number up to which all of its dots are in the set. Sorted, and never
+    /// 0.
     upto: Vec<(ReplicaId, u32)>,
     /// The dots beyond a gap, in order.
     beyond: Vec<Dot>,
-    /// For each replica with dots beyond a gap, the last of them, in order: most sets that include
-    /// this one include it without a gap.
+    /// The last dot beyond a gap for each replica, sorted. It is a fast path for `includes`,
+    /// because most supersets have no gap there.
     last: Vec<Dot>,
 }
 
@@ -207,25 +208,25 @@ impl DotContext {
         DotContext { upto: Vec::new(), beyond: Vec::new(), last: Vec::new() }
     }
 
-    /// Returns the set of these, each in order and once.
+    /// Creates a set from sorted parts without duplicates.
     fn of(upto: Vec<(ReplicaId, u32)>, beyond: Vec<Dot>) -> DotContext {
         let mut context = DotContext { upto, beyond, last: Vec::new() };
         context.close_gaps();
         context
     }
 
-    /// Returns whether no dot is in it.
+    /// Returns whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.upto.is_empty() && self.beyond.is_empty()
     }
 
-    /// Returns whether the dot is in it.
+    /// Returns whether the set contains `dot`.
     pub fn contains(&self, dot: Dot) -> bool {
         let beyond = || self.beyond.binary_search_by_key(&dot.place(), |one| one.place());
         dot.number <= self.upto(dot.by) || beyond().is_ok()
     }
 
-    /// Returns whether all dots of the other are in it.
+    /// Returns whether the set contains all dots of `other`.
     pub fn includes(&self, other: &DotContext) -> bool {
         let mut mine = self.upto.iter().peekable();
         let upto = other.upto.iter().all(|&(by, upto)| {
@@ -236,8 +237,8 @@ impl DotContext {
         upto && (self.reaches(&other.last) || self.includes_beyond(&other.beyond))
     }
 
-    /// Returns whether all dots up to these are in it, which are in order and of different
-    /// replicas.
+    /// Returns whether the set has no gap up to each of `dots`, which must be sorted and of
+    /// distinct replicas.
     fn reaches(&self, dots: &[Dot]) -> bool {
         let mut mine = self.upto.iter();
         dots.iter().all(|dot| {
@@ -246,7 +247,7 @@ impl DotContext {
         })
     }
 
-    /// Returns whether all these are in it, which are in order.
+    /// Returns whether the set contains all of `dots`, which must be sorted.
     fn includes_beyond(&self, dots: &[Dot]) -> bool {
         let mut mine = self.beyond.iter().peekable();
         dots.iter().all(|dot| {
@@ -271,7 +272,7 @@ impl DotContext {
         Dot { by, number: 1 + beyond.max(self.upto(by)) }
     }
 
-    /// Puts a dot in.
+    /// Inserts a dot.
     pub fn insert(&mut self, dot: Dot) {
         if let Err(at) = self.beyond.binary_search(&dot)
             && dot.number > self.upto(dot.by)
@@ -281,7 +282,7 @@ impl DotContext {
         }
     }
 
-    /// Takes a dot out.
+    /// Removes a dot.
     pub fn remove(&mut self, dot: Dot) {
         if !self.contains(dot) {
             return;
@@ -302,7 +303,7 @@ impl DotContext {
         self.close_gaps();
     }
 
-    /// Puts all dots of the other in.
+    /// Inserts all dots of `other`.
     pub fn merge(&mut self, other: &DotContext) {
         if self.includes(other) {
             return;
@@ -330,7 +331,7 @@ impl DotContext {
         all.chain(self.beyond.iter().copied())
     }
 
-    /// Returns the dots in it that are not in the other, in the same order.
+    /// Returns the dots that are not in `other`, in the order of [`dots`](Self::dots).
     pub fn dots_beyond(&self, other: &DotContext) -> impl Iterator<Item = Dot> {
         let upto = self.upto.iter().flat_map(|&(by, upto)| {
             (other.upto(by) + 1..=upto).map(move |number| Dot { by, number })
@@ -369,7 +370,8 @@ impl DotContext {
     }
 }
 
-/// The number of a replica, in a list in order that is looked through with replicas in order.
+/// Looks up a replica's number and advances `upto` to it. Calls must come in ascending order of
+/// replicas.
 fn number_of(upto: &mut &[(ReplicaId, u32)], by: ReplicaId) -> u32 {
     while let [(one, _), rest @ ..] = *upto
         && one.place() < by.place()
@@ -379,7 +381,7 @@ fn number_of(upto: &mut &[(ReplicaId, u32)], by: ReplicaId) -> u32 {
     upto.first().filter(|(one, _)| *one == by).map_or(0, |(_, number)| *number)
 }
 
-/// What is in one of two sets of dots, each in order, or in both.
+/// Returns the union of two sorted lists of dots.
 fn in_either(one: &[Dot], other: impl Iterator<Item = Dot>) -> Vec<Dot> {
     let mut one = one.iter().copied().peekable();
     let mut all = Vec::with_capacity(one.len() + 1);
@@ -403,7 +405,7 @@ impl FromIterator<Dot> for DotContext {
     }
 }
 
-/// `n0:2 n1.3`: all of n0's up to its second, and n1's third.
+/// Formats n0's first two dots and n1's third as `n0:2 n1.3`.
 impl fmt::Display for DotContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let upto = self.upto.iter().map(|(by, upto)| format!("{by}:{upto}"));

@@ -6,7 +6,7 @@
 pub struct Sequence(pub u32);
 
 impl Sequence {
-    /// Returns the number after it.
+    /// Returns the next number.
     pub fn next(self) -> Sequence {
         Sequence(self.0 + 1)
     }
@@ -26,7 +26,7 @@ impl Sequence {
 #[splitbrain::data]
 pub struct InOrder<T> {
     taken: Vec<T>,
-    /// By number, all of them beyond the next.
+    /// The buffered items, sorted by number. All are beyond the next number.
     early: Vec<(Sequence, T)>,
 }
 
@@ -42,9 +42,9 @@ impl<T> InOrder<T> {
         &self.taken
     }
 
-    /// Returns the number of what was taken last.
+    /// Returns the number of the last accepted item.
     pub fn last(&self) -> Sequence {
-        Sequence(u32::try_from(self.taken.len()).expect("fewer things than numbers"))
+        Sequence(u32::try_from(self.taken.len()).expect("fewer than 2^32 items"))
     }
 
     /// Returns the accepted items after `number`.
@@ -75,7 +75,7 @@ impl<T> InOrder<T> {
         self.taken.len() - before
     }
 
-    /// Forgets what came early.
+    /// Discards the buffered items.
     pub fn forget_early(&mut self) {
         self.early.clear();
     }

@@ -5,13 +5,13 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, data};
 
-/// The number of a layout: the master gives each a higher one.
+/// The number of a layout. The master increments it with each change.
 #[data(Copy, Default, Saved)]
 #[serde(transparent)]
 pub struct Epoch(pub u32);
 
 impl Epoch {
-    /// Returns the number after it.
+    /// Returns the next epoch.
     pub fn next(self) -> Epoch {
         Epoch(self.0 + 1)
     }
@@ -24,24 +24,24 @@ impl Epoch {
 pub struct Life(pub u16);
 
 impl Life {
-    /// Returns the one after it.
+    /// Returns the next incarnation.
     pub fn next(self) -> Life {
         Life(self.0 + 1)
     }
 }
 
-/// A server in one of its lives; written `n3` in the first and `n3_2` in the second.
+/// A server in one incarnation. Written `n3` for the first and `n3_2` for the second.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replica {
     /// The server.
     pub server: NodeId,
-    /// The life.
+    /// The incarnation.
     pub life: Life,
 }
 
 impl Replica {
-    /// A server in its first life.
+    /// Returns the first incarnation of `server`.
     pub fn first(server: NodeId) -> Replica {
         Replica { server, life: Life(1) }
     }
@@ -81,7 +81,7 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Returns the first layout: these servers, in their first lives.
+    /// Returns the initial layout, with the first incarnation of each server.
     pub fn of(chain: impl IntoIterator<Item = NodeId>) -> Layout {
         let chain = chain.into_iter().map(Replica::first).collect();
         Layout { epoch: Epoch(1), chain, joining: None }
@@ -106,7 +106,7 @@ impl Layout {
         self.chain.last().map(|member| member.server)
     }
 
-    /// Returns whether that server is a member, in whichever life.
+    /// Returns whether any incarnation of `server` is a member.
     pub fn contains(&self, server: NodeId) -> bool {
         self.place(server).is_some()
     }
@@ -126,7 +126,7 @@ impl Layout {
         Some(self.chain[before].server)
     }
 
-    /// Returns whether that server joins, in whichever life.
+    /// Returns whether any incarnation of `server` is joining.
     pub fn joins(&self, server: NodeId) -> bool {
         self.joining.is_some_and(|joining| joining.server == server)
     }
@@ -144,14 +144,14 @@ impl Layout {
         Layout { joining: Some(replica), ..self.renewed() }
     }
 
-    /// Returns the next layout, in which the server that joined is a member: the last one.
+    /// Returns the next layout, in which the joining server is the last member.
     pub fn joined(&self) -> Layout {
         let mut next = self.renewed();
         next.chain.extend(next.joining.take());
         next
     }
 
-    /// The same layout under the next number.
+    /// Returns the same layout with the next epoch.
     pub fn renewed(&self) -> Layout {
         Layout { epoch: self.epoch.next(), ..self.clone() }
     }

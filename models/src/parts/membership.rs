@@ -37,7 +37,7 @@ use serde::{Deserialize, Serialize};
 pub struct Incarnation(pub u32);
 
 impl Incarnation {
-    /// Returns the one after it.
+    /// Returns the next incarnation.
     pub fn next(self) -> Incarnation {
         Incarnation(self.0 + 1)
     }
@@ -57,18 +57,18 @@ pub enum Status {
     Alive,
     /// The member failed a probe and has not refuted the suspicion yet.
     Suspect,
-    /// It was suspected for too long. (The paper's *Confirm*, and *faulty*.)
+    /// The member was suspected for too long (the paper's *Confirm*, and *faulty*).
     Dead,
     /// The member has left voluntarily.
     Left,
 }
 
-/// What is known of a member. The greater of two is the newer.
+/// A member's incarnation and status. The greater of two records is the newer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Record {
-    /// The incarnation it is about.
+    /// The incarnation.
     pub incarnation: Incarnation,
-    /// What is known.
+    /// The status.
     pub status: Status,
 }
 
@@ -83,7 +83,7 @@ impl Record {
         Record { status, ..self }
     }
 
-    /// Returns whether it is newer than the other.
+    /// Returns whether this record is newer than `other`.
     pub fn supersedes(self, other: Record) -> bool {
         self > other
     }
@@ -97,13 +97,13 @@ impl Record {
         news
     }
 
-    /// Returns whether it says that the member is gone: declared dead, or left.
+    /// Returns whether the member is dead or has left.
     pub fn is_gone(self) -> bool {
         matches!(self.status, Status::Dead | Status::Left)
     }
 }
 
-/// As `suspect@2`.
+/// Formats as `suspect@2`.
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let status = match self.status {

@@ -1,14 +1,14 @@
 //! Building blocks that several protocols share. They are plain values without handlers.
 //!
 //! - [`ballot`]: Paxos proposal numbers.
-//! - [`clocks`]: Lamport's, vector and hybrid clocks.
+//! - [`clocks`]: Lamport, vector and hybrid clocks.
 //! - [`counted`]: a counter whose responses are checked for linearizability.
 //! - [`crdt`]: replicated data types that converge by merging.
 //! - [`detector`]: the perfect failure detector of fail-stop systems.
-//! - [`dots`]: names for single updates, and sets of them.
+//! - [`dots`]: identifiers of single updates, and sets of them.
 //! - [`in_order`]: a reorder buffer.
 //! - [`layout`]: the configuration of a chain of replicas.
-//! - [`machine`]: the replicated state machine, what clients ask of it, and their sessions.
+//! - [`machine`]: the replicated state machine, client requests and sessions.
 //! - [`membership`]: membership records and their order.
 //! - [`named`]: parameters that name nodes.
 //! - [`phi_accrual`]: the φ accrual failure detector.
@@ -16,7 +16,7 @@
 //! - [`segments`]: a list whose copies and slices share storage.
 //! - [`table`]: a map with few keys.
 //! - [`version_vector`]: version vectors.
-//! - [`view`]: who is the primary and who are its backups.
+//! - [`view`]: a primary and its backups.
 
 pub mod ballot;
 pub mod clocks;

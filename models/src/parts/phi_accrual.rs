@@ -36,8 +36,8 @@
 //!
 //! # Without floats
 //!
-//! The same samples must give the same level on every machine, and a level must have an order. So
-//! everything here is whole numbers, levels in millionths. With y = (t − mean) / deviation,
+//! The same samples must give the same level on every machine, and levels must be totally ordered.
+//! So all arithmetic is in integers, with levels in millionths. With y = (t − mean) / deviation,
 //!
 //! > P = 1 / (1 + e^z),  z = y (1.5976 + 0.070566 y²)
 //!
@@ -45,26 +45,25 @@
 //! R. Cho, *A logistic approximation to the cumulative normal distribution*, Journal of Industrial
 //! Engineering and Management 2(1), 2009; Akka uses it, too), and so φ = log₁₀(1 + e^z). In
 //! floating point the direct formula soon fails: 1 − F(t) is 0 once F(t) rounds to 1, and φ
-//! infinite. But log₁₀(1 + e^z) is z · log₁₀ e + log₁₀(1 + e^−z): a product, and something that
-//! lies between 0 and 0.302 and is read from a table. It never underflows, and it never falls as z
-//! rises.
+//! infinite. But log₁₀(1 + e^z) is z · log₁₀ e + log₁₀(1 + e^−z): a product plus a term between 0
+//! and 0.302, which comes from a table. It never underflows, and it never decreases as z increases.
 //!
-//! How close? Up to φ = 1.8 within 0.002, up to φ = 2 within 0.005; at 2.87 it is 2.91, at 4.50 it
-//! is 4.74, at 9.0 it is 10.8: far out in the tail it suspects a little sooner than the normal
-//! distribution would.
+//! The error is within 0.002 up to φ = 1.8, and within 0.005 up to φ = 2. The true levels 2.87,
+//! 4.50 and 9.0 become 2.91, 4.74 and 10.8, so far out in the tail it suspects slightly sooner than
+//! the normal distribution would.
 //!
 //! # What is promised whatever the history
 //!
-//! - φ is finite, never negative, and never falls while nothing is heard.
-//! - **Completeness, in time**: a silence of [`Settings::detection`] or more is suspected. This
-//!   depends on [`Settings::longest_sample`]: without it one long outage is a sample like any
-//!   other, and after it the next one goes unnoticed for as long. It also depends on
-//!   [`Settings::first_estimate`]: with no sample at all nothing is suspected.
-//! - **Accuracy, at once**: a silence shorter than [`Settings::grace`] is not. This depends on
-//!   [`Settings::least_deviation`]: with perfectly regular heartbeats the
-//!   deviation is 0, and the slightest delay would be infinitely surprising.
+//! - φ is finite, never negative, and never decreases while no heartbeat arrives.
+//! - **Bounded completeness**: a silence of [`Settings::detection`] or more is suspected. This
+//!   needs [`Settings::longest_sample`]: otherwise one long outage becomes a sample, and the next
+//!   one goes unnoticed for as long. It also needs [`Settings::first_estimate`], because nothing is
+//!   suspected without a sample.
+//! - **Bounded accuracy**: a silence shorter than [`Settings::grace`] is never suspected. This
+//!   depends on [`Settings::least_deviation`]: with perfectly regular heartbeats the deviation is
+//!   0, and the slightest delay would be infinitely surprising.
 //!
-//! Beyond that accuracy is a matter of probability.
+//! For longer silences, accuracy is probabilistic.
 
 mod curve;
 
@@ -86,13 +85,13 @@ impl Phi {
     /// deviation; a [`History`] does if that minimum is 0.
     pub const INFINITE: Phi = Phi(u64::MAX);
 
-    /// A level that is a whole number.
+    /// Creates a level from a whole number.
     pub const fn whole(level: u64) -> Phi {
         Phi(level * ONE)
     }
 }
 
-/// With two digits: `8.00`.
+/// Formats with two decimals: `8.00`.
 impl fmt::Display for Phi {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
@@ -107,7 +106,7 @@ impl fmt::Display for Phi {
 pub struct Settings {
     /// The level at or above which a node is suspected.
     pub threshold: Phi,
-    /// How many intervals are remembered.
+    /// The number of intervals that are kept.
     pub window: usize,
     /// The assumed interval before any is sampled. Without samples nothing is suspected, so with no
     /// estimate a node is never suspected if it stops after its first heartbeat, or if all its
@@ -125,21 +124,21 @@ pub struct Settings {
 impl Settings {
     /// Returns the shortest silence that is suspected under every history with at least one sample.
     ///
-    /// φ is least when mean and deviation are greatest; no sample is longer than the longest, so
-    /// the mean is not either, and the deviation is at most half of it.
+    /// φ is smallest when the mean and the deviation are greatest. The mean is at most the longest
+    /// sample, and the deviation at most half of it.
     ///
     /// # Panics
     /// Panics if samples are unbounded, because there is no such silence then.
     pub fn detection(&self) -> u64 {
-        let longest = self.longest_sample.expect("with samples of any length nothing is promised");
+        let longest = self.longest_sample.expect("`detection` needs a `longest_sample`");
         let deviation = longest.div_ceil(2).max(self.least_deviation);
         self.first_suspected(longest, deviation)
     }
 
     /// Returns the shortest silence that can be suspected under any history.
     ///
-    /// Of a heartbeat that is late φ is greatest when mean and deviation are least; and one that is
-    /// not late is at 0.302 at most, which no sensible threshold lies below.
+    /// For a late heartbeat, φ is greatest when the mean and the deviation are smallest. If it is
+    /// not late, φ is at most 0.302, which is below any sensible threshold.
     pub fn grace(&self) -> u64 {
         self.first_suspected(0, self.least_deviation)
     }
@@ -164,10 +163,10 @@ impl Settings {
     }
 }
 
-/// What a detector remembers of the node it watches.
+/// A detector's record of the node that it monitors.
 #[data(Default)]
 pub struct History {
-    /// When it was last heard; nothing before the first heartbeat.
+    /// The time of the last heartbeat, if any.
     pub last: Option<u64>,
     /// The latest intervals, the oldest first.
     pub intervals: Vec<u64>,
@@ -202,7 +201,7 @@ impl History {
 
     /// Returns the suspicion level at time `now`.
     pub fn phi(&self, settings: &Settings, now: u64) -> Phi {
-        // A clock that went back makes no silence.
+        // If the clock went back, the silence is 0.
         self.last.map_or(Phi::NONE, |last| self.phi_after(settings, now.saturating_sub(last)))
     }
 
@@ -212,7 +211,7 @@ impl History {
         if count == 0 {
             return Phi::NONE;
         }
-        // Everything times the count: there is nothing to divide then.
+        // Scale everything by the count, to avoid division.
         let (sum, deviation) = self.spread();
         let least = u128::from(settings.least_deviation.min(MOST)) * count * u128::from(FINE);
         let expected = sum + u128::from(settings.acceptable_pause.min(MOST)) * count;
@@ -236,7 +235,7 @@ impl History {
     }
 }
 
-/// The detector as one value: settings, and what it remembers.
+/// A detector with its settings and its history.
 #[data]
 pub struct PhiAccrual {
     settings: Settings,
@@ -244,7 +243,7 @@ pub struct PhiAccrual {
 }
 
 impl PhiAccrual {
-    /// A detector that has heard nothing.
+    /// Creates a detector that has received no heartbeat.
     ///
     /// # Panics
     /// Panics if the window size is 0; if the minimum deviation is 0, which would make the
@@ -273,7 +272,7 @@ impl PhiAccrual {
         self.history.phi(&self.settings, now)
     }
 
-    /// Returns whether the node is thought to be up at that moment.
+    /// Returns whether the suspicion level at `now` is below the threshold.
     pub fn is_available(&self, now: u64) -> bool {
         self.phi(now) < self.settings.threshold
     }
@@ -281,7 +280,7 @@ impl PhiAccrual {
 
 /// The fixed-point scale.
 const ONE: u64 = 1_000_000;
-/// Parts of a unit of time in which deviations are computed.
+/// The fixed-point scale of deviations.
 const FINE: u64 = 1_000;
 /// The cap on durations, which keeps all products within 128 bits.
 const MOST: u64 = u32::MAX as u64;

@@ -1,4 +1,4 @@
-//! Quorum systems: which nodes decide together.
+//! Quorum systems: the sets of nodes that can make a decision.
 //!
 //! Lamport's Synod protocol requires any two quorums to intersect. Howard, Malkhi and Spiegelman,
 //! *Flexible Paxos: Quorum Intersection Revisited* (2016), showed that it is enough for every
@@ -14,32 +14,33 @@ use splitbrain::{NodeId, data};
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum QuorumSystem {
-    /// Enough nodes, whichever they are.
+    /// Any sufficient number of nodes.
     Count {
-        /// How many nodes there are.
+        /// The number of nodes.
         of: u8,
-        /// How many of them are a quorum.
+        /// The size of a quorum.
         least: u8,
     },
-    /// Nodes whose weights add up to enough (Gifford, *Weighted Voting for Replicated Data*, 1979).
+    /// Any nodes with a sufficient total weight (Gifford, *Weighted Voting for Replicated Data*,
+    /// 1979).
     Weights {
         /// The weight of each node, from n0.
         weights: Vec<u32>,
-        /// The weight of a quorum, at least.
+        /// The minimum weight of a quorum.
         least: u32,
     },
     /// A whole row of a grid, whose node in row r and column c is r * columns + c.
     Rows {
-        /// How many rows the grid has.
+        /// The number of rows.
         rows: u8,
-        /// How many columns it has.
+        /// The number of columns.
         columns: u8,
     },
     /// A whole column of such a grid. It intersects every row.
     Columns {
-        /// How many rows the grid has.
+        /// The number of rows.
         rows: u8,
-        /// How many columns it has.
+        /// The number of columns.
         columns: u8,
     },
 }
@@ -48,7 +49,7 @@ pub enum QuorumSystem {
 const MOST_ENUMERATED: u8 = 16;
 
 impl QuorumSystem {
-    /// More than half of that many nodes: 2 of 3, 3 of 4, 3 of 5.
+    /// Returns the majorities of `of` nodes: 2 of 3, 3 of 4, 3 of 5.
     pub fn majority(of: u8) -> QuorumSystem {
         QuorumSystem::Count { of, least: of / 2 + 1 }
     }
@@ -90,8 +91,7 @@ impl QuorumSystem {
         }
     }
 
-    /// The minimal quorums, each in order of nodes: those of fewer nodes first, then in the order
-    /// of their nodes.
+    /// Returns the minimal quorums, each sorted, ordered by size and then lexicographically.
     ///
     /// # Panics
     /// Panics if there are more than 16 nodes.
@@ -131,7 +131,7 @@ impl QuorumSystem {
     }
 }
 
-/// `any 2 of 3`, `weight 3 of 2+1+1+1`, `a row of 2x2`.
+/// Formats as `any 2 of 3`, `weight 3 of 2+1+1+1` or `a row of 2x2`.
 impl fmt::Display for QuorumSystem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -150,14 +150,14 @@ impl fmt::Display for QuorumSystem {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Phases {
-    /// Who must promise before a value is proposed (phase 1).
+    /// The quorums that must promise before a value is proposed (phase 1).
     pub prepare: QuorumSystem,
-    /// Who must accept before a value is chosen (phase 2).
+    /// The quorums that must accept before a value is chosen (phase 2).
     pub accept: QuorumSystem,
 }
 
 impl Phases {
-    /// Majorities in both phases.
+    /// Returns majorities for both phases.
     pub fn majority(of: u8) -> Phases {
         Phases::unchecked(QuorumSystem::majority(of), QuorumSystem::majority(of))
     }
@@ -202,7 +202,7 @@ impl Phases {
     }
 }
 
-/// `{n0, n1}`.
+/// Formats nodes as `{n0, n1}`.
 fn listed(nodes: &[NodeId]) -> String {
     let names: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
     format!("{{{}}}", names.join(", "))

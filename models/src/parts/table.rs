@@ -29,12 +29,12 @@ impl<K, V> Table<K, V> {
         Table(Vec::new())
     }
 
-    /// Returns how many keys it has.
+    /// Returns the number of keys.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Returns whether it has no key.
+    /// Returns whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -54,7 +54,7 @@ impl<K, V> Table<K, V> {
         self.0.iter().map(|(_, value)| value)
     }
 
-    /// Removes all of it.
+    /// Removes all entries.
     pub fn clear(&mut self) {
         self.0.clear();
     }
@@ -63,13 +63,13 @@ impl<K, V> Table<K, V> {
 impl<K: Ord, V> Table<K, V> {
     fn place(&self, key: &K) -> Result<usize, usize> {
         match self.0.last() {
-            // They often come in order.
+            // Keys are often inserted in ascending order.
             Some((last, _)) if last < key => Err(self.0.len()),
             _ => self.0.binary_search_by(|(one, _)| one.cmp(key)),
         }
     }
 
-    /// A key's value and metadata.
+    /// Returns the value of `key`, if any.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.place(key).ok().map(|at| &self.0[at].1)
     }
@@ -88,7 +88,7 @@ impl<K: Ord, V> Table<K, V> {
         &mut self.0[at].1
     }
 
-    /// Puts a value under a key; returns what was there.
+    /// Sets the value of `key`, and returns the previous one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self.place(&key) {
             Ok(at) => Some(std::mem::replace(&mut self.0[at].1, value)),
@@ -99,7 +99,7 @@ impl<K: Ord, V> Table<K, V> {
         }
     }
 
-    /// Removes a key; returns what was there.
+    /// Removes `key`, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         self.place(key).ok().map(|at| self.0.remove(at).1)
     }
@@ -126,7 +126,7 @@ impl<K: Ord, V> FromIterator<(K, V)> for Table<K, V> {
     }
 }
 
-/// The keys of a table with their values, in order.
+/// An iterator over a table's entries, in key order.
 pub struct Iter<'a, K, V>(slice::Iter<'a, (K, V)>);
 
 impl<'a, K, V> Iterator for Iter<'a, K, V> {

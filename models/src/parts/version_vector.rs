@@ -42,9 +42,9 @@ pub struct VersionVector {
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Causality {
-    /// The one happened before the other.
+    /// The first happened before the second.
     Before,
-    /// The other happened before the one.
+    /// The second happened before the first.
     After,
     /// They are the same.
     Equal,
@@ -96,12 +96,12 @@ impl VersionVector {
         }
     }
 
-    /// Returns whether everything that the other has seen was seen here, too.
+    /// Returns whether no entry of `other` is greater than this vector's.
     pub fn includes(&self, other: &VersionVector) -> bool {
         other.seen.iter().all(|&(node, seen)| self.get(node) >= seen)
     }
 
-    /// How this one is related to the other.
+    /// Returns this vector's causal relation to `other`.
     pub fn compare(&self, other: &VersionVector) -> Causality {
         match (other.includes(self), self.includes(other)) {
             (true, true) => Causality::Equal,
@@ -126,7 +126,7 @@ impl VersionVector {
     }
 }
 
-/// Of several entries of a node the largest counts.
+/// If a node has several entries, the largest wins.
 impl FromIterator<(NodeId, u32)> for VersionVector {
     fn from_iter<I: IntoIterator<Item = (NodeId, u32)>>(entries: I) -> VersionVector {
         let mut vector = VersionVector::new();
@@ -135,7 +135,7 @@ impl FromIterator<(NodeId, u32)> for VersionVector {
     }
 }
 
-/// `[n0:2 n1:1]`; nodes of which nothing was seen are left out.
+/// Formats as `[n0:2 n1:1]`, omitting zero entries.
 impl fmt::Display for VersionVector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[")?;

@@ -1,8 +1,8 @@
-//! Views: who is the primary and who are its backups, under a number.
+//! Views: numbered assignments of a primary and its backups.
 
 use splitbrain::{NodeId, data};
 
-/// A view: at most one primary, ever, for each number.
+/// A view. Each view number has at most one primary.
 ///
 /// ```
 /// use splitbrain::NodeId;
@@ -18,14 +18,14 @@ use splitbrain::{NodeId, data};
 pub struct View {
     /// The view number. A higher view supersedes a lower one.
     pub number: u32,
-    /// The server that clients ask.
+    /// The server that handles client requests.
     pub primary: NodeId,
     /// The backups, in order of succession.
     pub backups: Vec<NodeId>,
 }
 
 impl View {
-    /// Returns whether that server is in it.
+    /// Returns whether `server` is the primary or a backup.
     pub fn contains(&self, server: NodeId) -> bool {
         self.primary == server || self.backups.contains(&server)
     }

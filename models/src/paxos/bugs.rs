@@ -9,15 +9,15 @@ use splitbrain::data;
 pub enum Bug {
     /// An acceptor accepts proposals below its promise.
     AcceptBelowPromise,
-    /// An acceptor promises, and does not remember.
+    /// An acceptor does not record its promise.
     PromiseNotStored,
     /// An acceptor's promise and vote do not survive its restart.
     Amnesia,
     /// A proposer proposes its own value, whatever was reported.
     IgnoreAccepted,
-    /// A proposer adopts what was reported last, whatever its ballot.
+    /// A proposer adopts the value reported last, whatever its ballot.
     AnyAccepted,
-    /// An acceptor promises, and does not say what it has accepted.
+    /// An acceptor's promise does not report its accepted value.
     PromiseHidesAccepted,
     /// All proposers use the same ballot numbers.
     BallotCollision,
@@ -27,11 +27,11 @@ pub enum Bug {
     NoBumpOnAccept,
     /// A promise beyond the quorum makes the proposer choose its value again.
     Rephase2,
-    /// A proposer that tries again has forgotten what it was asked to propose.
+    /// A retrying proposer forgets its value.
     ValueForgotten,
     /// A proposer's last ballot does not survive its restart.
     BallotForgotten,
-    /// A proposer that tries again does so in the same ballot.
+    /// A proposer retries with the same ballot.
     SameBallotAgain,
 }
 
@@ -55,7 +55,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::Amnesia.name(),
-        about: "An acceptor has forgotten promise and vote after its restart.",
+        about: "A restarted acceptor has forgotten its promise and its vote.",
         source: "Chandra, Griesemer, Redstone, Paxos Made Live (2007), §5.1 on corrupted disks; \
                  scylladb/scylladb#6149, where Paxos state expired",
         invariant: "agreement",
@@ -81,16 +81,15 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::PromiseHidesAccepted.name(),
-        about: "An acceptor promises and does not report what it has accepted.",
+        about: "An acceptor's promise does not report its accepted value.",
         source: "Lamport 2001, §2.2, the prepare request, (b)",
         invariant: "agreement",
         explored: ("race", &[]),
         simulated: ("storm", &[]),
     },
-    // With majorities, and promises that are given once a ballot and addressed, at most one of two
-    // proposers with the same ballot completes phase 1. So this needs quorums of phase 1 that do
-    // not intersect each other; they meet those of phase 2, and the protocol as it is holds with
-    // them.
+    // An acceptor promises each ballot to only one proposer, so with majorities at most one of two
+    // proposers with the same ballot completes phase 1. This bug therefore needs disjoint phase 1
+    // quorums. They intersect those of phase 2, so the correct protocol is safe with them.
     BugInfo {
         name: Bug::BallotCollision.name(),
         about: "All proposers use the same ballot numbers, and two issue different proposals under \
@@ -130,8 +129,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ValueForgotten.name(),
-        about: "A proposer that tries again has dropped the value it was asked to propose, and \
-                proposes nothing at all.",
+        about: "A retrying proposer has dropped its client's value, and proposes an empty one.",
         source: "after happy-simulator 0.2.5, which decides a value that a retry has deleted",
         invariant: "validity",
         explored: ("race", &[("turns", 1)]),

@@ -7,7 +7,7 @@ use super::{Event, Paxos, Phase, Propose, State, Value, Vote};
 use crate::parts::ballot::Ballot;
 use crate::parts::quorum::{Phases, QuorumSystem};
 
-/// All of them, for a value that is chosen by these quorums.
+/// Returns all safety invariants for these quorums.
 pub(super) fn all(phases: &Phases) -> Vec<Invariant<Paxos>> {
     let votes = Votes::new(phases.accept.clone());
     vec![
@@ -25,20 +25,20 @@ pub(super) fn all(phases: &Phases) -> Vec<Invariant<Paxos>> {
 #[data]
 pub struct Votes {
     quorums: QuorumSystem,
-    /// The proposals that may yet be chosen, in their order, each with its voters, in theirs.
+    /// The proposals that may still be chosen, sorted, each with its sorted voters.
     open: Vec<(Vote, Vec<NodeId>)>,
-    /// What was chosen, in the order of choice.
+    /// The chosen values, in the order in which they were chosen.
     chosen: Vec<Value>,
 }
 
 impl Votes {
-    /// No vote was cast yet; a proposal is chosen by such a quorum.
+    /// Creates an empty record, in which one of `quorums` chooses a proposal.
     pub fn new(quorums: QuorumSystem) -> Votes {
         Votes { quorums, open: Vec::new(), chosen: Vec::new() }
     }
 
-    /// An acceptor votes for a proposal. Votes for one proposal add up; those of different ballots
-    /// do not, whatever their values.
+    /// Records an acceptor's vote. Votes of different ballots do not add up, even for the same
+    /// value.
     pub fn cast(&mut self, voter: NodeId, vote: Vote) {
         if self.chosen.contains(&vote.value) {
             return;
@@ -168,11 +168,11 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
     )
 }
 
-/// Nobody tries forever.
+/// No proposer retries forever.
 pub(super) fn learned_in_the_end() -> Invariant<Paxos> {
     Invariant::recovers_despite_loss(
         "learned-in-the-end",
-        "Without further faults each proposer that was asked eventually learns what is chosen, \
+        "Without further faults, each proposer with a request eventually learns the chosen value, \
          unless it has crashed since.",
         Calm::default(),
         |_, nodes| {
@@ -199,7 +199,7 @@ pub(super) fn learned() -> Goal<Paxos> {
 pub(super) fn adopted() -> Goal<Paxos> {
     Goal::seen(
         "value-adopted",
-        "A proposer proposes a value that an acceptor had accepted, and not its own.",
+        "A proposer adopts an acceptor's value instead of its own.",
         |_, observed| {
             matches!(
                 observed,
@@ -213,16 +213,16 @@ pub(super) fn adopted() -> Goal<Paxos> {
     )
 }
 
-/// A refused proposer tries a higher ballot.
+/// A rejected proposer tries a higher ballot.
 pub(super) fn nack_heeded() -> Goal<Paxos> {
     Goal::event(
         "nack-heeded",
-        "A proposer that was refused begins a ballot above the one that it lost to.",
+        "A rejected proposer starts a ballot above the one that preempted it.",
         |event| matches!(event, Event::TriedHigher { .. }),
     )
 }
 
-/// An acceptor restarts with what it has accepted.
+/// An acceptor restarts with its accepted value.
 pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "vote-survives-restart",
@@ -237,7 +237,7 @@ pub(super) fn vote_survives_restart() -> Goal<Paxos> {
     )
 }
 
-/// A proposer restarts with the number that it must not use again.
+/// A restarted proposer remembers its last ballot, which it must not reuse.
 pub(super) fn ballot_survives_restart() -> Goal<Paxos> {
     Goal::seen(
         "ballot-survives-restart",

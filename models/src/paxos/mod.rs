@@ -1,6 +1,6 @@
 //! Paxos: a single value is chosen, despite crashes and lost, delayed or duplicated messages.
 //!
-//! Lamport, *Paxos Made Simple* (2001), whose section numbers these are, and *The Part-Time
+//! Lamport, *Paxos Made Simple* (2001), to which the section numbers refer, and *The Part-Time
 //! Parliament* (1998), which calls numbers ballots. The first nodes are **acceptors**, the others
 //! **proposers**; each proposer is also the learner of its own ballots (a distinguished learner,
 //! §2.3).
@@ -22,11 +22,11 @@
 //! In the paper an acceptor may accept a lower proposal later, but remembers the highest (§2.2).
 //! Either rule is enough. An acceptor with neither forgets a value that may have been chosen.
 //!
-//! Why this is safe: if v was chosen in ballot b, and a proposer completes phase 1 of a later one,
-//! then some acceptor belongs to both quorums. It accepted v in b before it promised, because
-//! afterwards it would have refused; so it reports v, or something from a ballot between the two,
-//! where by induction v was proposed, too. It is enough that every phase 1 quorum intersects every
-//! phase 2 quorum (Howard, Malkhi and Spiegelman, *Flexible Paxos*, 2016): see [`Phases`].
+//! Why this is safe: if v was chosen in ballot b, and a proposer completes phase 1 of a later
+//! ballot, then some acceptor belongs to both quorums. It accepted v in b before it promised,
+//! because afterwards it would have refused. So it reports v, or a value from a ballot between the
+//! two, which by induction is also v. It is enough that every phase 1 quorum intersects every phase
+//! 2 quorum (Howard, Malkhi and Spiegelman, *Flexible Paxos*, 2016): see [`Phases`].
 //!
 //! **Progress** is not guaranteed: two proposers may preempt each other forever (§2.4). An acceptor
 //! may send a nack when it refuses, which does not affect safety (§2.2). The proposer then abandons
@@ -40,7 +40,7 @@
 //! Not modelled:
 //! - More than one value (§3): see `multi_paxos`.
 //! - A distinguished proposer (§2.4): any proposer may begin at any time.
-//! - Notifying other learners: a learner finds out by having a ballot run.
+//! - Notifying other learners: a learner finds out by running a ballot.
 //! - Retransmission within a ballot: a proposer without a quorum starts a new ballot.
 //! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
@@ -71,7 +71,8 @@ const LONGEST_WAIT: u32 = 10;
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Paxos {
-    /// Who must promise, and who must accept. Its nodes are the acceptors; all others propose.
+    /// The quorums of both phases. Their nodes are the acceptors, and all other nodes are
+    /// proposers.
     pub phases: Phases,
     /// Whether an acceptor sends a nack when it refuses. Safety does not depend on it.
     pub nacks: bool,
@@ -107,7 +108,7 @@ impl Protocol for Paxos {
             (State::Acceptor(acceptor), Message::Accept { ballot, value }) => {
                 self.accept(acceptor, from, Vote { ballot, value }, out);
             }
-            // The answer is to a ballot that this proposer has given up since.
+            // The response is for a ballot that this proposer has since abandoned.
             (
                 State::Proposer(proposer),
                 Message::Promise { ballot, .. }
@@ -124,10 +125,10 @@ impl Protocol for Paxos {
                 Phase::Preparing { .. } | Phase::Proposing { .. } => {
                     proposer.phase = Phase::Refused { by: promised };
                 }
-                // It has given this ballot up already, or it was not needed to complete it.
+                // The ballot is already abandoned, or completed without this acceptor.
                 Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => {}
             },
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -141,7 +142,9 @@ impl Protocol for Paxos {
                 out.emit(Event::TriedHigher { above: by });
                 by
             }
-            Phase::Idle | Phase::Learned(_) => unreachable!("it waits for nothing"),
+            Phase::Idle | Phase::Learned(_) => {
+                unreachable!("the proposer has no ballot in progress")
+            }
         };
         if self.bug == Some(Bug::ValueForgotten) {
             out.mark(Bug::ValueForgotten.name());
@@ -162,7 +165,7 @@ impl Protocol for Paxos {
 
     fn on_input(&self, state: &mut State, Propose(value): Propose, out: &mut Outbox<Self>) {
         let State::Proposer(proposer) = state else {
-            unreachable!("clients ask proposers");
+            unreachable!("only proposers accept inputs");
         };
         proposer.own = value;
         self.begin(proposer, proposer.ballot, out);
@@ -210,8 +213,8 @@ impl Protocol for Paxos {
         }
     }
 
-    /// An acceptor's promise and vote are in stable storage, and so is a proposer's ballot, so that
-    /// it uses none twice (§2.5). The proposer's client has to ask again.
+    /// An acceptor's promise and vote are in stable storage. So is a proposer's ballot, so that it
+    /// never reuses one (§2.5). The proposer's client must retry.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         match crashed {
             State::Acceptor(acceptor) => {
@@ -234,7 +237,7 @@ impl Protocol for Paxos {
     }
 }
 
-/// What an acceptor does.
+/// The acceptor.
 impl Paxos {
     /// Phase 1b: promises to reject lower ballots, unless a higher one was promised.
     fn promise(
@@ -248,7 +251,7 @@ impl Paxos {
             return self.refuse(acceptor, proposer, ballot, out);
         }
         if ballot == acceptor.promised {
-            // It has promised this already, or even accepted what came of it.
+            // The acceptor has already promised this ballot, or even accepted its proposal.
             return;
         }
         if self.bug == Some(Bug::PromiseNotStored) {
@@ -323,9 +326,9 @@ impl Paxos {
     }
 }
 
-/// What a proposer does.
+/// The proposer.
 impl Paxos {
-    /// Phase 1a: begins its smallest ballot above that one.
+    /// Phase 1a: starts the proposer's smallest ballot above `above`.
     fn begin(&self, proposer: &mut Proposer, above: Ballot, out: &mut Outbox<Self>) {
         let mut ballot = above.next_for(out.me());
         if self.bug == Some(Bug::BallotCollision) {
@@ -349,7 +352,7 @@ impl Paxos {
         self.ask_acceptors(Message::Prepare { ballot }, out);
     }
 
-    /// Records a promise and what it reports. With a quorum of them it may propose.
+    /// Records a promise and its reported proposal. With a quorum, starts phase 2.
     fn count_promise(
         &self,
         proposer: &mut Proposer,
@@ -380,12 +383,12 @@ impl Paxos {
                     self.propose(proposer, newer, true, out);
                 }
             }
-            // A quorum is enough. Whoever promises beyond it changes nothing.
+            // Promises beyond the quorum have no effect.
             Phase::Proposing { .. } | Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => {}
         }
     }
 
-    /// The value it must propose: that of the highest proposal reported, or else its own (§2.2,
+    /// Returns the value to propose: that of the highest reported proposal, or else its own (§2.2,
     /// P2c).
     fn value_for(&self, own: Value, highest: Option<Vote>, out: &mut Outbox<Self>) -> Value {
         let adopted = highest.map_or(own, |vote| vote.value);
@@ -396,7 +399,7 @@ impl Paxos {
         adopted
     }
 
-    /// Phase 2a: issues its proposal. It does so once a ballot.
+    /// Phase 2a: issues the proposal, once per ballot.
     fn propose(
         &self,
         proposer: &mut Proposer,
@@ -410,7 +413,7 @@ impl Paxos {
         self.ask_acceptors(Message::Accept { ballot, value }, out);
     }
 
-    /// Records that its proposal was accepted. With a quorum of those its value is chosen.
+    /// Records an acceptance. With a quorum, the value is chosen.
     fn count_acceptance(&self, proposer: &mut Proposer, from: NodeId, out: &mut Outbox<Self>) {
         match &mut proposer.phase {
             Phase::Proposing { value, accepted } => {
@@ -424,9 +427,9 @@ impl Paxos {
                     out.emit(Event::Learned(value));
                 }
             }
-            // It knows already, or it has given this ballot up.
+            // The proposer has already learned the value, or abandoned this ballot.
             Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => {}
-            // Only a proposer that has forgotten a ballot or asks again in the same one gets here.
+            // This happens only if a bug makes a proposer reuse a ballot.
             Phase::Preparing { .. } => {}
         }
     }

@@ -20,8 +20,7 @@ impl Listed for PaxosModel {
 
     const INFO: ModelInfo<Paxos> = ModelInfo {
         name: "paxos",
-        about: "Single-decree Paxos: proposers that outbid each other, acceptors that promise and \
-                accept, and one value that is chosen.",
+        about: "Single-decree Paxos: competing proposers and a set of acceptors choose one value.",
         source: "Lamport, Paxos Made Simple (2001); The Part-Time Parliament (1998)",
         prose: include_str!("mod.rs"),
         picture: Some(("race", "value-adopted")),
@@ -81,25 +80,25 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "acceptors", about: "Acceptors.", default: 3, range: 1..=7 },
     Parameter {
         name: "proposers",
-        about: "Proposers, each asked for values of its own.",
+        about: "Proposers, each with its own values.",
         default: 2,
         range: 1..=4,
     },
     Parameter {
         name: "asks",
-        about: "How often each proposer is asked, for another value every time.",
+        about: "Requests per proposer, each with a new value.",
         default: 1,
         range: 1..=9,
     },
     Parameter {
         name: "prepare",
-        about: "How many acceptors must promise; 0 is a majority.",
+        about: "The size of a phase 1 quorum; 0 is a majority.",
         default: 0,
         range: 0..=7,
     },
     Parameter {
         name: "accept",
-        about: "How many acceptors must accept; 0 is a majority.",
+        about: "The size of a phase 2 quorum; 0 is a majority.",
         default: 0,
         range: 0..=7,
     },
@@ -141,26 +140,26 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "race",
-        about: "Two proposers, a ballot each: one is chosen, or none, and never both.",
+        about: "Two proposers run one ballot each; at most one of their values is chosen.",
         engine: Engine::Explore,
         settings: &[],
     },
     ScenarioInfo {
         name: "rivals",
-        about: "Two values are proposed, and the first proposer tries again above the second: \
-                three ballots.",
+        about: "Two values are proposed, and the first proposer retries with a third, higher \
+                ballot.",
         engine: Engine::Explore,
         settings: &[("turns", 1)],
     },
     ScenarioInfo {
         name: "nacks",
-        about: "A proposer is refused, and tries above the ballot that it lost to.",
+        about: "A proposer is rejected, and retries above the ballot that preempted it.",
         engine: Engine::Explore,
         settings: &[("acceptors", 2), ("nacks", 1), ("turns", 1), ("set-links", 0)],
     },
     ScenarioInfo {
         name: "restart",
-        about: "An acceptor crashes and restarts with what it has promised and accepted.",
+        about: "An acceptor crashes and restarts with its promise and its vote.",
         engine: Engine::Explore,
         settings: &[("crashes", 1)],
     },
@@ -172,13 +171,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "reborn",
-        about: "A proposer crashes, restarts, and is asked for something else.",
+        about: "A proposer crashes, restarts, and receives a different value.",
         engine: Engine::Explore,
         settings: &[("proposers", 1), ("asks", 2), ("crashes", 1)],
     },
     ScenarioInfo {
         name: "retry",
-        about: "Three ballots: the first proposer tries again, above the second or not.",
+        about: "Three ballots: the first proposer retries, with or without overtaking the second.",
         engine: Engine::ExploreDeep,
         settings: &[("turns", 1)],
     },
@@ -190,7 +189,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "duel",
-        about: "Four ballots and a crash: proposers try again, whoever comes first.",
+        about: "Four ballots and a crash: the proposers retry in any order.",
         engine: Engine::ExploreDeep,
         settings: &[("retries", 2), ("crashes", 1)],
     },
@@ -208,7 +207,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "five",
-        about: "Five acceptors and two proposers, a ballot each.",
+        about: "Five acceptors and two proposers, with one ballot each.",
         engine: Engine::ExploreDeep,
         settings: &[("acceptors", 5)],
     },
@@ -220,13 +219,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three proposers, asked again and again, under every kind of fault.",
+        about: "Three proposers with repeated requests, under every kind of fault.",
         engine: Engine::Simulate,
         settings: &[("proposers", 3), ("nacks", 1)],
     },
 ];
 
-/// Returns the quorums asked for.
+/// Returns the requested quorums.
 fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
     let of = ask.get("acceptors") as u8;
     let counted = |parameter| match ask.get(parameter) {
@@ -250,12 +249,12 @@ fn retries(ask: &Ask<'_>) -> Result<Firing, String> {
     })
 }
 
-/// Returns the steps by which the first two proposers come to propose what they were asked.
+/// Returns the steps after which the first two proposers have each proposed their own value.
 fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
     if acceptors != 3 || proposers < 2 {
         return Err(format!(
-            "rivals are two proposers before three acceptors, not {proposers} before {acceptors}: \
-             take `race`"
+            "`rivals` needs two proposers and three acceptors, not {proposers} and {acceptors}: \
+             use `race`"
         ));
     }
     let (p1, p2) = (NodeId(acceptors), NodeId(acceptors + 1));
@@ -281,7 +280,7 @@ fn names(acceptors: u8, proposers: u8) -> Vec<&'static str> {
     acceptors.chain(["p1", "p2", "p3", "p4"].into_iter().take(proposers.into())).collect()
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<Paxos>> {
     let some = |parameter| ask.get(parameter) > 0;
     let is_storm = ask.scenario == "storm";
@@ -311,7 +310,7 @@ fn storm(proposers: u8) -> Storm<Paxos> {
         }))
 }
 
-/// What a client asks as its k-th request. Values of different clients differ.
+/// Returns a client's k-th request. Different clients use different values.
 fn request(paxos: &Paxos, client: ClientId, k: u32) -> Option<(To, Propose)> {
     let value = Value(client.0 * 50 + 1 + (k % 50) as u8);
     Some((To::Node(NodeId(paxos.phases.accept.size() + client.0)), Propose(value)))

@@ -7,7 +7,7 @@ use splitbrain::{NodeId, data};
 
 use crate::parts::ballot::Ballot;
 
-/// What is proposed and chosen: an opaque name for a value.
+/// An opaque value to be proposed and chosen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Value(pub u8);
@@ -17,7 +17,7 @@ impl Value {
     pub const NOTHING: Value = Value(0);
 }
 
-/// `v1`.
+/// Formats as `v1`.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
@@ -34,12 +34,11 @@ impl fmt::Debug for Value {
     }
 }
 
-/// A proposal that an acceptor has accepted: a number and a value (§2.2). Of two, that with the
-/// higher ballot is the greater.
+/// A proposal that an acceptor has accepted (§2.2). Proposals are ordered by ballot.
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Vote {
-    /// Its number.
+    /// The proposal's ballot.
     pub ballot: Ballot,
     /// Its value.
     pub value: Value,
@@ -48,28 +47,28 @@ pub struct Vote {
 /// The state of a node.
 #[data]
 pub enum State {
-    /// It votes.
+    /// An acceptor.
     Acceptor(Acceptor),
-    /// It proposes, and learns what becomes of it.
+    /// A proposer, which is also a learner.
     Proposer(Proposer),
 }
 
-/// What an acceptor remembers, in stable storage (§2.5).
+/// The state of an acceptor, all of which is in stable storage (§2.5).
 #[data(Copy, Default)]
 pub struct Acceptor {
     /// The highest ballot seen. The acceptor rejects lower ones.
     pub promised: Ballot,
-    /// The highest proposal that it has accepted: the last one, for it accepts none below its
-    /// promise.
+    /// The highest accepted proposal. It is also the last one, because accepting counts as
+    /// promising.
     pub accepted: Option<Vote>,
 }
 
 /// The state of a proposer. Only its ballot is in stable storage (§2.5).
 #[data(Default)]
 pub struct Proposer {
-    /// The highest ballot it has begun.
+    /// The highest ballot that it has started.
     pub ballot: Ballot,
-    /// The value it was asked to propose, until it learns what was chosen.
+    /// Its client's value, until it learns the chosen one.
     pub own: Value,
     /// The progress of its ballot.
     pub phase: Phase,
@@ -78,65 +77,65 @@ pub struct Proposer {
 /// The progress of a ballot.
 #[data(Default)]
 pub enum Phase {
-    /// Nobody asks for anything.
+    /// There is no request.
     #[default]
     Idle,
     /// Phase 1: it waits for promises.
     Preparing {
-        /// Who has promised, in order.
+        /// The acceptors that have promised, sorted.
         promised: Vec<NodeId>,
         /// The highest proposal that any of them had accepted.
         highest: Option<Vote>,
     },
     /// Phase 2: it waits for its proposal to be accepted.
     Proposing {
-        /// What it proposes.
+        /// The proposed value.
         value: Value,
-        /// Who has accepted, in order.
+        /// The acceptors that have accepted, sorted.
         accepted: Vec<NodeId>,
     },
-    /// An acceptor has promised a higher ballot to somebody else; it tries again a little later.
+    /// An acceptor has promised a higher ballot. The proposer retries after a delay.
     Refused {
-        /// That ballot.
+        /// The higher ballot.
         by: Ballot,
     },
     /// A quorum has accepted its proposal, so this value is chosen.
     Learned(Value),
 }
 
-/// What proposers ask and acceptors answer. Each answer names the ballot of its question.
+/// Proposers' requests and acceptors' responses. A response carries the ballot of its request.
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message {
-    /// Phase 1a: promise to take part in no ballot below this one, and say what you have accepted.
+    /// Phase 1a: requests a promise and the acceptor's accepted proposal.
     Prepare {
         /// The proposer's ballot.
         ballot: Ballot,
     },
-    /// Phase 1b: promised; and this is what was accepted so far.
+    /// Phase 1b: a promise to reject lower ballots.
     Promise {
-        /// The ballot asked about.
+        /// The ballot of the request.
         ballot: Ballot,
-        /// What the acceptor had accepted.
+        /// The acceptor's accepted proposal, if any.
         accepted: Option<Vote>,
     },
     /// Phase 2a: accept this proposal.
     Accept {
-        /// Its number.
+        /// The proposal's ballot.
         ballot: Ballot,
         /// Its value.
         value: Value,
     },
     /// Phase 2b: accepted.
     Accepted {
-        /// The number of the proposal.
+        /// The proposal's ballot.
         ballot: Ballot,
     },
-    /// No: a higher ballot was promised to somebody else.
+    /// A rejection, because a higher ballot was promised.
     Nack {
-        /// The ballot asked about.
+        /// The ballot of the request.
         ballot: Ballot,
-        /// The higher one.
+        /// The higher ballot.
         promised: Ballot,
     },
 }
@@ -145,7 +144,7 @@ pub enum Message {
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Timer {
-    /// A proposer waits no longer for its ballot.
+    /// A proposer's ballot times out.
     Retry,
 }
 
@@ -161,14 +160,14 @@ pub enum Event {
     Proposed {
         /// The proposal.
         proposal: Vote,
-        /// Whether its value is one that an acceptor had reported, and not the proposer's own.
+        /// Whether the value was reported by an acceptor, rather than being the proposer's own.
         adopted: bool,
     },
     /// An acceptor accepts a proposal.
     Accepted(Vote),
-    /// A proposer that was refused tries again, above the ballot that it lost to.
+    /// A rejected proposer retries above the ballot that preempted it.
     TriedHigher {
-        /// The ballot that it lost to.
+        /// The ballot that preempted it.
         above: Ballot,
     },
     /// A proposer learns that a value is chosen.

@@ -10,15 +10,15 @@ pub enum Bug {
     ZeroDeviation,
     /// There is no interval estimate before the first sample.
     FirstHeartbeatIgnored,
-    /// The tail's probability has six digits.
+    /// The tail probability is computed to only six digits.
     Underflow,
     /// Clock readings are subtracted without checking whether the clock was set back.
     ClockBack,
-    /// An outage is an interval like any other.
+    /// An outage is sampled like any other interval.
     OutageInWindow,
     /// Each query records the silence so far as an interval.
     SilenceSampled,
-    /// Who is suspected once stays so.
+    /// A suspected node is never trusted again.
     NeverTrustsAgain,
 }
 
@@ -63,8 +63,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::OutageInWindow.name(),
         about: "The interval across an outage is recorded as a sample, and hides the next outage \
                 while it is in the window.",
-        source: "Cassandra's ArrivalWindow ignores intervals beyond fd_max_interval_ms; Akka's \
-                 heartbeat takes none while the node is suspected",
+        source: "Cassandra's ArrivalWindow ignores intervals beyond fd_max_interval_ms; Akka \
+                 takes no sample while the node is suspected",
         invariant: "complete-in-time",
         explored: ("small", &[("window", 1), ("ticks", 12)]),
         simulated: ("storm", &[("window", 4)]),
@@ -80,8 +80,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NeverTrustsAgain.name(),
-        about: "A node that is suspected stays so, though a late heartbeat has come and its level \
-                is low again.",
+        about: "A suspected node stays suspected, although a late heartbeat has lowered its level \
+                again.",
         source: "a derivation",
         invariant: "view-comes-true",
         explored: ("small", &[]),

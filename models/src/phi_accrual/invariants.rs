@@ -46,14 +46,14 @@ pub(super) fn rises_in_silence() -> Invariant<Detection> {
     )
 }
 
-/// When each node was last heard, and a bound on silence.
+/// The monitor's record of each node's last heartbeat, with a bound on silence.
 #[data]
 struct Silence {
     /// The bound, in ticks.
     bound: u64,
-    /// The level from which on silence is suspected.
+    /// The suspicion threshold.
     threshold: Phi,
-    /// When each node was last heard, from n1 on.
+    /// The time of each node's last heartbeat, starting with n1.
     heard: Vec<u64>,
 }
 
@@ -98,7 +98,7 @@ pub(super) fn complete_in_time(settings: &Settings, nodes: usize) -> Invariant<D
     )
 }
 
-/// A short silence is not.
+/// A short silence is not suspected.
 pub(super) fn accurate_at_once(settings: &Settings, nodes: usize) -> Invariant<Detection> {
     Invariant::history(
         "accurate-at-once",
@@ -116,7 +116,7 @@ pub(super) fn accurate_at_once(settings: &Settings, nodes: usize) -> Invariant<D
     )
 }
 
-/// How far the watcher's clock was set back, where something is seen of it.
+/// Returns how far the watcher's clock was set back, if this is one of its events.
 fn set_back(observed: &Observed<'_, Detection>) -> u64 {
     match observed {
         Observed::Event { state: State::Watcher(watcher), .. } => watcher.set_back,
@@ -143,30 +143,32 @@ fn is_true(nodes: &Nodes<Detection>) -> Held {
     }
 }
 
-/// A crash is noticed.
+/// A crash is detected.
 pub(super) fn crash_suspected() -> Goal<Detection> {
     Goal::nodes("crash-suspected", "A node is down and suspected.", |_, nodes| {
         peers(nodes).any(|(of, peer)| !nodes[of.index()].up && peer.suspected)
     })
 }
 
-/// A suspicion is taken back.
+/// A suspicion is withdrawn.
 pub(super) fn trusted_again() -> Goal<Detection> {
-    Goal::event("trusted-again", "A node that was suspected is heard and trusted.", |event| {
-        matches!(event, Event::Trusts(_))
-    })
+    Goal::event(
+        "trusted-again",
+        "A suspected node sends a heartbeat and is trusted again.",
+        |event| matches!(event, Event::Trusts(_)),
+    )
 }
 
-/// A suspicion in spite of a clock that was set back.
+/// A node is suspected although the clock was set back.
 pub(super) fn suspected_though_set_back() -> Goal<Detection> {
     Goal::nodes(
         "suspected-though-set-back",
-        "A node is suspected by a clock that was set back.",
+        "A node is suspected after the clock was set back.",
         |_, nodes| watcher(nodes).set_back > 0 && peers(nodes).any(|(_, peer)| peer.suspected),
     )
 }
 
-/// The view is true.
+/// The watcher's view is accurate.
 pub(super) fn all_trusted() -> Goal<Detection> {
     Goal::nodes("all-trusted", "All nodes are up and trusted.", |_, nodes| {
         peers(nodes).all(|(of, peer)| nodes[of.index()].up && !peer.suspected)

@@ -41,17 +41,18 @@
 //!   exactly the crashed nodes are suspected. This is checked on one timed continuation of each
 //!   state, because checking all would need an unbounded clock.
 //!
-//! The two numbers are functions of the detector's settings
+//! Both bounds follow from the detector's settings
 //! ([`Settings::detection`](crate::parts::phi_accrual::Settings::detection),
-//! [`Settings::grace`](crate::parts::phi_accrual::Settings::grace)). How often it is wrong between
-//! them is a matter of probability: it is measured, for the normal tail with the part itself and
-//! for a network of a stated loss rate in simulation (`tests/protocols/phi_accrual.rs`).
+//! [`Settings::grace`](crate::parts::phi_accrual::Settings::grace)). Between them, accuracy is
+//! probabilistic. The tests measure it for normally distributed intervals, and in simulation at a
+//! stated loss rate (`tests/protocols/phi_accrual.rs`).
 //!
 //! Not modelled:
-//! - Several thresholds for several applications, which are several functions of the same level.
-//! - Heartbeats that carry numbers, so a late one counts as of when it arrives.
+//! - Separate thresholds for several applications, because they are all functions of the same
+//!   level.
+//! - Sequence numbers on heartbeats, so a delayed one counts from its arrival.
 //! - A watcher that crashes: it would start afresh.
-//! - Who watches whom, which is membership's business (SWIM).
+//! - Choosing which nodes watch which: that is the job of a membership protocol (SWIM).
 //! - Fairness: convergence is checked on one continuation of each state.
 
 mod bugs;
@@ -68,15 +69,15 @@ pub use scenarios::PhiAccrualModel;
 /// The node that watches all others.
 const WATCHER: NodeId = NodeId(0);
 
-/// How long a tick of the watcher's clock is, for timers.
+/// The duration of one tick of the watcher's clock.
 const TICK: Span = Span::millis(100);
 
 /// The protocol that each node runs.
 #[data(Saved)]
 pub struct Detection {
-    /// What the watcher's detectors are set to, in ticks.
+    /// The settings of the watcher's detectors, in ticks.
     pub settings: Settings,
-    /// Ticks from one heartbeat of a node to its next.
+    /// The heartbeat interval, in ticks.
     pub period: u64,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -87,7 +88,7 @@ pub struct Detection {
 pub enum State {
     /// The watcher.
     Watcher(Watcher),
-    /// A watched node, which has nothing to remember.
+    /// A watched node, which has no state.
     Watched,
 }
 
@@ -96,38 +97,38 @@ pub enum State {
 pub struct Watcher {
     /// The watched nodes, from n1 on.
     pub peers: Vec<Peer>,
-    /// How many ticks its wall clock was set back in all.
+    /// The total number of ticks by which its wall clock was set back.
     pub set_back: u64,
-    /// The latest time that its wall clock showed when it looked.
+    /// The latest time that it has read from its wall clock.
     pub latest: u64,
 }
 
-/// What the watcher remembers of one node.
+/// The watcher's state for one node.
 #[data(Default)]
 pub struct Peer {
-    /// When its heartbeats came.
+    /// The history of its heartbeats.
     pub history: History,
-    /// Whether its silence was too long when the watcher last looked.
+    /// Whether it is currently suspected.
     pub suspected: bool,
 }
 
-/// What nodes say.
+/// The only message.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// I am up.
+    /// A heartbeat.
     Heartbeat,
 }
 
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// It is time for a heartbeat.
+    /// A watched node sends a heartbeat.
     Beat,
-    /// It is time to look at the levels.
+    /// The watcher evaluates the suspicion levels.
     Look,
 }
 
-/// What the outside asks.
+/// An external request to a node.
 #[data(Copy, Saved)]
 pub enum Input {
     /// Sets the watcher's wall clock back by this many ticks.
@@ -137,18 +138,18 @@ pub enum Input {
 /// The watcher's events. Their times come from a clock that is never set back.
 #[data(Copy)]
 pub enum Event {
-    /// A heartbeat came.
+    /// A heartbeat arrived.
     Heard {
-        /// From whom.
+        /// The sender.
         of: NodeId,
-        /// When.
+        /// The time, in ticks.
         at: u64,
     },
-    /// The watcher looked at a node's level.
+    /// The watcher evaluated a node's level.
     Looked {
-        /// The replica that made the update.
+        /// The watched node.
         of: NodeId,
-        /// When.
+        /// The time, in ticks.
         at: u64,
         /// The level.
         phi: Phi,
@@ -213,14 +214,14 @@ impl Protocol for Detection {
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         match crashed {
             State::Watched => self.start(out),
-            State::Watcher(_) => unreachable!("no scenario lets the watcher crash"),
+            State::Watcher(_) => unreachable!("the watcher never crashes"),
         }
     }
 }
 
 impl Detection {
-    /// The watcher begins. That counts as a heartbeat of everyone: who never says anything is to
-    /// be suspected, too.
+    /// Creates the watcher. Its start counts as a heartbeat from every node, so that a node that
+    /// never sends one is suspected too.
     fn watch(&self, out: &mut Outbox<Self>) -> Watcher {
         let latest = out.now();
         let mut peer = Peer::default();
@@ -228,7 +229,7 @@ impl Detection {
         Watcher { peers: vec![peer; out.cluster() - 1], set_back: 0, latest }
     }
 
-    /// A heartbeat. Whoever says something is up, or was when it said so.
+    /// Records a heartbeat, and trusts its sender again.
     fn hear(&self, watcher: &mut Watcher, from: NodeId, out: &mut Outbox<Self>) {
         let now = self.time(watcher, out);
         let at = out.now();
@@ -246,7 +247,7 @@ impl Detection {
         }
     }
 
-    /// Looks at everyone's level.
+    /// Evaluates every node's suspicion level.
     fn look(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) {
         let now = self.time(watcher, out);
         let at = out.now();
@@ -257,7 +258,7 @@ impl Detection {
             let suspected = stays || phi >= self.settings.threshold;
             if suspected != peer.suspected {
                 if self.bug == Some(Bug::NeverTrustsAgain) {
-                    // This is its last word of that node.
+                    // With this bug, the node's status never changes again.
                     out.mark(Bug::NeverTrustsAgain.name());
                 }
                 peer.suspected = suspected;
@@ -267,7 +268,7 @@ impl Detection {
         }
     }
 
-    /// The watcher's time: the latest that its wall clock has shown.
+    /// Returns the watcher's time: the latest that its wall clock has shown.
     fn time(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) -> u64 {
         let wall = out.now().saturating_sub(watcher.set_back);
         watcher.latest = match self.bug == Some(Bug::ClockBack) {
@@ -296,7 +297,7 @@ impl Detection {
             return history.phi_after(&settings, now.wrapping_sub(last));
         }
         if mark(Bug::Underflow, phi > Phi::whole(6)) {
-            // 1 − F with six digits is 0 by now.
+            // With six digits, 1 − F has rounded to 0.
             return Phi::INFINITE;
         }
         if mark(Bug::SilenceSampled, true) {
@@ -305,7 +306,7 @@ impl Detection {
         phi
     }
 
-    /// Returns the settings as the watcher goes by them.
+    /// Returns the settings with the enabled bug applied.
     fn in_force(&self) -> Settings {
         let right = self.settings;
         match self.bug {

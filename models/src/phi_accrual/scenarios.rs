@@ -39,8 +39,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {
     let period = ask.get("period");
     if period >= settings.grace() {
         return Err(format!(
-            "a heartbeat in {period} ticks is one that may be suspected before it comes, from \
-                 {} on: make `period` less, or `deviation` or `pause` greater",
+            "with a period of {period} ticks a punctual node may be suspected, which is possible \
+             from {} ticks on: make `period` less, or `deviation` or `pause` greater",
             settings.grace()
         ));
     }
@@ -72,52 +72,62 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "nodes, one of which watches", default: 2, range: 2..=9 },
-    Parameter { name: "threshold", about: "the suspicion threshold", default: 1, range: 1..=100 },
-    Parameter { name: "window", about: "intervals remembered", default: 2, range: 1..=1_000 },
+    Parameter { name: "nodes", about: "Nodes, including the watcher.", default: 2, range: 2..=9 },
+    Parameter { name: "threshold", about: "The suspicion threshold.", default: 1, range: 1..=100 },
+    Parameter {
+        name: "window",
+        about: "Intervals in the sampling window.",
+        default: 2,
+        range: 1..=1_000,
+    },
     Parameter {
         name: "estimate",
-        about: "the estimated interval before the first sample, in ticks",
+        about: "The estimated interval before the first sample, in ticks.",
         default: 2,
         range: 1..=1_000,
     },
     Parameter {
         name: "deviation",
-        about: "the minimum standard deviation, in ticks",
+        about: "The minimum standard deviation, in ticks.",
         default: 2,
         range: 1..=1_000,
     },
     Parameter {
         name: "pause",
-        about: "the acceptable heartbeat delay, in ticks",
+        about: "The acceptable heartbeat delay, in ticks.",
         default: 0,
         range: 0..=1_000,
     },
     Parameter {
         name: "longest",
-        about: "the longest interval that counts as a sample instead of an outage, in ticks",
+        about: "The longest interval that counts as a sample instead of an outage, in ticks.",
         default: 4,
         range: 1..=10_000,
     },
-    Parameter { name: "period", about: "ticks between heartbeats", default: 2, range: 1..=1_000 },
-    Parameter { name: "beats", about: "heartbeats sent in exploration", default: 2, range: 0..=20 },
+    Parameter {
+        name: "period",
+        about: "The heartbeat interval, in ticks.",
+        default: 2,
+        range: 1..=1_000,
+    },
+    Parameter {
+        name: "beats",
+        about: "Heartbeats sent in exploration.",
+        default: 2,
+        range: 0..=20,
+    },
     Parameter {
         name: "ticks",
-        about: "ticks of the clock in exploration",
+        about: "The number of ticks that clocks advance in exploration.",
         default: 8,
         range: 0..=100,
     },
-    Parameter { name: "crashes", about: "nodes that crash", default: 1, range: 0..=9 },
-    Parameter { name: "restarts", about: "nodes that restart", default: 0, range: 0..=9 },
-    Parameter {
-        name: "duplicates",
-        about: "heartbeats that are duplicated",
-        default: 0,
-        range: 0..=9,
-    },
+    Parameter { name: "crashes", about: "Crashes.", default: 1, range: 0..=9 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=9 },
+    Parameter { name: "duplicates", about: "Duplicated heartbeats.", default: 0, range: 0..=9 },
     Parameter {
         name: "set-backs",
-        about: "times the clock is set back, by two ticks",
+        about: "The number of times that the clock is set back by two ticks.",
         default: 0,
         range: 0..=9,
     },
@@ -145,7 +155,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "long",
-        about: "A silence so long that six digits show its probability as 0.",
+        about: "A silence so long that its probability rounds to 0 at six digits.",
         engine: Engine::Explore,
         settings: &[("beats", 1), ("ticks", 20), ("pause", 1)],
     },
@@ -163,8 +173,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three nodes send a heartbeat a second, under loss, duplication, partitions, pauses \
-                and crashes; the clock is set back now and then.",
+        about: "Three nodes send a heartbeat every second, under loss, duplication, partitions, \
+                pauses and crashes. The clock is occasionally set back.",
         engine: Engine::Simulate,
         settings: &[
             ("nodes", 4),
@@ -183,8 +193,8 @@ fn settings(ask: &Ask<'_>) -> Result<Settings, String> {
     let (estimate, longest) = (ask.get("estimate"), ask.get("longest"));
     if estimate + estimate / 4 > longest {
         return Err(format!(
-            "a first estimate of {estimate} ticks, and a quarter of it more, is longer than the \
-             longest sample: make `longest` at least {}",
+            "a first estimate of {estimate} ticks, plus a quarter, exceeds the longest sample: \
+             make `longest` at least {}",
             estimate + estimate / 4
         ));
     }
@@ -198,7 +208,7 @@ fn settings(ask: &Ask<'_>) -> Result<Settings, String> {
     })
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
     let some = |parameter| ask.get(parameter) > 0;
     let storm = ask.scenario == "storm";

@@ -3,24 +3,24 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A known bug in primary and backup.
+/// A known bug in primary-backup replication.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// The primary answers an update before any backup has it, in whatever mode.
+    /// The primary answers an update before any backup has it, whatever the mode.
     AckBeforeBackup,
     /// A backup that has timed out makes itself the primary.
     SplitBrain,
-    /// The primary answers queries without asking whether it still is the primary.
+    /// The primary answers queries without confirming that it is still the primary.
     OldPrimaryReads,
-    /// The view service goes on to another view before the primary has acknowledged this one.
+    /// The view service advances to a new view before the primary has acknowledged the current one.
     ViewBeforeAck,
     /// A server does not check the view number of a message.
     NoViewCheck,
-    /// A backup takes updates in the order in which they arrive.
+    /// A backup applies updates in arrival order.
     UnorderedApply,
-    /// Updates that come while the history is transferred are not sent after it.
+    /// Updates made during a state transfer are not forwarded.
     TransferRace,
-    /// The history is sent once in a view, and never again.
+    /// The state transfer is never resent.
     TransferOnce,
 }
 
@@ -28,8 +28,8 @@ pub enum Bug {
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: "ack-before-backup",
-        about: "A primary that should wait for its backups answers at once, and what it answered \
-                is lost when a backup takes its place.",
+        about: "A primary that should wait for its backups answers at once, so acknowledged \
+                updates are lost in a failover.",
         source: "Kingsbury, Jepsen: Redis (aphyr.com, 2013), whose replication is asynchronous",
         invariant: "durability",
         explored: ("failover", &[]),
@@ -40,7 +40,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         about: "A backup promotes itself after a timeout, using a view number that the view \
                 service assigns to a different view.",
         source: "Berkeley DB's documentation, Network partitions, on two masters; 6.824 lab 2, \
-                 which has a view service against it",
+                 whose view service prevents it",
         invariant: "one-primary",
         explored: ("failover", &[("repeats", 1)]),
         simulated: ("storm", &[]),
@@ -65,8 +65,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "no-view-check",
-        about: "A server that acts in a new view takes updates from the primary of an old one, and \
-                acknowledges them.",
+        about: "A server in a new view accepts and acknowledges updates from the primary of an \
+                old one.",
         source: "6.824 lab 2, part B, on forwarded requests that the backup must refuse",
         invariant: "linearizability",
         explored: ("failover", &[]),
@@ -74,10 +74,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: "unordered-apply",
-        about: "A backup takes updates in the order in which they arrive, which is not the \
-                primary's.",
-        source: "happy-simulator 0.2.5, whose backups do; van Renesse & Schneider 2004, §4: a \
-                 primary distributes updates in sequence",
+        about: "A backup applies updates in arrival order instead of the primary's order.",
+        source: "happy-simulator 0.2.5, whose backups do this; van Renesse & Schneider 2004, §4: \
+                 a primary distributes updates in sequence",
         invariant: "replica-agreement",
         explored: ("small", &[]),
         simulated: ("storm", &[]),

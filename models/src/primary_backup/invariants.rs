@@ -1,4 +1,4 @@
-//! The invariants and goals of primary and backup.
+//! The invariants and goals of primary-backup replication.
 
 use splitbrain::invariants::{Agreement, Durability, prefix_order};
 use splitbrain::{Calm, Goal, Invariant, Node, NodeId, Nodes, Observed, broken};
@@ -46,11 +46,12 @@ pub(super) fn one_primary(protocol: &PrimaryBackup) -> Invariant<PrimaryBackup> 
     )
 }
 
-/// Backups have what the primary has, in its order.
+/// A backup's history is a prefix of its primary's.
 pub(super) fn replica_agreement() -> Invariant<PrimaryBackup> {
     Invariant::nodes(
         "replica-agreement",
-        "In a view, a backup that was given the history has a prefix of the primary's.",
+        "In a view, a backup that has received the state transfer has a prefix of the primary's \
+         history.",
         |_, nodes| {
             for (primary, leader) in servers(nodes).filter(|(me, server)| server.leads(*me)) {
                 let follows = |(me, server): &(NodeId, &Server)| {
@@ -88,7 +89,7 @@ pub(super) fn durability() -> Invariant<PrimaryBackup> {
     )
 }
 
-/// A client's request or response, as observed.
+/// Maps observations to client requests and responses.
 impl Counted for PrimaryBackup {
     fn seen(observed: &Observed<'_, Self>) -> Option<Seen> {
         match observed {
@@ -105,7 +106,7 @@ impl Counted for PrimaryBackup {
     }
 }
 
-/// Without further faults, all are in the view again.
+/// Without further faults, all servers rejoin the view.
 pub(super) fn recovers() -> Invariant<PrimaryBackup> {
     Invariant::recovers_despite_loss(
         "recovers",
@@ -143,7 +144,7 @@ pub(super) fn failed_over() -> Goal<PrimaryBackup> {
     )
 }
 
-/// Who was replaced does not know it.
+/// A replaced primary is unaware of it.
 pub(super) fn two_believe() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "two-believe",
@@ -157,7 +158,7 @@ pub(super) fn two_believe() -> Goal<PrimaryBackup> {
 
 /// The state is transferred.
 pub(super) fn transferred() -> Goal<PrimaryBackup> {
-    Goal::seen("transferred", "A new backup is given a history with updates.", |_, observed| {
+    Goal::seen("transferred", "A new backup receives a history with updates.", |_, observed| {
         matches!(
             observed,
             Observed::Event { event: Event::Transferred, state: State::Server(server), .. }
@@ -166,7 +167,7 @@ pub(super) fn transferred() -> Goal<PrimaryBackup> {
     })
 }
 
-/// What asynchronous replication does not promise.
+/// Asynchronous replication loses an acknowledged update.
 pub(super) fn answered_and_lost() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "answered-and-lost",

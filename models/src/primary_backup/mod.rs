@@ -1,14 +1,14 @@
 //! Primary-backup replication: one server handles requests, the others replicate its updates, and a
 //! view service assigns the roles.
 //!
-//! Clients ask the **primary**. It gives each update a number, forwards it to its **backups**, and
-//! answers. When it fails, a backup takes its place. How much may be lost then depends on when it
-//! answers:
+//! Clients send requests to the **primary**. It numbers each update, forwards it to its
+//! **backups**, and answers. If it fails, a backup takes over. How much may be lost then depends on
+//! when the primary answers:
 //!
 //! - **synchronous**: when every backup has the update;
 //! - **semi-synchronous**: when the first backup has it, which is next in line to take over;
-//! - **asynchronous**: at once. An answered update may be lost, and the only guarantee is that
-//!   backups have what the primary had, in its order.
+//! - **asynchronous**: at once. An acknowledged update may be lost, and the only guarantee is that
+//!   each backup has a prefix of the primary's history.
 //!
 //! A crashed primary cannot be distinguished from a slow one, so the protocol must stay safe when
 //! the **view service** is wrong. A *view* is a numbered assignment of a primary and its backups
@@ -17,8 +17,8 @@
 //!
 //! - **A view must be acknowledged before the next one.** The primary of a view transfers its whole
 //!   history to each backup, and acknowledges the view when all have it. The next primary is a
-//!   backup of an acknowledged view, so it has everything. If the primary fails before, the service
-//!   waits for it, however long: nobody else has everything.
+//!   backup of an acknowledged view, so it has everything. If the primary fails before that, the
+//!   service must wait for it indefinitely, because no other server is known to have everything.
 //! - **An old primary must find out.** It cannot complete an update, because its backup is in a
 //!   newer view and rejects it: it is *fenced*. It may not answer queries alone either: it first
 //!   asks its backups to confirm that it is still the primary.
@@ -33,10 +33,10 @@
 //!   acknowledges updates, which are lost.
 //! - The content of updates: each adds one and returns the total, so a lost, duplicated or
 //!   reordered update shows in the responses.
-//! - Lost disks: a server without its history is a new one under another name.
+//! - Lost disks: a server without its history would be a new server with a new name.
 //! - Semi-synchronous replication that waits for any one backup, and for none after a timeout: the
 //!   successor would have to be chosen by its data.
-//! - Lost replies: a client receives a reply as soon as it is given.
+//! - Lost replies: a client receives a reply as soon as it is sent.
 //!
 //! Sources: N. Budhiraja, K. Marzullo, F. B. Schneider, S. Toueg, *The Primary-Backup Approach*, in
 //! Distributed Systems (2nd ed.), 1993. MIT 6.824, *Lab 2: Primary/Backup Key/Value Service*, 2013
@@ -59,12 +59,13 @@ pub use crate::parts::counted::Request;
 use crate::parts::in_order::{InOrder, Sequence};
 use crate::parts::view::View;
 
-/// A view service, and servers of which some are in the view at first.
+/// Primary-backup replication with a view service, an initial view, and spare servers.
 #[data(Saved)]
 pub struct PrimaryBackup {
     /// When the primary answers.
     pub mode: Mode,
-    /// How many backups the first view has: the primary is n1, its backups n2, n3 and so on.
+    /// The number of backups in the first view. The primary is n1, and its backups are n2, n3 and
+    /// so on.
     pub backups: u8,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -159,7 +160,7 @@ impl Protocol for PrimaryBackup {
                     self.note_confirmed(server, from, query, out);
                 }
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -173,7 +174,7 @@ impl Protocol for PrimaryBackup {
                 self.repeat(server, out);
                 repeat_later(out);
             }
-            (state, timer) => unreachable!("nobody sets {timer:?} at {state:?}"),
+            (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
     }
 
@@ -185,11 +186,11 @@ impl Protocol for PrimaryBackup {
         match (&mut *state, input) {
             (State::Server(server), Input::Update(update)) => self.update(server, update, out),
             (State::Server(server), Input::Query(query)) => self.query(server, query, out),
-            (state, input) => unreachable!("{state:?} takes no {input:?}"),
+            (state, input) => unreachable!("unexpected {input:?} at {state:?}"),
         }
     }
 
-    /// Views only become newer.
+    /// Ignores messages of old views, because view numbers only increase.
     fn ignores(&self, _me: NodeId, state: &State, _from: NodeId, message: &Message) -> bool {
         let State::Server(server) = state else { return false };
         match message {
@@ -206,9 +207,9 @@ impl Protocol for PrimaryBackup {
         }
     }
 
-    /// A server keeps its view and its history, which it writes before it says anything about them,
-    /// and what it has answered. What it knew of others it asks again. The view service never
-    /// crashes.
+    /// A server keeps its view and its history, which it persists before it sends anything about
+    /// them, and which updates it has answered. It relearns the progress of its backups. The view
+    /// service never crashes.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
         let State::Server(crashed) = crashed else { unreachable!("the view service never fails") };
         let mut server = Server { held: Vec::new(), asking: Vec::new(), ..crashed.clone() };
@@ -261,7 +262,7 @@ impl PrimaryBackup {
         }
     }
 
-    /// Returns the view at first.
+    /// Returns the initial view.
     fn first_view(&self) -> View {
         let backups = (2..2 + self.backups).map(NodeId).collect();
         View { number: 1, primary: NodeId(1), backups }
@@ -273,7 +274,7 @@ fn expect(server: NodeId, out: &mut Outbox<PrimaryBackup>) {
     out.set_timer(Timer::Dead(server), 1.s());
 }
 
-/// Says again after a while that it is alive.
+/// Sets the timer for the next ping and retransmission.
 fn repeat_later(out: &mut Outbox<PrimaryBackup>) {
     out.set_timer(Timer::Repeat, 200.ms()..300.ms());
 }

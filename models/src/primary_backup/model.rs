@@ -1,11 +1,11 @@
-//! Primary and backup in the catalog: parameters and scenarios by name.
+//! The catalog entry of primary-backup replication: parameters and scenarios.
 
 use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
 use super::bugs::BUGS;
 use super::{PrimaryBackup, scenarios};
 
-/// Primary and backup in the catalog.
+/// Primary-backup replication in the catalog.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct PrimaryBackupModel;
 
@@ -43,19 +43,19 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "spares", about: "Servers that ask to join.", default: 0, range: 0..=3 },
     Parameter {
         name: "updates",
-        about: "Updates, each of a client of its own.",
+        about: "Updates, each from a separate client.",
         default: 2,
         range: 0..=8,
     },
     Parameter {
         name: "queries",
-        about: "Queries of one client, one after another.",
+        about: "Sequential queries by one client.",
         default: 1,
         range: 0..=8,
     },
     Parameter {
         name: "suspicions",
-        about: "How often the view service suspects a server, rightly or not.",
+        about: "The number of times that the view service suspects a server, rightly or not.",
         default: 0,
         range: 0..=8,
     },
@@ -73,7 +73,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "small",
-        about: "One backup, two updates and a query, and nobody is suspected.",
+        about: "One backup, two updates and a query, without suspicions.",
         engine: Engine::Explore,
         settings: &[],
     },
@@ -97,19 +97,19 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "async",
-        about: "The primary answers at once, and what it answered may be lost.",
+        about: "The primary answers at once, so acknowledged updates may be lost.",
         engine: Engine::Explore,
         settings: &[("mode", 2), ("backups", 2), ("suspicions", 1)],
     },
     ScenarioInfo {
         name: "join",
-        about: "A new backup is given the history during updates; then the primary is suspected.",
+        about: "A new backup receives the history during updates; then the primary is suspected.",
         engine: Engine::Explore,
         settings: &[("backups", 0), ("spares", 1), ("suspicions", 1)],
     },
     ScenarioInfo {
         name: "join-two",
-        about: "A second backup is given the history, and two servers are suspected.",
+        about: "A second backup receives the history, and two servers are suspected.",
         engine: Engine::Explore,
         settings: &[("spares", 1), ("suspicions", 2), ("updates", 1)],
     },
@@ -145,7 +145,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep-semi",
-        about: "The same, and the primary waits for the first backup.",
+        about: "Like `deep`, but the primary waits only for the first backup.",
         engine: Engine::ExploreDeep,
         settings: &[("mode", 1), ("backups", 2), ("suspicions", 2), ("repeats", 1)],
     },
@@ -163,13 +163,14 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-semi",
-        about: "The same with four, of which the primary waits for the first backup.",
+        about: "Like `storm`, with four servers and a primary that waits only for the first \
+                backup.",
         engine: Engine::Simulate,
         settings: &[("mode", 1), ("backups", 2), ("spares", 1), ("crashes", 1), ("restarts", 1)],
     },
     ScenarioInfo {
         name: "storm-async",
-        about: "The same, and the primary waits for nobody.",
+        about: "Like `storm`, but the primary waits for no backup.",
         engine: Engine::Simulate,
         settings: &[("mode", 2), ("backups", 2), ("crashes", 1), ("restarts", 1)],
     },

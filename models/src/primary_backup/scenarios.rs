@@ -8,7 +8,7 @@ use super::{Bug, Event, Input, Mode, PrimaryBackup, Request, Timer, invariants};
 use crate::parts::counted;
 use crate::parts::machine::Serial;
 
-/// The names of the nodes: digits are the nodes' own.
+/// The display names of the nodes.
 const NAMES: [&str; 10] = ["views", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"];
 
 /// Builds a scenario.
@@ -54,7 +54,7 @@ fn faults(ask: &Ask<'_>) -> Faults {
     }
 }
 
-/// Returns the clients.
+/// Returns the client scripts.
 fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
     let request = |client, serial| Request { client: ClientId(client), serial: Serial(serial) };
     let updates = ask.get("updates") as u8;

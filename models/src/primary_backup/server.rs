@@ -1,4 +1,4 @@
-//! What servers do: as the primary, as a backup, and when the view changes.
+//! A server's handlers: as the primary, as a backup, and on a view change.
 
 use splitbrain::{NodeId, Outbox};
 
@@ -7,7 +7,7 @@ use crate::parts::in_order::Sequence;
 use crate::parts::view::View;
 
 impl Server {
-    /// Returns whether it takes itself for the primary.
+    /// Returns whether the server believes that it is the primary.
     pub fn leads(&self, me: NodeId) -> bool {
         self.view.primary == me && self.view.number > 0
     }
@@ -25,7 +25,7 @@ impl Server {
 
 /// The primary.
 impl PrimaryBackup {
-    /// A client updates. What is known already is on its way to the backups, or answered again.
+    /// Handles a client's update. A known one is already being replicated, or is answered again.
     pub(super) fn update(&self, server: &mut Server, update: Request, out: &mut Outbox<Self>) {
         if let Some(at) = server.history.taken().iter().position(|known| *known == update) {
             let total = at as u32 + 1;
@@ -44,7 +44,7 @@ impl PrimaryBackup {
 
     /// Answers every update that is sufficiently replicated.
     fn answer(&self, server: &mut Server, out: &mut Outbox<Self>) {
-        // An acknowledgement under another view may speak of more than this primary has.
+        // An acknowledgement from another view may cover more updates than this primary has.
         let mut safe = self.safe(server).min(server.history.last());
         if self.bug == Some(Bug::AckBeforeBackup) && safe < server.history.last() {
             out.mark(Bug::AckBeforeBackup.name());
@@ -74,8 +74,8 @@ impl PrimaryBackup {
         }
     }
 
-    /// A backup has acknowledged. At first that is the history, and what came since is sent after
-    /// it.
+    /// Handles a backup's acknowledgement. The first one is for the state transfer, and triggers
+    /// the updates made since.
     pub(super) fn note_held(
         &self,
         server: &mut Server,
@@ -103,7 +103,8 @@ impl PrimaryBackup {
         self.answer(server, out);
     }
 
-    /// A client queries. Whoever the primary waits for has to confirm that it is the primary.
+    /// Handles a client's query. The awaited backups must first confirm that this server is still
+    /// the primary.
     pub(super) fn query(&self, server: &mut Server, query: Request, out: &mut Outbox<Self>) {
         let awaited = self.awaited(server);
         if awaited.is_empty() {
@@ -121,7 +122,7 @@ impl PrimaryBackup {
         server.asking.sort_unstable();
     }
 
-    /// A backup has confirmed, and perhaps it was the last that was to.
+    /// Records a backup's confirmation, and answers the query once all have arrived.
     pub(super) fn note_confirmed(
         &self,
         server: &mut Server,
@@ -142,9 +143,9 @@ impl PrimaryBackup {
     }
 }
 
-/// Backups, and changes of the view.
+/// Backups and view changes.
 impl PrimaryBackup {
-    /// A server hears of a view, and acts by it if it is newer.
+    /// Adopts `view` if it is newer than the server's.
     pub(super) fn hear_of(&self, server: &mut Server, view: &View, out: &mut Outbox<Self>) {
         if view.number <= server.view.number {
             return;
@@ -168,8 +169,7 @@ impl PrimaryBackup {
         self.answer(server, out);
     }
 
-    /// Sends its history to the backups that are not known to have it. If all have, its part in
-    /// this view is done.
+    /// Sends the history to the backups that may lack it. If all have it, acknowledges the view.
     fn transfer(&self, server: &Server, out: &mut Outbox<Self>) {
         for backup in server.view.backups.iter().filter(|one| server.held_by(**one).is_none()) {
             let (view, history) = (server.view.clone(), server.history.taken().to_vec());
@@ -180,8 +180,7 @@ impl PrimaryBackup {
         }
     }
 
-    /// Returns whether what was sent under the view of that number concerns the server: it is in no
-    /// newer one.
+    /// Returns whether a message of view `number` belongs to the server's current view.
     pub(super) fn minds(&self, server: &Server, number: u32, out: &mut Outbox<Self>) -> bool {
         if number < server.view.number && self.bug == Some(Bug::NoViewCheck) {
             out.mark(Bug::NoViewCheck.name());
@@ -213,7 +212,7 @@ impl PrimaryBackup {
         out.send(from, Message::Acknowledge { view, last });
     }
 
-    /// A backup takes an update when its turn has come.
+    /// Applies a forwarded update at a backup, in sequence.
     pub(super) fn take(
         &self,
         server: &mut Server,
@@ -254,13 +253,13 @@ impl PrimaryBackup {
             forward_after(server, *backup, *last, out);
         }
         if !server.has_transferred() {
-            // It is alive, but its part in this view is not done.
+            // The server is alive, but does not acknowledge this view yet.
             out.send(SERVICE, Message::Ping(server.view.number - 1));
         }
     }
 }
 
-/// Forwards to a backup what it lacks.
+/// Forwards the updates after `last` to a backup.
 fn forward_after(server: &Server, backup: NodeId, last: Sequence, out: &mut Outbox<PrimaryBackup>) {
     for (number, update) in (last.0 + 1..).zip(server.history.after(last)) {
         let (view, sequence, update) = (server.view.clone(), Sequence(number), *update);
@@ -268,7 +267,7 @@ fn forward_after(server: &Server, backup: NodeId, last: Sequence, out: &mut Outb
     }
 }
 
-/// Answers a query with the object after the last update that was answered.
+/// Answers a query with the value after the last acknowledged update.
 fn report(server: &Server, request: Request, out: &mut Outbox<PrimaryBackup>) {
     out.emit(Event::Queried { request, total: server.answered.0 });
 }

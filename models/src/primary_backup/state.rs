@@ -11,18 +11,18 @@ use crate::parts::view::View;
 pub enum State {
     /// n0.
     Service(Service),
-    /// All others.
+    /// All other nodes.
     Server(Server),
 }
 
 /// The view service. It never fails.
 #[data]
 pub struct Service {
-    /// The view now.
+    /// The current view.
     pub view: View,
-    /// Whether its primary has acknowledged it: until then it stays.
+    /// Whether its primary has acknowledged it. Until then the view cannot change.
     pub acknowledged: bool,
-    /// The servers it has heard from lately, in order.
+    /// The servers that have pinged recently, sorted.
     pub alive: Vec<NodeId>,
 }
 
@@ -31,27 +31,27 @@ pub struct Service {
 pub struct Server {
     /// The newest view it knows.
     pub view: View,
-    /// Whether its history is that of the view: the primary's is, a backup's once it was
-    /// transferred.
+    /// Whether its history belongs to this view: always at the primary, and at a backup after the
+    /// state transfer.
     pub ready: bool,
-    /// The updates it has, in their order.
+    /// Its updates, in order.
     pub history: InOrder<Request>,
-    /// At the primary: up to here its updates are answered.
+    /// At the primary: the last answered update.
     pub answered: Sequence,
-    /// At the primary: how far each backup is known to be in this view.
+    /// At the primary: each backup's last acknowledged update in this view.
     pub held: Vec<(NodeId, Sequence)>,
-    /// At the primary: the queries that backups have yet to confirm, and which have.
+    /// At the primary: the pending queries, each with the backups that have confirmed it.
     pub asking: Vec<(Request, Vec<NodeId>)>,
 }
 
 /// The messages between nodes.
 #[data(Saved)]
 pub enum Message {
-    /// Server to view service: I am alive, and have done my part in the view of that number.
+    /// Server to view service: the sender is alive, and acknowledges the view with this number.
     Ping(u32),
-    /// View service to server: this is the view now.
+    /// View service to server: the current view.
     View(View),
-    /// Primary to backup: all that I have.
+    /// Primary to backup: a state transfer.
     Transfer {
         /// Its view.
         view: View,
@@ -67,23 +67,23 @@ pub enum Message {
         /// The update.
         update: Request,
     },
-    /// Backup to primary: I have everything up to there.
+    /// Backup to primary: it has all updates up to `last`.
     Acknowledge {
-        /// The number of the view it was asked in.
+        /// The view number of the request.
         view: u32,
         /// The number of the last update.
         last: Sequence,
     },
-    /// Primary to backup: am I still the primary? For a query.
+    /// Primary to backup: asks for confirmation that it is still the primary, for a query.
     Confirm {
         /// Its view.
         view: View,
         /// The query.
         query: Request,
     },
-    /// Backup to primary: you are.
+    /// Backup to primary: the confirmation.
     Confirmed {
-        /// The number of the view it was asked in.
+        /// The view number of the request.
         view: u32,
         /// The query.
         query: Request,
@@ -93,16 +93,16 @@ pub enum Message {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// The view service has not heard from that server for long.
+    /// The view service's timeout for a server's pings.
     Dead(NodeId),
-    /// A server says again that it is alive, and what may be lost.
+    /// A server pings again, and resends what may be lost.
     Repeat,
 }
 
-/// What clients ask.
+/// A client's request.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Change the object.
+    /// A client's update.
     Update(Request),
     /// A client's query.
     Query(Request),
@@ -111,22 +111,22 @@ pub enum Input {
 /// The events emitted by nodes.
 #[data(Copy)]
 pub enum Event {
-    /// A server acts as the primary of that view from now on.
+    /// A server became the primary of that view.
     Acts(u32),
-    /// A backup was given the history of its view.
+    /// A backup received the state transfer of its view.
     Transferred,
     /// An update is answered.
     Updated {
         /// The update.
         request: Request,
-        /// The object after it.
+        /// The object's value after the update.
         total: u32,
     },
     /// A query is answered.
     Queried {
         /// The query.
         request: Request,
-        /// The object.
+        /// The object's value.
         total: u32,
     },
 }

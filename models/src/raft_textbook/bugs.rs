@@ -8,7 +8,7 @@ use splitbrain::data;
 pub enum Bug {
     /// A server forgets its vote in a crash.
     ForgotVote,
-    /// A server votes whatever the candidate's log is.
+    /// A server votes without checking the candidate's log.
     NoElectionRestriction,
     /// A follower does not check the term of the entry that precedes the new ones.
     NoPrevCheck,

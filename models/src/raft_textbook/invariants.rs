@@ -1,4 +1,4 @@
-//! What must hold (Figure 3), and what scenarios must be seen to reach.
+//! The invariants (Figure 3) and goals of the textbook Raft.
 
 use std::borrow::Cow;
 
@@ -45,7 +45,7 @@ impl RaftLike for RaftTextbook {
 fn log_matching() -> Invariant<RaftTextbook> {
     Invariant::<RaftTextbook>::nodes(
         "log-matching",
-        "Two logs with an entry of the same index and term are equal up to there.",
+        "Two logs that have an entry with the same index and term are identical up to that entry.",
         |_, nodes| {
             for (at, one) in nodes.iter().enumerate() {
                 for (other_at, other) in nodes.iter().enumerate().take(at) {
@@ -63,11 +63,12 @@ fn log_matching() -> Invariant<RaftTextbook> {
     .still_noting(|compared: &mut Compared, _, nodes, _| compared.logs_match(nodes))
 }
 
-/// What a run knows of the logs, so that each entry is compared once and not after every step.
+/// A cache of the logs during a simulation, so that each entry is compared once instead of after
+/// every step.
 #[derive(Default)]
 struct Compared {
     logs: Vec<Segments<Entry>>,
-    /// By pair of servers, the number of first entries that are known to be equal.
+    /// For each pair of servers, the length of the prefix that is known to be equal.
     equal: Vec<usize>,
 }
 

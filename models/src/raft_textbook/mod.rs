@@ -6,7 +6,7 @@
 //! The figure says exactly how a server answers each call. But leaders differ in when they send
 //! which entries: some send all that a follower lacks, some one at a time, and some send more
 //! before they have an answer. Safety does not depend on that. So **a leader here may send any part
-//! of its log to anybody, at any time**, with any commit index that it has reached. The input
+//! of its log to any follower, at any time**, with any commit index that it has reached. The input
 //! `replicate` makes it do so. What the input leaves open, the leader chooses, and a search tries
 //! every choice.
 //!
@@ -16,14 +16,14 @@
 //!
 //! A command is any text. With `noop`, a new leader appends the empty one (§8).
 //!
-//! The model is stricter than the figure in two things. A late append never lowers a follower's
+//! The model is stricter than the figure in two ways. A delayed append never lowers a follower's
 //! commit index. A server commits and applies an entry as soon as it can.
 //!
 //! Not modelled:
-//! - `nextIndex` and heartbeat timers: they only decide what a leader sends. So nothing here says
-//!   that a command is ever committed.
-//! - Sessions, changes of members, snapshots and pre-votes: `raft`, `raft_membership` and
-//!   `raft_extensions` have them.
+//! - `nextIndex` and heartbeat timers, which only decide what a leader sends. So the model does not
+//!   check that a command is eventually committed.
+//! - Sessions, membership changes, snapshots and PreVote: see `raft`, `raft_membership` and
+//!   `raft_extensions`.
 //! - Writing to disk as a separate step: a handler's change is durable when its messages are sent,
 //!   and a crash keeps all of it or none.
 
@@ -52,18 +52,18 @@ pub struct RaftTextbook {
     pub bug: Option<Bug>,
 }
 
-/// What a server remembers (Figure 2, *State*).
+/// The state of a server (Figure 2, *State*).
 #[data]
 pub struct Server {
     /// The latest term that it has seen. Durable.
     pub term: Term,
-    /// Whom it has voted for in that term. Durable.
+    /// The candidate that it voted for in that term. Durable.
     pub voted_for: Option<NodeId>,
     /// Its entries. The first has the index 1. Durable.
     pub log: Segments<Entry>,
     /// The last entry that it knows to be committed, and has applied.
     pub commit: Index,
-    /// What it is.
+    /// The server's role.
     pub role: Role,
 }
 
@@ -71,30 +71,30 @@ pub struct Server {
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
-    /// The term of the leader that took it.
+    /// The term of the leader that created it.
     pub term: Term,
-    /// What a client asked.
+    /// The client's command.
     pub command: String,
 }
 
-/// What a server is.
+/// The server's role.
 #[data]
 pub enum Role {
     /// Responds to leaders and candidates.
     Follower,
-    /// It stands for election.
+    /// Requests votes to become leader.
     Candidate {
-        /// Who has voted for it, itself included.
+        /// The servers that voted for it, including itself.
         votes: BTreeSet<NodeId>,
     },
     /// Replicates its log to the followers.
     Leader {
-        /// By server, how far that one is known to have this log (`matchIndex`). Its own stays 0.
+        /// Each server's `matchIndex`. The leader's own stays 0.
         matched: Vec<Index>,
     },
 }
 
-/// The two calls and their results. Each has its sender's term.
+/// The two RPCs and their responses. Each carries its sender's term.
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message {
@@ -131,7 +131,7 @@ pub enum Message {
     Appended {
         /// The follower's term.
         term: Term,
-        /// The call's `prev_index` and its number of entries, added up.
+        /// The request's `prev_index` plus its number of entries.
         matched: Index,
     },
     /// The result of AppendEntries, a failure.
@@ -145,9 +145,9 @@ pub enum Message {
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Input {
-    /// A client's command, for the end of the log.
+    /// A client's command, to be appended to the log.
     Command(String),
-    /// It is time to send one follower an append.
+    /// Sends an AppendEntries to one follower.
     Replicate(Part),
 }
 
@@ -159,7 +159,7 @@ pub enum Input {
 pub struct Part {
     /// The index just before the entries.
     pub prev_index: Option<u32>,
-    /// How many entries.
+    /// The number of entries.
     pub entries: Option<u32>,
     /// The commit index.
     pub commit: Option<u32>,
@@ -169,19 +169,19 @@ pub struct Part {
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Timer {
-    /// A follower or a candidate has not heard of a leader for too long.
+    /// The election timeout.
     Election,
 }
 
 /// The events that a server emits.
 #[data]
 pub enum Event {
-    /// It leads from now on.
+    /// The server became leader.
     Elected {
-        /// In which term.
+        /// The term.
         term: Term,
     },
-    /// It applies a committed entry.
+    /// The server applied a committed entry.
     Applied {
         /// The entry's index.
         index: Index,
@@ -286,8 +286,8 @@ fn wait_for_leader(out: &mut Out) {
 }
 
 impl RaftTextbook {
-    /// Gives the vote, if it is free and the candidate's log does not end before the voter's
-    /// (*RequestVote*, 2).
+    /// Grants the vote if the server has not voted for another candidate and the candidate's log is
+    /// up-to-date (*RequestVote*, 2).
     fn votes(
         &self,
         server: &mut Server,
@@ -319,7 +319,7 @@ impl RaftTextbook {
         }
     }
 
-    /// Takes a leader's entries, and returns the result (*AppendEntries*, 2 to 5).
+    /// Handles a leader's entries, and returns the response (*AppendEntries*, 2 to 5).
     fn append(
         &self,
         server: &mut Server,
@@ -354,7 +354,7 @@ impl Server {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// Its entry of that index.
+    /// Returns the entry at `index`, if there is one.
     pub fn entry(&self, index: Index) -> Option<&Entry> {
         self.log.get((index.0 as usize).checked_sub(1)?)
     }
@@ -386,7 +386,7 @@ impl Server {
         out.send(to, Message::Append { term: self.term, prev_index, prev_term, entries, commit });
     }
 
-    /// A follower has the log that far. An entry of the leader's own term is committed once a
+    /// Updates a follower's match index. An entry of the leader's own term is committed once a
     /// majority has it (*Rules for Servers*, *Leaders*).
     fn note_match(&mut self, follower: NodeId, index: Index, out: &mut Out) {
         let (_, last) = self.end();

@@ -9,7 +9,7 @@ use super::{Bug, Entry, Input, Message, Part, RaftTextbook, Timer, invariants};
 use crate::parts::named::nodes_named;
 use crate::raft::{Index, Term};
 
-/// Figure 2 in the catalog.
+/// The textbook Raft in the catalog.
 #[derive(Clone, Copy, Debug)]
 pub struct RaftTextbookModel;
 
@@ -68,7 +68,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
 /// Returns the steps that precede a scenario, with their description.
 fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
-    // The term of a call, and the term in which its sender has led and taken a command, or 0.
+    // `last` is the term in which the sender has led and accepted a command, or 0.
     let call = |term, last: u32| Message::RequestVote {
         term: Term(term),
         last_index: Index(if last == 0 { 0 } else { 1 + u32::from(noop) }),
@@ -102,9 +102,9 @@ fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftText
     }
 }
 
-/// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still on its
-/// way to it. That acknowledges index 2, where n0 now has another entry, so a leader that accepts
-/// it commits too early.
+/// Returns steps after which n0 leads term 5, and an acknowledgement from term 3 is still in flight
+/// to it. That acknowledges index 2, where n0 now has another entry, so a leader that accepts it
+/// commits too early.
 fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
@@ -154,7 +154,8 @@ fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
     .concat()
 }
 
-/// One client asks for a command now and then. Otherwise they let the leader send what it likes.
+/// Simulation settings: one client occasionally sends a command, and all other inputs let the
+/// leader send any append.
 fn storm() -> Storm<RaftTextbook> {
     Storm::default()
         .lasts(20.s(), 2.s())
@@ -178,7 +179,8 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "turns",
-        about: "Whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any server.",
+        about: "The servers whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is \
+                any server.",
         default: 0,
         range: 0..=999_999_999,
     },
@@ -213,7 +215,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "replication",
-        about: "n0 leads, takes two commands, and sends two appends; a server crashes.",
+        about: "n0 leads, accepts two commands, and sends two appends; a server crashes.",
         engine: Engine::Explore,
         settings: &[("turns", 1), ("commands", 2), ("appends", 2), ("crashes", 1)],
     },

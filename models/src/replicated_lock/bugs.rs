@@ -3,28 +3,28 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A known bug in the replicated lock. Raft inside makes none.
+/// A known bug in the replicated lock. The embedded Raft is always correct.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A leader counts the tokens that it issues itself, from 1.
+    /// Each new leader counts tokens from 1.
     TokenResetOnFailover,
     /// A leader answers before anything is committed.
     AsyncFailover,
     /// A client accepts a lease that expired in transit, counting it from its arrival.
     ReturnAfterExpiry,
-    /// A server restarts without what it had stored.
+    /// A server loses its persistent state in a restart.
     RedlockRestart,
-    /// A new leader takes leases granted by another for run out.
+    /// A new leader treats leases granted by another as expired.
     LeaseNotRenewedOnFailover,
-    /// A leader ends the lease it found run out, though it was renewed meanwhile.
+    /// A leader expires a lease although it was renewed meanwhile.
     ExpiryNamesLease,
     /// A leader renews leases without asking the other servers.
     RenewWithoutLog,
-    /// The store takes every write.
+    /// The store accepts every write.
     NoFencing,
-    /// The store looks at the tokens of writes only.
+    /// The store checks the tokens of writes, but not of reads.
     ReadsUnfenced,
-    /// A client asks the same server again and again.
+    /// A client always retries at the same server.
     AsksOneServer,
 }
 
@@ -32,7 +32,7 @@ pub enum Bug {
 pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::TokenResetOnFailover.name(),
-        about: "The token counter is the leader's own, and a new leader counts from 1 again.",
+        about: "The token counter is local to the leader, so a new leader counts from 1 again.",
         source: "Kleppmann 2016 on Redlock: a counter on one node is not enough, because that node \
                  may fail",
         invariant: "one-holder-per-token",
@@ -58,9 +58,9 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::RedlockRestart.name(),
-        about: "A server that restarts has forgotten its vote and its log, and helps to elect a \
-                leader that does not know who has the lock.",
-        source: "Kleppmann 2016 on Redlock, whose nodes may restart without what they had locked",
+        about: "A restarted server has forgotten its vote and its log, and helps to elect a \
+                leader that does not know the lock's holder.",
+        source: "Kleppmann 2016 on Redlock, whose nodes may forget their locks in a restart",
         invariant: "mutual-exclusion",
         explored: ("restart", &[("clients", 2), ("retries", 1)]),
         simulated: ("storm", &[]),
@@ -102,10 +102,10 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::ReadsUnfenced.name(),
-        about: "The store checks the tokens of writes and not of reads, so it takes a late write after \
-                the next holder has read, and that holder's own write undoes it.",
-        source: "Kleppmann 2016, \"Making the lock safe with fencing\", taken at its word: a token with \
-                 every write",
+        about: "The store checks the tokens of writes but not of reads. It accepts a delayed \
+                write after the next holder has read, and that holder then overwrites it.",
+        source: "Kleppmann 2016, \"Making the lock safe with fencing\", taken literally: a token \
+                 with every write",
         invariant: "updates-add-up",
         explored: ("reads", &[]),
         simulated: ("storm", &[("servers", 1), ("turns", 1)]),

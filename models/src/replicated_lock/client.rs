@@ -9,12 +9,12 @@ use crate::lock::{self, Fence, Token, store};
 use crate::parts::machine::{Request, Serial};
 
 impl Client {
-    /// A client that has asked for nothing yet.
+    /// Creates a client without any request.
     pub(super) fn new() -> Client {
         Client { serial: Serial(0), server: NodeId(0), token: Token(0), asked: None, holding: None }
     }
 
-    /// Leaves the lock, and waits for no more answers of the store.
+    /// Gives up the lock, and abandons any pending request to the store.
     pub(super) fn give_up(&mut self, out: &mut Outbox<ReplicatedLock>) {
         if self.holding.take().is_some_and(|holding| holding.open.is_some()) {
             out.emit(Event::Abandons);
@@ -22,21 +22,22 @@ impl Client {
         self.rest(out);
     }
 
-    /// Stops the timer if nothing is left to wait for.
+    /// Cancels the retry timer if no request is pending.
     fn rest(&self, out: &mut Outbox<ReplicatedLock>) {
         if self.asked.is_none() && self.holding.is_none_or(|holding| holding.open.is_none()) {
             out.cancel_timer(Timer::Retry);
         }
     }
 
-    /// The store answered; answers to earlier requests are late copies.
+    /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
     pub(super) fn learn(&mut self, fence: Fence, what: Event, out: &mut Outbox<ReplicatedLock>) {
         if self.is_past(fence) {
             return;
         }
         if let Some(holding) = &mut self.holding {
             holding.open = None;
-            // After a refusal it may go on from anything: nothing it writes will be taken.
+            // After a rejection the value does not matter, because all further writes are rejected
+            // too.
             holding.value = Some(if let Event::Found(newest) = what { newest } else { fence });
         }
         self.rest(out);
@@ -57,8 +58,8 @@ impl ReplicatedLock {
         store::set_retry(out);
     }
 
-    /// Asks again whatever is not answered; the service at the next server. Request or answer may
-    /// be lost, or the server does not lead, or is gone.
+    /// Repeats the pending requests, trying the next server. A message may have been lost, or the
+    /// server may be down or not the leader.
     pub(super) fn ask_again(&self, client: &mut Client, out: &mut Outbox<Self>) {
         if let Some(asked) = client.asked {
             match self.bug == Some(Bug::AsksOneServer) {
@@ -87,7 +88,7 @@ impl ReplicatedLock {
         ClientId(node.0 - self.servers)
     }
 
-    /// The service answered. Its answers have numbers, so that a late copy is known for one.
+    /// Handles the service's response. Its serial number identifies delayed duplicates.
     pub(super) fn hear(
         &self,
         client: &mut Client,
@@ -112,11 +113,11 @@ impl ReplicatedLock {
                 }
             }
             (Command::Renew(_), Answer::Gone) => client.give_up(out),
-            // Somebody has the lock: the application may ask again. Or the lock is given back, or
-            // was not the client's any more, which is as good.
+            // If the lock is busy, the application may try again. A release succeeds either way,
+            // even if the lease had already ended.
             (Command::Acquire(_), Answer::Busy)
             | (Command::Release(_), Answer::Done | Answer::Gone) => {}
-            (command, answer) => unreachable!("the lock answers no {answer:?} to {command:?}"),
+            (command, answer) => unreachable!("unexpected {answer:?} for {command:?}"),
         }
     }
 
@@ -150,7 +151,7 @@ impl ReplicatedLock {
         open: lock::Request,
         out: &mut Outbox<Self>,
     ) {
-        let holding = client.holding.as_mut().expect("only holders ask the store");
+        let holding = client.holding.as_mut().expect("only holders use the store");
         (holding.requests, holding.open) = (holding.requests + 1, Some(open));
         store::invoke(open, Fence { token: client.token, number: holding.requests }, out);
     }

@@ -14,7 +14,8 @@ use crate::raft;
 
 type Held = Invariant<ReplicatedLock>;
 
-/// Raft's invariants, of the Raft inside, but durability. Its linearizability is that of the lock.
+/// Returns the Figure 3 invariants of the embedded Raft. Linearizability is checked for the lock as
+/// a whole.
 pub(super) fn of_raft() -> Vec<Held> {
     vec![
         raft::election_safety::<LockMachine>().seen_through(),
@@ -41,11 +42,11 @@ pub(super) fn one_holder_per_token() -> Held {
     )
 }
 
-/// Nobody waits forever.
+/// No client waits forever.
 pub(super) fn answered_in_the_end() -> Held {
     Invariant::converges(
         "answered-in-the-end",
-        "Without further faults no client waits for an answer of the service forever.",
+        "Without further faults no client waits forever for the service's response.",
         60.s(),
         |_, nodes| {
             let waits =
@@ -58,8 +59,8 @@ pub(super) fn answered_in_the_end() -> Held {
     )
 }
 
-/// The service is linearizable: a lock on one machine would answer the same. Expiries are commands
-/// of the service itself; whether they come in time is what mutual exclusion is about.
+/// The service is linearizable as a single lock. Expiries are commands of the service itself, and
+/// mutual exclusion checks their timing.
 pub(super) fn linearizability() -> Held {
     Invariant::history(
         "linearizability",
@@ -74,7 +75,7 @@ pub(super) fn linearizability() -> Held {
             Observed::Event { event: Event::Answered { client, serial, answer }, .. } => {
                 replies.answer(*client, *serial, *answer)
             }
-            // The service hears its own answers where they are given.
+            // The service receives the responses to its own commands at once.
             Observed::Event {
                 event: Event::Raft(raft::Event::Replied { client: SERVICE, serial, output }),
                 ..
@@ -88,7 +89,7 @@ pub(super) fn linearizability() -> Held {
 pub(super) fn lease_expired() -> Goal<ReplicatedLock> {
     Goal::seen(
         "lease-expired",
-        "A lease has expired by the leader's clock, and the servers agree that it is over.",
+        "A lease expires by the leader's clock, and its expiry is committed.",
         |_, observed| {
             let Observed::Event { event: Event::Raft(event), .. } = observed else { return false };
             matches!(event, raft::Event::Replied { client: SERVICE, output: Answer::Done, .. })
@@ -105,11 +106,11 @@ pub(super) fn passed_on() -> Goal<ReplicatedLock> {
     )
 }
 
-/// The lock outlives its leader.
+/// The lock survives its leader's crash.
 pub(super) fn passed_on_after_failover() -> Goal<ReplicatedLock> {
     Goal::nodes(
         "lock-passed-on-after-failover",
-        "One leader granted the lock, another one grants it next, and a client takes it up.",
+        "One leader grants the lock, and a later leader grants it to the next holder.",
         |_, nodes| {
             let terms = nodes.iter().filter_map(|node| match &node.state {
                 State::Server(server) => Some(server.raft.log.entries()),
@@ -124,7 +125,7 @@ pub(super) fn passed_on_after_failover() -> Goal<ReplicatedLock> {
     )
 }
 
-/// An expiry comes too late for a stretch that was renewed.
+/// A renewal overtakes an expiry.
 pub(super) fn renewed_in_time() -> Goal<ReplicatedLock> {
     Goal::seen(
         "renewed-in-time",
@@ -138,10 +139,8 @@ pub(super) fn renewed_in_time() -> Goal<ReplicatedLock> {
 
 /// A client retries at another server and receives the original result.
 pub(super) fn answered_again() -> Goal<ReplicatedLock> {
-    Goal::node(
-        "answered-again",
-        "A request is in the log twice, and done once.",
-        |node| match &node.state {
+    Goal::node("answered-again", "A request is in the log twice, and is applied once.", |node| {
+        match &node.state {
             State::Server(server) => {
                 let mut asked: Vec<_> =
                     server.raft.committed().filter_map(|entry| entry.payload.request()).collect();
@@ -149,15 +148,15 @@ pub(super) fn answered_again() -> Goal<ReplicatedLock> {
                 asked.windows(2).any(|pair| pair[0] == pair[1])
             }
             State::Client(_) | State::Store(_) => false,
-        },
-    )
+        }
+    })
 }
 
-/// A server restarts with what it had stored.
+/// A server restarts with its log.
 pub(super) fn grant_survives_restart() -> Goal<ReplicatedLock> {
     Goal::seen(
         "grant-survives-restart",
-        "A server restarts, and its log says who was granted the lock.",
+        "A server restarts with a grant in its log.",
         |_, observed| match observed {
             Observed::Restart { state: State::Server(server), .. } => {
                 server.raft.log.last() > raft::Index(0)

@@ -1,4 +1,4 @@
-//! The lock as a state machine: what is replicated.
+//! The replicated state machine of the lock.
 
 use splitbrain::invariants::Specification;
 use splitbrain::{ClientId, data};
@@ -12,9 +12,9 @@ use crate::lock::Token;
 pub struct LockMachine {
     /// The last token issued.
     pub issued: Token,
-    /// The last stretch begun.
+    /// The last lease period started.
     pub begun: Stretch,
-    /// Who has the lock.
+    /// The current lease, if any.
     pub lease: Option<Lease>,
 }
 
@@ -22,11 +22,11 @@ pub struct LockMachine {
 #[data(Copy, Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Lease {
-    /// The client that has it.
+    /// The client that holds it.
     pub holder: ClientId,
     /// Its token.
     pub token: Token,
-    /// Its stretch.
+    /// Its current period.
     pub stretch: Stretch,
 }
 
@@ -42,37 +42,37 @@ pub struct Stretch(pub u32);
 pub enum Command {
     /// A client asks for the lock.
     Acquire(ClientId),
-    /// A holder asks for another stretch.
+    /// A holder requests another period.
     Renew(Token),
-    /// A holder gives the lock back.
+    /// A holder releases the lock.
     Release(Token),
-    /// A leader says that this stretch is over.
+    /// A leader declares that this period has expired.
     Expire(Stretch),
 }
 
-/// What the lock answers.
+/// The lock's response to a command.
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
-    /// The lock is the client's, under this token.
+    /// The lock is granted with this token.
     Granted(Token),
     /// The lock is held, possibly by the requesting client. A restarted client cannot be
     /// distinguished from a delayed duplicate, so the grant is neither repeated nor revoked.
     Busy,
-    /// It is done.
+    /// The command succeeded.
     Done,
-    /// There is no such lease, or no such stretch, any more.
+    /// That lease or period has already ended.
     Gone,
 }
 
 impl LockMachine {
-    /// The next stretch.
+    /// Starts the next period.
     fn begin(&mut self) -> Stretch {
         self.begun = Stretch(self.begun.0 + 1);
         self.begun
     }
 
-    /// Ends the lease if that is so of it.
+    /// Ends the lease if it satisfies `is_meant`.
     fn end(&mut self, is_meant: impl Fn(&Lease) -> bool) -> Answer {
         match self.lease.take_if(|lease| is_meant(lease)) {
             Some(_) => Answer::Done,

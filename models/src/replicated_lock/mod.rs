@@ -1,11 +1,11 @@
 //! The lock service of [`lock`](crate::lock), replicated by [Raft](crate::raft), so that it
-//! outlives the loss of its leader.
+//! survives the loss of its leader.
 //!
-//! The first nodes are servers, the last one is the store that the lock protects, those between are
-//! clients. The lock itself, with its holder and its token counter, is a state machine in Raft's
-//! log, [`LockMachine`]; Raft runs inside the servers as it is. So an issued token survives any
-//! change of leader. This layer adds what a log cannot have: time, and clients that do not know
-//! whom to ask.
+//! The first nodes are servers, the last one is the store that the lock protects, and the others
+//! are clients. The lock, with its holder and its token counter, is the state machine
+//! [`LockMachine`], replicated by an unmodified Raft inside the servers. So an issued token
+//! survives any change of leader. This layer adds what the log does not provide: time, and clients
+//! that must find the leader.
 //!
 //! **Sessions.** A client numbers its requests. After a timeout it retries at the next server with
 //! the same number; Raft applies a command once and answers every retry (Ongaro's dissertation,
@@ -31,9 +31,9 @@
 //! renewed: etcd#12528.) Renewals also go through the log, so that no leader can renew a lease that
 //! another has ended.
 //!
-//! None of this protects the store from a write that was sent in time and arrives late. Its fencing
-//! tokens do, as in [`lock`](crate::lock), and the tokens rise over fail-overs, for they are
-//! counted in the log.
+//! None of this protects the store from a write that is sent in time but arrives late. Fencing
+//! tokens do, as in [`lock`](crate::lock). They keep increasing across failovers, because their
+//! counter is replicated.
 //!
 //! Reads carry tokens too. Otherwise the store would learn of a new holder only at its first write,
 //! and could accept a delayed write after the new holder's read, which would then be overwritten.
@@ -79,23 +79,23 @@ pub use machine::{Answer, Command, Lease, LockMachine, Stretch};
 pub use scenarios::ReplicatedLockModel;
 pub use state::{Asked, Client, Count, Event, Holding, Message, Server, State, Timer};
 
-/// The protocol inside: Raft, replicating the lock.
+/// The embedded protocol: Raft, replicating the lock.
 pub type InnerRaft = Raft<LockMachine>;
 
-/// The service itself, as the client that asks for the end of stretches.
+/// The client id under which the service proposes expiries.
 pub const SERVICE: ClientId = ClientId(u8::MAX);
 
 /// The servers of the lock, its clients and the store.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicatedLock {
-    /// What the servers run inside.
+    /// The embedded Raft.
     pub raft: InnerRaft,
-    /// How many nodes, from n0 on, are servers.
+    /// The number of servers, starting from n0.
     pub servers: u8,
-    /// How many ticks a lease lasts; more than twice `skew`.
+    /// The length of a lease in ticks. It must exceed twice `skew`.
     pub lease: u64,
-    /// How many ticks clocks may be apart.
+    /// The maximum clock skew in ticks.
     pub skew: u64,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -168,7 +168,7 @@ impl Protocol for ReplicatedLock {
                 let answer = store.read(fence, self.store_bug(), out);
                 out.send(from, answer);
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -178,15 +178,15 @@ impl Protocol for ReplicatedLock {
                 self.run(server, out, |raft, state, inner| raft.on_timeout(state, timer, inner));
             }
             (State::Client(client), Timer::Retry) => self.ask_again(client, out),
-            (state, timer) => unreachable!("nobody sets {timer:?} at {state:?}"),
+            (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
     }
 
     fn accepts(&self, _: NodeId, state: &State, input: &Input) -> bool {
         let State::Client(client) = state else { return false };
         match (client.holding, input) {
-            // One request at a time to the service, and one to the store, so that the answers to a
-            // client come in its order.
+            // Allow one request to the service and one to the store at a time, so that responses
+            // arrive in order.
             (Some(_), Input::Acquire) => false,
             (None, _) | (Some(_), Input::Renew | Input::Release) => client.asked.is_none(),
             (Some(holding), Input::Write | Input::Read) => holding.open.is_none(),
@@ -195,7 +195,7 @@ impl Protocol for ReplicatedLock {
 
     fn on_input(&self, state: &mut State, input: Input, out: &mut Outbox<Self>) {
         let State::Client(client) = state else {
-            unreachable!("only clients take inputs, not {state:?}")
+            unreachable!("only clients accept inputs, not {state:?}")
         };
         match (client.holding, input) {
             (None, Input::Acquire) => {
@@ -204,12 +204,12 @@ impl Protocol for ReplicatedLock {
             }
             // The client has lost the lock, so the request is dropped.
             (None, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
-            // Releasing a lease that is over does no harm: it is the token that is released.
+            // Releasing an expired lease is harmless, because the release names its token.
             (Some(_), Input::Release) => {
                 client.give_up(out);
                 self.ask(client, Command::Release(client.token), out);
             }
-            // Here the client looks at its clock. What it sends may still arrive too late.
+            // The client checks its lease here, but its request may still arrive too late.
             (Some(holding), _) if out.now() >= holding.ends => client.give_up(out),
             (Some(_), Input::Renew) => self.ask(client, Command::Renew(client.token), out),
             (Some(_), Input::Write) => self.use_lock(client, Request::Write, out),
@@ -218,7 +218,7 @@ impl Protocol for ReplicatedLock {
         }
     }
 
-    /// Raft's late results, and late answers to clients, who never use a number twice.
+    /// Ignores Raft's obsolete responses, and old responses to clients, which never reuse a number.
     fn ignores(&self, me: NodeId, state: &State, from: NodeId, message: &Message) -> bool {
         match (state, message) {
             (State::Server(server), Message::Raft(message)) => {

@@ -27,8 +27,8 @@ impl Listed for ReplicatedLockModel {
 
     const INFO: ModelInfo<ReplicatedLock> = ModelInfo {
         name: "replicated_lock",
-        about: "A lock service with leases and fencing tokens, replicated by Raft: it survives its \
-                leader.",
+        about: "A lock service with leases and fencing tokens, replicated by Raft so that it \
+                survives a leader's crash.",
         source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI \
                  2006); Ongaro, Consensus: Bridging Theory and Practice (2014), §6.3",
         prose: include_str!("mod.rs"),
@@ -49,8 +49,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
     let (lease, skew) = (ask.get("lease"), ask.get("skew"));
     if lease <= 2 * skew {
         return Err(format!(
-            "a lease of {lease} is over before it begins when clocks may be {skew} apart: \
-                 make `lease` greater than twice `skew`"
+            "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
+             greater than twice `skew`"
         ));
     }
     let (servers, clients) = (ask.get("servers") as u8, ask.get("clients") as u8);
@@ -94,8 +94,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
         scenario = scenario.after(name, steps);
     }
     scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
-    // Without further faults, all servers may become leader, and whoever leads reads its clock.
-    // Without a majority nobody does.
+    // Progress needs a running majority, and a clock at every server, because any of them may lead
+    // after faults stop.
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
     if have_clocks && (ask.get("crashes") == 0 || ask.get("restarts") > 0) {
         scenario = scenario.invariant(invariants::answered_in_the_end());
@@ -104,59 +104,54 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "servers", about: "servers of the service", default: 3, range: 1..=9 },
-    Parameter { name: "clients", about: "clients of the lock", default: 2, range: 1..=4 },
-    Parameter { name: "lease", about: "ticks a lease lasts", default: 3, range: 1..=1_000 },
+    Parameter { name: "servers", about: "Servers of the lock service.", default: 3, range: 1..=9 },
+    Parameter { name: "clients", about: "Clients of the lock.", default: 2, range: 1..=4 },
+    Parameter {
+        name: "lease",
+        about: "The length of a lease, in ticks.",
+        default: 3,
+        range: 1..=1_000,
+    },
     Parameter {
         name: "skew",
-        about: "ticks clocks may be apart; clients keep twice as many as a margin",
+        about: "The maximum clock skew, in ticks. The clients' safety margin is twice that.",
         default: 1,
         range: 1..=100,
     },
     Parameter {
         name: "ticks",
-        about: "ticks a clock makes in exploration",
+        about: "The number of ticks that clocks advance in exploration.",
         default: 0,
         range: 0..=100,
     },
     Parameter {
         name: "from",
-        about: "where exploration begins: 1: n0 leads; 2: alice has the lock; 3: n1 knows; 4: n1 \
-                leads, too; 5: n0 is down",
+        about: "Where exploration starts. 1: n0 leads; 2: alice has the lock; 3: n1 knows it; 4: \
+                n1 also leads; 5: n0 is down.",
         default: 1,
         range: 0..=5,
     },
     Parameter {
         name: "turns",
-        about: "whose election timers fire, one digit each: 12 is n0, n1; these servers have \
-                clocks",
+        about: "The servers whose election timers fire, one digit each: 12 is n0, n1. These \
+                servers have clocks.",
         default: 12,
         range: 1..=999_999_999,
     },
-    Parameter { name: "heartbeats", about: "heartbeat timeouts", default: 0, range: 0..=10 },
-    Parameter {
-        name: "acquires",
-        about: "times each client asks for the lock",
-        default: 1,
-        range: 1..=10,
-    },
-    Parameter { name: "renews", about: "renewals alice asks for", default: 0, range: 0..=10 },
-    Parameter { name: "writes", about: "writes of each holder", default: 0, range: 0..=10 },
+    Parameter { name: "heartbeats", about: "Heartbeat timeouts.", default: 0, range: 0..=10 },
+    Parameter { name: "acquires", about: "Lock requests per client.", default: 1, range: 1..=10 },
+    Parameter { name: "renews", about: "Renewals by alice.", default: 0, range: 0..=10 },
+    Parameter { name: "writes", about: "Writes per holder.", default: 0, range: 0..=10 },
     Parameter {
         name: "reads",
-        about: "reads of each holder before its writes, and again after them",
+        about: "Reads per holder before its writes, and again after them.",
         default: 0,
         range: 0..=10,
     },
-    Parameter {
-        name: "releases",
-        about: "whether holders give the lock back",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter { name: "retries", about: "client retries", default: 0, range: 0..=10 },
-    Parameter { name: "crashes", about: "servers that crash", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "servers that restart", default: 0, range: 0..=5 },
+    Parameter { name: "releases", about: "1: holders release the lock.", default: 0, range: 0..=1 },
+    Parameter { name: "retries", about: "Client retries.", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=5 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=5 },
 ];
 
 /// No scenario has a budget for loss or duplication: links are set links, which cover both.
@@ -169,13 +164,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "expiry",
-        about: "A lease expires, by clocks that disagree, and the servers agree that it is over.",
+        about: "A lease expires under clock skew, and the servers commit its expiry.",
         engine: Engine::Explore,
         settings: &[("servers", 2), ("turns", 1), ("from", 2), ("writes", 1), ("ticks", 3)],
     },
     ScenarioInfo {
         name: "reads",
-        about: "Holders read what the one before wrote and write over it, and no update is lost.",
+        about: "Holders read and overwrite each other's values, and no update is lost.",
         engine: Engine::Explore,
         settings: &[
             ("servers", 2),
@@ -207,7 +202,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "failover",
-        about: "n0 grants the lock and is lost; n1 takes the lock back and grants it to another.",
+        about: "n0 grants the lock and crashes; n1 frees it and grants it to another client.",
         engine: Engine::Explore,
         settings: &[
             ("from", 5),
@@ -219,7 +214,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "restart",
-        about: "n1 crashes and restarts, and knows what it had stored.",
+        about: "n1 crashes and restarts with its persistent state.",
         engine: Engine::Explore,
         settings: &[("clients", 1), ("from", 2), ("crashes", 1), ("restarts", 1)],
     },
@@ -253,7 +248,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "storm",
         about: "Three servers and three clients under loss, duplication, pauses, crashes and \
-                clocks that disagree.",
+                clock skew.",
         engine: Engine::Simulate,
         settings: &[
             ("clients", 3),
@@ -303,7 +298,7 @@ fn way_there(
         calm = calm.waypoint(sentence, *reached);
     }
     way(&calm, &Limits::default(), &mut Undisturbed)
-        .map_err(|why| format!("there is no way to where exploration begins: {why}"))
+        .map_err(|why| format!("the starting state of the exploration is unreachable: {why}"))
 }
 
 fn server(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Server {
@@ -316,18 +311,18 @@ fn server(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Server {
 fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
     match &nodes[at].state {
         State::Client(client) => client,
-        state => unreachable!("the nodes behind the servers are clients, not {state:?}"),
+        state => unreachable!("the nodes after the servers are clients, not {state:?}"),
     }
 }
 
-/// Returns the nodes' names: the servers have none of their own.
+/// Returns the nodes' names. The servers keep their ids.
 fn names(servers: usize, clients: usize) -> Vec<&'static str> {
     let servers = ["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"].into_iter().take(servers);
     let clients = ["alice", "bob", "carol", "dave"].into_iter().take(clients);
     servers.chain(clients).chain(["store"]).collect()
 }
 
-/// The clients have clocks, and the servers that may lead.
+/// The clients have clocks, and so do the servers that may lead.
 fn clocks(ask: &Ask<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
     let leaders: BTreeSet<NodeId> = turns.iter().copied().collect();
     let clients = (ask.get("servers") as usize..nodes - 1).map(NodeId::at);
@@ -339,7 +334,7 @@ fn clocks(ask: &Ask<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
     }
 }
 
-/// What one client asks, in order. Only the first one renews: that makes for fewer states.
+/// Returns one client's inputs, in order. Only the first client renews, which saves states.
 fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
     let times = |parameter: &str, input| vec![input; usize::from(ask.count(parameter))];
     let round = [
@@ -354,7 +349,7 @@ fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
     round.repeat(usize::from(ask.count("acquires")))
 }
 
-/// What clients learn of the store is watched only where they read, as in [`lock`](crate::lock).
+/// The store's responses are checked only where clients read, as in [`lock`](crate::lock).
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
@@ -369,7 +364,7 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
     all
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
     let some = |parameter| ask.get(parameter) > 0;
     let run_out = ask.scenario == "storm" || ask.get("ticks") >= ask.get("lease");
@@ -400,7 +395,7 @@ fn storm(clients: u8) -> Storm<ReplicatedLock> {
         .progress(uses::acquired())
 }
 
-/// What a client of the simulator asks, over and over.
+/// Returns a simulated client's k-th request, from a repeating cycle.
 fn request(protocol: &ReplicatedLock, client: ClientId, k: u32) -> Option<(To, Input)> {
     let round = [
         Input::Acquire,

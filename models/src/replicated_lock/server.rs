@@ -1,4 +1,4 @@
-//! The servers: Raft inside, and the leader's clock.
+//! The servers: the embedded Raft, and the leader's timing of leases.
 
 use splitbrain::invariants::Specification;
 use splitbrain::{ClientId, NodeId, Outbox, Protocol};
@@ -14,8 +14,8 @@ use crate::raft;
 type Inner = Outbox<InnerRaft>;
 
 impl ReplicatedLock {
-    /// Runs one of Raft's handlers, carries its answers to the clients, and looks at the clock if
-    /// another stretch has to be counted now.
+    /// Runs one of Raft's handlers, forwards its responses to the clients, and starts timing any
+    /// new lease period.
     pub(super) fn run(
         &self,
         server: &mut Server,
@@ -57,10 +57,11 @@ impl ReplicatedLock {
         });
     }
 
-    /// A client asks. Whoever does not lead says nothing; the client will ask the next one.
+    /// Handles a client's request. A server that is not the leader stays silent, and the client
+    /// tries the next one.
     ///
-    /// A stretch that expired is ended when somebody wants the lock, not before: until then the
-    /// holder may renew it.
+    /// An expired period is ended only when a client requests the lock. Until then its holder may
+    /// renew it.
     pub(super) fn serve(
         &self,
         server: &mut Server,
@@ -75,7 +76,7 @@ impl ReplicatedLock {
             && out.now() >= count.until
         {
             let stretch = self.run_out(server, count, out);
-            // The service is a client of its own, which asks for the end of each stretch once.
+            // The service acts as its own client, and requests each period's expiry once.
             let (client, serial) = (SERVICE, Serial(stretch.0));
             let command = Command::Expire(stretch);
             self.propose(server, Request { client, serial, command }, out);
@@ -91,8 +92,8 @@ impl ReplicatedLock {
         self.propose(server, request, out);
     }
 
-    /// The stretch that is over: the one that was counted, and not whichever the lease is in by the
-    /// time that the expiry is committed.
+    /// Returns the period to expire: the one that was timed, not the one that is current when the
+    /// expiry commits.
     fn run_out(&self, server: &Server, count: Count, out: &mut Outbox<Self>) -> Stretch {
         if self.bug == Some(Bug::ExpiryNamesLease)
             && let Some(lease) = server.lock_to_come().lease
@@ -104,7 +105,7 @@ impl ReplicatedLock {
         count.stretch
     }
 
-    /// Puts a request into the log, unless it is on its way to being committed already.
+    /// Appends a request to the log, unless it is already pending there.
     fn propose(&self, server: &mut Server, request: Request<Command>, out: &mut Outbox<Self>) {
         if server.has_proposed(&request) {
             return;

@@ -13,7 +13,7 @@ use crate::raft;
 pub enum State {
     /// n0, n1, and so on.
     Server(Box<Server>),
-    /// Those between.
+    /// The nodes between the servers and the store.
     Client(Client),
     /// The last node.
     Store(Store),
@@ -22,33 +22,33 @@ pub enum State {
 /// A server of the lock service.
 #[data]
 pub struct Server {
-    /// Raft's, with the lock as its state machine.
+    /// Raft's state, with the lock as its state machine.
     pub raft: raft::State<LockMachine>,
-    /// While it leads and the lock is out: until when. Volatile, and never replicated.
+    /// The timing of the current lease, at the leader. Volatile, and never replicated.
     pub count: Option<Count>,
 }
 
-/// What a leader counts.
+/// A leader's timing of a lease period.
 #[data(Copy)]
 pub struct Count {
-    /// The stretch it counts.
+    /// The period.
     pub stretch: Stretch,
-    /// The first tick of its own clock at which the stretch is over.
+    /// The first tick of the leader's clock at which the period has expired.
     pub until: u64,
 }
 
 impl Server {
-    /// Returns whether it leads, as far as it knows.
+    /// Returns whether the server believes that it is the leader.
     pub fn leads(&self) -> bool {
         self.raft.leads()
     }
 
-    /// Returns the lock as it knows it: with everything applied that it knows to be committed.
+    /// Returns the lock's state after the entries that this server knows to be committed.
     pub fn lock(&self) -> &LockMachine {
         &self.raft.applied.machine
     }
 
-    /// Returns the lock as it will be once everything in its log is committed, if it ever is.
+    /// Returns the lock's state after all entries in the log, committed or not.
     pub(super) fn lock_to_come(&self) -> LockMachine {
         let mut lock = *self.lock();
         let pending = self.raft.log.behind(self.raft.commit);
@@ -58,14 +58,14 @@ impl Server {
         lock
     }
 
-    /// Returns whether its log has nothing that it does not know to be committed.
+    /// Returns whether the whole log is known to be committed.
     pub(super) fn is_settled(&self) -> bool {
         self.raft.commit == self.raft.log.last()
     }
 
-    /// Returns whether it put that request into its log in this term already, and it is not applied
-    /// yet. One of an earlier term does not count: it is committed with the next entry of this
-    /// term, and not without one (Raft, §5.4.2).
+    /// Returns whether this leader has appended `request` in its current term and not yet applied
+    /// it. An entry of an earlier term does not count, because it is only committed with one of the
+    /// current term (Raft, §5.4.2).
     pub(super) fn has_proposed(&self, request: &Request<Command>) -> bool {
         let pending = self.raft.log.behind(self.raft.commit);
         let mut own = pending.filter(|entry| entry.term == self.raft.term);
@@ -78,23 +78,22 @@ impl Server {
 pub struct Client {
     /// The number of its last request to the service; 0 before the first.
     pub serial: Serial,
-    /// The server it asks.
+    /// The server to which it sends requests.
     pub server: NodeId,
-    /// The last token it took up.
+    /// The last token that it accepted.
     pub token: Token,
-    /// What it has asked of the service, while it is not answered.
+    /// Its pending request to the service, if any.
     pub asked: Option<Asked>,
-    /// How it holds the lock, if it does.
+    /// Its lease, if it holds the lock.
     pub holding: Option<Holding>,
 }
 
-/// A request to the service that is not answered yet.
+/// A pending request to the service.
 #[data(Copy)]
 pub struct Asked {
-    /// What it asked.
+    /// The command.
     pub command: Command,
-    /// What its clock read when it asked for the first time. A retry may be answered for the sake
-    /// of the first try.
+    /// The client's clock at the first attempt. A retry may be answered with that attempt's result.
     pub since: u64,
 }
 
@@ -103,9 +102,9 @@ pub struct Asked {
 pub struct Holding {
     /// The first tick of its own clock at which it no longer believes that it holds the lock.
     pub ends: u64,
-    /// How many requests it has sent to the store under this lease.
+    /// The number of requests that it has sent to the store under this lease.
     pub requests: u8,
-    /// The last of them, while it is not answered.
+    /// The last of those requests, if it is pending.
     pub open: Option<lock::Request>,
     /// The write that produced the value that the client builds on: the one it last read, or its
     /// own later one. `None` if it knows no value yet.
@@ -113,12 +112,12 @@ pub struct Holding {
 }
 
 impl Client {
-    /// Returns whether at this tick of its own clock it believes that it holds the lock.
+    /// Returns whether the client believes that it holds the lock when its clock reads `now`.
     pub fn believes(&self, now: u64) -> bool {
         self.holding.is_some_and(|holding| now < holding.ends)
     }
 
-    /// Returns whether it is past the answer to that request of its to the store, permanently.
+    /// Returns whether the store's response to the request `fence` is permanently obsolete.
     pub fn is_past(&self, fence: Fence) -> bool {
         let answered = |holding: Holding| {
             fence.number < holding.requests
@@ -132,22 +131,22 @@ impl Client {
 #[data(Saved)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Message {
-    /// Server to server: Raft's own.
+    /// Server to server: a Raft message.
     Raft(raft::Message<LockMachine>),
-    /// Client to server: do this.
+    /// Client to server: a request.
     Ask(Request<Command>),
-    /// Server to client: that is done, and this came of it.
+    /// Server to client: a response.
     Answer {
-        /// The client's number of the request.
+        /// The serial number of the request.
         serial: Serial,
         /// The answer.
         answer: Answer,
     },
-    /// Client to store: take this write.
+    /// Client to store: a write.
     Write(Fence),
-    /// Client to store: what do you hold?
+    /// Client to store: a read.
     Read(Fence),
-    /// Store to client: that write is taken.
+    /// Store to client: the write was accepted.
     Written(Fence),
     /// Store to client: the request was rejected as stale.
     Refused(Fence),
@@ -155,7 +154,7 @@ pub enum Message {
     Value {
         /// The read.
         of: Fence,
-        /// The write the store took last.
+        /// The last accepted write.
         newest: Fence,
     },
 }
@@ -164,44 +163,44 @@ pub enum Message {
 #[data(Copy, Saved)]
 #[serde(rename_all = "snake_case")]
 pub enum Timer {
-    /// Servers: Raft's own.
+    /// A Raft timer at a server.
     Raft(raft::Timer),
-    /// A client that waits for an answer asks again, and the next server.
+    /// A client repeats its pending requests, at the next server.
     Retry,
 }
 
 /// The events emitted by nodes.
 #[data]
 pub enum Event {
-    /// An event of Raft's.
+    /// An event of the embedded Raft.
     Raft(raft::Event<LockMachine>),
-    /// A client asks the service for the first time; or a leader proposes the end of a stretch.
+    /// A client sent a new request to the service, or a leader proposed an expiry.
     Asks(Request<Command>),
-    /// A client has the answer it waits for.
+    /// A client received the response to its pending request.
     Answered {
         /// The client.
         client: ClientId,
-        /// Its number of the request.
+        /// The serial number of the request.
         serial: Serial,
         /// The answer.
         answer: Answer,
     },
     /// A client acquired the lock.
     Acquired(Token),
-    /// A client learned that its lease lasts longer.
+    /// A client learned that its lease was renewed.
     Prolonged(Token),
-    /// The store took a write.
+    /// The store accepted a write.
     Stored(Fence),
-    /// The store turned a write away.
+    /// The store rejected a write.
     Fenced(Fence),
     /// A client sent a write to the store.
     Writes(Fence),
     /// A client sent a read to the store.
     Reads,
-    /// A client learned that its write is taken.
+    /// A client learned that its write was accepted.
     Wrote,
-    /// A client learned what the store holds.
+    /// A client received the result of a read.
     Found(Fence),
-    /// A client waits for the answer to its last request to the store no more.
+    /// A client abandoned its pending request to the store.
     Abandons,
 }

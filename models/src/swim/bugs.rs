@@ -3,12 +3,12 @@
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;
 
-/// A known bug in the group.
+/// A known bug in SWIM.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
     /// A later death of an already dead member is ignored.
     DeadIncarnationHole,
-    /// Whatever is heard last of a member counts.
+    /// The last update to arrive wins, whatever its incarnation.
     NoIncarnation,
     /// An Alive of the same incarnation clears a suspicion.
     AliveGeSuspect,
@@ -16,17 +16,17 @@ pub enum Bug {
     NoSelfRefute,
     /// The incarnation does not survive a restart.
     RestartIncarnationZero,
-    /// A suspicion is one of the member, whatever its incarnation.
+    /// A suspicion timer applies to the member instead of one incarnation.
     TimerNotPerIncarnation,
     /// A member that fails one probe is declared dead.
     NoSuspicion,
-    /// Nobody else is asked.
+    /// There are no indirect probes.
     NoIndirect,
     /// Members do not relay ping-reqs.
     RelayMissing,
-    /// A suspicion brings a member back that is gone.
+    /// A suspicion revives a member that is dead or has left.
     SuspectReadds,
-    /// The dead are never asked again.
+    /// Dead members are never probed again.
     DeadForgotten,
 }
 
@@ -60,8 +60,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::NoSelfRefute.name(),
-        about: "A member hears that it is suspected and does nothing about it; it answers pings, \
-                and is declared dead all the same.",
+        about: "A member does not refute a suspicion, so it is declared dead although it answers \
+                pings.",
         source: "Das, Gupta & Motivala 2002, §4.2, by omitting it",
         invariant: "no-false-death",
         explored: ("patient", &[]),
@@ -104,7 +104,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::RelayMissing.name(),
-        about: "Members are asked to ping another, and do not.",
+        about: "Members ignore ping-reqs.",
         source: "happy-simulator 0.2.5, whose indirect probes nobody relays; Das, Gupta & Motivala \
                  2002, §3.1",
         invariant: "no-false-death",
@@ -113,7 +113,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::SuspectReadds.name(),
-        about: "A suspicion that comes late brings a member back that is known to be gone.",
+        about: "A delayed suspicion revives a member that is known to be gone.",
         source: "atomix/atomix#962",
         invariant: "records-rise",
         explored: ("small", &[("turns", 11111)]),

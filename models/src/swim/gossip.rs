@@ -25,7 +25,7 @@ impl Swim {
         self.carry(to, Message { purpose, rumors }, out);
     }
 
-    /// Gives a message to the network, which may have a broken link.
+    /// Sends a message, unless its link is the broken one.
     pub(super) fn carry(&self, to: NodeId, message: Message, out: &mut Out) {
         let broken = self.cut && out.me().0 <= 1 && to.0 <= 1;
         if !broken {
@@ -33,19 +33,19 @@ impl Swim {
         }
     }
 
-    /// Takes up a rumor.
+    /// Handles a piggybacked update.
     pub(super) fn hear(&self, state: &mut State, Rumor(of, record): Rumor, out: &mut Out) {
         if of != out.me() {
             self.learn(state, of, record, out);
         } else if record.supersedes(state.own()) {
             self.refute(state, record, out);
         } else if record.status != Status::Alive {
-            // That is refuted already; whoever says it has not heard.
+            // The accusation is already refuted, but its sender does not know that.
             state.tells = self.tells;
         }
     }
 
-    /// Says that it is alive, in an incarnation of which nothing else was ever said.
+    /// Refutes an accusation by moving to a higher incarnation.
     fn refute(&self, state: &mut State, accusation: Record, out: &mut Out) {
         if self.bug == Some(Bug::NoSelfRefute) {
             return out.mark(Bug::NoSelfRefute.name());
@@ -64,7 +64,7 @@ impl Swim {
         let hole =
             |known: Member| known.record.status == Status::Dead && record.status == Status::Dead;
         if self.bug == Some(Bug::DeadIncarnationHole) && known.is_some_and(hole) {
-            // It is dead already: what could there be to do?
+            // The bug ignores the update, because the member is already dead.
             out.mark(Bug::DeadIncarnationHole.name());
             return out.emit(Event::News(of, record));
         }
@@ -83,7 +83,7 @@ impl Swim {
         let Some(known) = known else { return true };
         let right = record.supersedes(known);
         let taken = match self.bug {
-            // Whatever is heard last counts, unless it was declared dead.
+            // The last update to arrive wins, unless the member is gone.
             Some(Bug::NoIncarnation) if !known.is_gone() => record.status != known.status || right,
             Some(Bug::AliveGeSuspect) if known.status == Status::Suspect => {
                 right || record == Record::alive(known.incarnation)

@@ -6,7 +6,7 @@ use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Units, br
 use super::{Event, State, Swim};
 use crate::parts::membership::{Incarnation, Record, Status};
 
-/// Of whom a node knows something.
+/// An observer and the member that it has a record of.
 type View = (NodeId, NodeId);
 
 /// Returns all invariants. Accuracy is checked only under the timing assumption.
@@ -14,14 +14,14 @@ pub fn all(patient: bool) -> Vec<Invariant<Swim>> {
     of(patient, views_converge())
 }
 
-/// The same, with what is asked of views.
+/// Like `all`, with `views` as the convergence invariant.
 pub(super) fn of(patient: bool, views: Invariant<Swim>) -> Vec<Invariant<Swim>> {
     let accuracy = patient.then(no_false_death);
     let always = [death_undone_by_next(), records_rise(), own_incarnation(), views];
     always.into_iter().chain(accuracy).collect()
 }
 
-/// The dead stay dead.
+/// A dead member is revived only by a higher incarnation.
 pub(super) fn death_undone_by_next() -> Invariant<Swim> {
     Invariant::history(
         "death-undone-by-next",
@@ -37,7 +37,7 @@ pub(super) fn death_undone_by_next() -> Invariant<Swim> {
                 }
                 undone(deaths, view, state.knows(*of))
             }
-            // Who restarts, leaves or joins knows nobody.
+            // A node that restarts, leaves or joins has an empty membership list.
             Observed::Restart { node, state, .. } | Observed::Input { node, state, .. } => {
                 forget(deaths, node, state);
                 Ok(())
@@ -61,7 +61,7 @@ fn undone(deaths: &mut Monotonic<View, Incarnation>, view: View, known: Option<R
     Ok(())
 }
 
-/// Old news are none.
+/// A record is never replaced by an older one.
 pub(super) fn records_rise() -> Invariant<Swim> {
     Invariant::history(
         "records-rise",
@@ -86,7 +86,7 @@ pub(super) fn records_rise() -> Invariant<Swim> {
     )
 }
 
-/// A node that knows nobody starts afresh.
+/// Forgets the monitor's records of the members that `node` no longer knows.
 fn forget<V: Ord + Clone + std::hash::Hash + std::fmt::Debug + Send + Sync + 'static>(
     monitor: &mut Monotonic<View, V>,
     node: NodeId,
@@ -99,7 +99,7 @@ fn forget<V: Ord + Clone + std::hash::Hash + std::fmt::Debug + Send + Sync + 'st
     }
 }
 
-/// Incarnations are a member's own.
+/// Only a member increments its own incarnation.
 pub(super) fn own_incarnation() -> Invariant<Swim> {
     Invariant::<Swim>::nodes(
         "own-incarnation",
@@ -158,7 +158,7 @@ pub(super) fn views_converge_always() -> Invariant<Swim> {
     Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| are_true(nodes))
 }
 
-/// Checks whether each member that is up knows exactly the others that are.
+/// Checks that each running member considers exactly the running members alive.
 fn are_true(nodes: &Nodes<Swim>) -> Held {
     for node in members(nodes) {
         for of in (0..nodes.len()).map(NodeId::at).filter(|of| *of != node) {
@@ -178,7 +178,7 @@ fn are_true(nodes: &Nodes<Swim>) -> Held {
     Ok(())
 }
 
-/// A crash is noticed by all.
+/// All members detect a crash.
 pub(super) fn crash_confirmed() -> Goal<Swim> {
     Goal::nodes(
         "crash-confirmed",
@@ -209,11 +209,11 @@ pub(super) fn refutation_heard() -> Goal<Swim> {
     )
 }
 
-/// A relay is asked, and the target's ack comes back through it.
+/// An indirect probe succeeds.
 pub(super) fn acked_through_relay() -> Goal<Swim> {
     Goal::nodes(
         "acked-through-relay",
-        "n0 has asked n1 over a broken link, and knows through another that it is well.",
+        "n0 has probed n1 across a broken link, and learned through a relay that it is alive.",
         |_, nodes| {
             let state = &nodes[0].state;
             let well = state.knows(NodeId(1)) == Some(Record::alive(Incarnation(1)));
@@ -222,7 +222,7 @@ pub(super) fn acked_through_relay() -> Goal<Swim> {
     )
 }
 
-/// All is well, and was not always.
+/// The views recover after a refutation or a rejoin.
 pub(super) fn all_alive_again() -> Goal<Swim> {
     Goal::nodes(
         "all-alive-again",
@@ -234,7 +234,7 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
     )
 }
 
-/// Somebody comes or goes, and all know.
+/// All members learn of a departure.
 pub(super) fn departure_known() -> Goal<Swim> {
     Goal::nodes("departure-known", "A member has left, and all others know.", |_, nodes| {
         (0..nodes.len()).map(NodeId::at).any(|of| {
@@ -247,7 +247,7 @@ pub(super) fn departure_known() -> Goal<Swim> {
     })
 }
 
-/// The views are true.
+/// All views are accurate.
 pub(super) fn views_true() -> Goal<Swim> {
     Goal::nodes("views-true", "Each member knows exactly who is there.", |_, nodes| {
         are_true(nodes).is_ok()
@@ -265,7 +265,7 @@ fn members(nodes: &Nodes<Swim>) -> impl Iterator<Item = NodeId> {
     (0..nodes.len()).map(NodeId::at).filter(|node| is_member(nodes, *node))
 }
 
-/// What each member that is up knows: of whom, and what.
+/// Returns the records of all running members: the observer, the subject and the record.
 fn views(nodes: &Nodes<Swim>) -> impl Iterator<Item = (NodeId, NodeId, Record)> {
     members(nodes).flat_map(|node| {
         let known = (0..).map(NodeId).zip(&nodes[node.index()].state.members);

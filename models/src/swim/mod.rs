@@ -2,8 +2,8 @@
 //!
 //! A. Das, I. Gupta, A. Motivala, *SWIM: Scalable Weakly-consistent Infection-style Process Group
 //! Membership Protocol* (DSN 2002). Heartbeats from all to all cost n² messages. In SWIM each
-//! member asks one other in each of its *protocol periods*, whatever the size of the group, and
-//! what it learns travels along with those messages.
+//! member probes one other per *protocol period*, whatever the size of the group, and membership
+//! updates are piggybacked on those messages.
 //!
 //! **Failure detection** (§3.1). A member pings another. If no ack arrives in time, it sends a
 //! *ping-req* that asks others to ping the target and relay the ack. So one bad link or lost
@@ -29,8 +29,8 @@
 //!   system* of Dadgar, Phillips & Currey, *Lifeguard: Local Health Awareness for More Accurate
 //!   Failure Detection* (2018), there for pings): bounded gossip may have missed it. A member that
 //!   receives an already refuted accusation repeats its refutation.
-//! - The dead stay on the list and are pinged in their turn (Serf's *reconnect*): after a partition
-//!   both sides think the other dead, and somebody must ask.
+//! - Dead members stay on the list and are pinged in their turn (Serf's *reconnect*). Otherwise,
+//!   after a partition, each side would consider the other dead forever.
 //! - A ping carries its sender's incarnation. Otherwise some members might never learn of a member
 //!   that bounded gossip failed to announce.
 //! - A restarted node remembers its last incarnation and joins with the next. A joining node
@@ -58,13 +58,13 @@
 //! Not modelled:
 //! - Protocol periods of one fixed length: a probe that is answered directly takes one wait, and
 //!   one that is not takes two.
-//! - Random choices of relays and targets: all are asked, in a fixed order. So nothing is said of
-//!   how soon a crash is noticed, which the paper bounds by asking in turn, in an order that is
-//!   shuffled again after each round (§4.3).
+//! - Random choice of relays and targets: all relays are used, and targets have a fixed order. So
+//!   the model does not bound the detection time, as the paper does with a round-robin order that
+//!   is shuffled after each round (§4.3).
 //! - Probe sequence numbers, so a late ack counts for the next probe of its target.
 //! - A limit on piggybacked updates per message, which small groups do not reach.
-//! - Discovery: the addresses of all who may ever join are known.
-//! - A crash of all members at once, after which nobody could welcome anybody.
+//! - Discovery: the addresses of all potential members are known.
+//! - A crash of all members at once, after which no member could welcome another.
 //! - Periodic full-state exchange (memberlist's push-pull): without it, two nodes that join at the
 //!   same time may never learn of each other if all gossip about one is lost.
 //! - Removing the dead from the list after a while.
@@ -87,8 +87,8 @@ pub use state::{
     Event, Input, Member, Message, Phase, Probe, Purpose, Rumor, Standing, State, Timer,
 };
 
-/// How long a member waits for an ack, direct or not: a protocol period takes one wait, or two. It
-/// must be longer than a round trip usually takes, or else everybody suspects everybody (§3.1).
+/// The timeout for a direct or indirect ack. A protocol period takes one or two timeouts. It must
+/// exceed the usual round trip, or all members suspect each other (§3.1).
 const WAIT: Span = Span::millis(400);
 
 /// The protocol that each node runs.
@@ -96,12 +96,12 @@ const WAIT: Span = Span::millis(400);
 pub struct Swim {
     /// How often a member piggybacks each update (λ log n).
     pub tells: u8,
-    /// How many of its own periods a member suspects another before it declares it dead. With none
-    /// it is SWIM without suspicion (§3).
+    /// The number of a member's own periods for which it suspects another before declaring it dead.
+    /// 0 is SWIM without suspicion (§3).
     pub suspicion: u8,
-    /// How many nodes, the last ones, are outside at first.
+    /// The number of nodes, the last ones, that are initially outside the group.
     pub outside: u8,
-    /// Whether the link between n0 and n1 is broken, both ways, all the time.
+    /// Whether the link between n0 and n1 is permanently broken in both directions.
     pub cut: bool,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -132,7 +132,7 @@ impl Protocol for Swim {
 
     fn on_message(&self, state: &mut State, from: NodeId, message: Message, out: &mut Out) {
         if !state.is_member() {
-            // Who has left, or is not in yet, takes no part.
+            // A node that has left or not yet joined ignores all messages.
             return;
         }
         for rumor in message.rumors {
@@ -156,14 +156,14 @@ impl Protocol for Swim {
                 self.send(state, target, Purpose::Ping { asker: from }, out);
             }
             Purpose::Join if state.standing == Standing::Inside => self.welcome(state, from, out),
-            // Two that want to be welcomed cannot welcome each other, but know each other now.
+            // Two joining nodes cannot welcome each other, but have now learned of each other.
             Purpose::Join => {}
             Purpose::Welcome => state.standing = Standing::Inside,
             Purpose::Tell => {}
         }
     }
 
-    /// The wait for an ack is over.
+    /// Handles the ack timeout.
     fn on_timeout(&self, state: &mut State, Timer::Probe: Timer, out: &mut Out) {
         let Probe { target, phase } = state.probe;
         let record = state.knows(target).filter(|record| !record.is_gone());
@@ -176,7 +176,7 @@ impl Protocol for Swim {
                 self.count_down(state, out);
                 self.accuse(state, target, record, out);
             }
-            // The dead are asked once, and nothing follows from their silence.
+            // A dead member is pinged only directly, and its silence changes nothing.
             (Phase::Direct | Phase::Indirect, None) | (Phase::Over, _) => {
                 self.count_down(state, out);
             }
@@ -195,7 +195,7 @@ impl Protocol for Swim {
     fn on_input(&self, state: &mut State, input: Input, out: &mut Out) {
         match input {
             Input::Join => {
-                // It may have been in before, and others may remember that it left.
+                // It may have been a member before, and others may remember that it left.
                 state.incarnation = state.incarnation.next();
                 self.join(state, out);
             }
@@ -214,8 +214,8 @@ impl Protocol for Swim {
         }
     }
 
-    /// Only the incarnation survives a crash, and whether it is a member. Everything that was said
-    /// of its former life is over in the next incarnation.
+    /// Only the incarnation and the membership status survive a crash. The next incarnation
+    /// overrides all updates about earlier ones.
     fn restart(&self, crashed: &State, out: &mut Out) -> State {
         let mut state = State::new(crashed.standing, vec![None; out.cluster()], out.me());
         state.incarnation = crashed.incarnation;
@@ -232,7 +232,7 @@ impl Protocol for Swim {
 }
 
 impl Swim {
-    /// A period begins, and the next one is asked.
+    /// Starts a period by probing the next member.
     fn ask_next(&self, state: &mut State, out: &mut Out) {
         if state.standing == Standing::Joining {
             return self.join(state, out);
@@ -243,7 +243,8 @@ impl Swim {
         }
     }
 
-    /// The next in turn: of all it knows, the dead among them, but for those that have left.
+    /// Returns the next target in round-robin order. That includes dead members, but not those that
+    /// have left.
     fn next_target(&self, state: &State, out: &mut Out) -> Option<NodeId> {
         let forgotten = self.bug == Some(Bug::DeadForgotten);
         let counts = |record: Record| match record.status {
@@ -259,7 +260,7 @@ impl Swim {
         after.or(others.first()).copied()
     }
 
-    /// Has others ping it.
+    /// Starts an indirect probe of `target`.
     fn ask_others(&self, state: &mut State, target: NodeId, out: &mut Out) {
         state.probe.phase = Phase::Indirect;
         for other in state.others(|record| !record.is_gone()) {
@@ -269,7 +270,7 @@ impl Swim {
         }
     }
 
-    /// It did not answer, nor through anybody else.
+    /// Suspects a target that has answered neither directly nor indirectly.
     fn accuse(&self, state: &mut State, target: NodeId, record: Record, out: &mut Out) {
         if self.bug == Some(Bug::NoIndirect) {
             out.mark(Bug::NoIndirect.name());
@@ -297,7 +298,7 @@ impl Swim {
         }
     }
 
-    /// Becomes a member: says so to all who may be one, until somebody says who is.
+    /// Announces this node to all others. This is repeated until a member welcomes it.
     fn join(&self, state: &mut State, out: &mut Out) {
         state.standing = Standing::Joining;
         let rumors = vec![Rumor(out.me(), state.own())];
@@ -316,7 +317,7 @@ impl Swim {
     }
 }
 
-/// Waits for an ack.
+/// Sets the ack timeout.
 fn set_timer(out: &mut Out) {
     out.set_timer(Timer::Probe, WAIT..500.ms());
 }

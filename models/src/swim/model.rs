@@ -40,55 +40,55 @@ impl Listed for SwimModel {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "nodes", default: 3, range: 2..=9 },
+    Parameter { name: "nodes", about: "Nodes.", default: 3, range: 2..=9 },
     Parameter {
         name: "turns",
-        about: "the members whose probes time out, in order, one digit each: 1 is n0",
+        about: "The members whose probes time out, in order, one digit each: 1 is n0.",
         default: 1111,
         range: 0..=999_999_999_999,
     },
     Parameter {
         name: "suspicion",
-        about: "periods that a suspicion lasts",
+        about: "The number of periods that a suspicion lasts.",
         default: 1,
         range: 0..=200,
     },
     Parameter {
         name: "tells",
-        about: "how often a member piggybacks each update",
+        about: "The number of times that a member piggybacks each update.",
         default: 1,
         range: 1..=100,
     },
     Parameter {
         name: "outside",
-        about: "nodes that are outside at first",
+        about: "Nodes that are initially outside the group.",
         default: 0,
         range: 0..=8,
     },
     Parameter {
         name: "inputs",
-        about: "how often the last node leaves or joins, in turn",
+        about: "The number of times that the last node alternately leaves and joins.",
         default: 0,
         range: 0..=9,
     },
-    Parameter { name: "crashes", about: "members that crash", default: 0, range: 0..=9 },
-    Parameter { name: "restarts", about: "members that restart", default: 0, range: 0..=9 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=9 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=9 },
     Parameter {
         name: "mortal",
-        about: "nodes that may crash, one digit each: 2 is n1",
+        about: "The nodes that may crash, one digit each: 2 is n1.",
         default: 2,
         range: 0..=999_999_999,
     },
-    Parameter { name: "drops", about: "messages that are lost", default: 0, range: 0..=9 },
+    Parameter { name: "drops", about: "Lost messages.", default: 0, range: 0..=9 },
     Parameter {
         name: "cut",
-        about: "1: the link between n0 and n1 is broken",
+        about: "1: the link between n0 and n1 is broken.",
         default: 0,
         range: 0..=1,
     },
     Parameter {
         name: "patience",
-        about: "1: no probe times out while its messages are in flight",
+        about: "1: no probe times out while its messages are in flight.",
         default: 0,
         range: 0..=1,
     },
@@ -139,13 +139,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "patient-all",
-        about: "The same where all three probe, and accuse each other.",
+        about: "Like `patient`, but all three members probe and accuse each other.",
         engine: Engine::Explore,
         settings: &[("patience", 1), ("drops", 2), ("suspicion", 3), ("turns", 123_123_123_123)],
     },
     ScenarioInfo {
         name: "broken-link",
-        about: "n0 and n1 cannot reach each other, and know through n2 that they are well.",
+        about: "n0 and n1 cannot reach each other, and learn through n2 that both are alive.",
         engine: Engine::Explore,
         settings: &[("patience", 1), ("cut", 1), ("suspicion", 2), ("turns", 121_212_121_212)],
     },
@@ -163,8 +163,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Four nodes under loss, duplication, partitions, pauses and crashes; one leaves and \
-                joins now and then.",
+        about: "Four nodes under loss, duplication, partitions, pauses and crashes; one \
+                repeatedly leaves and rejoins.",
         engine: Engine::Simulate,
         settings: &[("nodes", 4), ("suspicion", 3), ("tells", 4), ("mortal", 234)],
     },

@@ -1,4 +1,4 @@
-//! How scenarios are built from their parameters.
+//! The scenarios for SWIM.
 
 use splitbrain::catalog::Ask;
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -7,12 +7,12 @@ use splitbrain::{Faults, Firing, Goal, NodeId, Scenario, To, Units};
 use super::{Bug, Input, Purpose, Swim, Timer, invariants};
 use crate::parts::named::nodes_named;
 
-/// A scenario from its parameters.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Swim>, String> {
     let nodes = ask.get("nodes");
     let outside = ask.get("outside");
     if outside >= nodes {
-        return Err(format!("a group of nobody: make `outside` at most {}", nodes - 1));
+        return Err(format!("the initial group is empty: make `outside` at most {}", nodes - 1));
     }
     let patient = ask.get("patience") > 0;
     if patient && ask.get("crashes") > 0 {
@@ -88,7 +88,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Swim>> {
     }
 }
 
-/// The simulation settings, with faults for which the scenario is made.
+/// The simulation settings, with the faults that the scenario is meant for.
 fn storm(ask: &Ask<'_>) -> Storm<Swim> {
     let none = FaultKinds { pauses: true, duplication: true, ..FaultKinds::NONE };
     let kinds = match ask.scenario {

@@ -14,12 +14,11 @@ pub struct State {
     pub standing: Standing,
     /// Its own incarnation, the one thing that survives a crash.
     pub incarnation: Incarnation,
-    /// What it knows of each node of the cluster, in order; nothing of those it never heard of, and
-    /// nothing of itself.
+    /// Its record of each node, by id. `None` for unknown nodes and for itself.
     pub members: Vec<Option<Member>>,
     /// The remaining transmissions of its own record.
     pub tells: u8,
-    /// Whom it probes, or probed last.
+    /// The current or last probe.
     pub probe: Probe,
 }
 
@@ -28,18 +27,18 @@ pub struct State {
 pub enum Standing {
     /// It has not joined, or has left.
     Outside,
-    /// It has said that it is a member, and asks for a welcome again and again: who is one?
+    /// It has announced itself, and repeats that until it is welcomed.
     Joining,
-    /// It was welcomed, and knows who is.
+    /// It has the membership list.
     Inside,
 }
 
-/// What a node knows of another member.
+/// A node's entry for another member.
 #[data(Copy)]
 pub struct Member {
     /// The newest record.
     pub record: Record,
-    /// While it is suspected: how many more of this node's own periods it has to refute that.
+    /// While it is suspected, the number of this node's periods that remain for a refutation.
     pub suspicion: u8,
     /// The remaining transmissions of the record.
     pub tells: u8,
@@ -48,9 +47,9 @@ pub struct Member {
 /// A probe of another member.
 #[data(Copy)]
 pub struct Probe {
-    /// Whom it asks.
+    /// The probed member.
     pub target: NodeId,
-    /// How far it is.
+    /// The probe's progress.
     pub phase: Phase,
 }
 
@@ -61,7 +60,7 @@ pub enum Phase {
     Direct,
     /// Others were asked to ping it.
     Indirect,
-    /// It has answered, one way or another; or nobody was asked yet.
+    /// The target has answered, or there was no probe yet.
     Over,
 }
 
@@ -78,13 +77,13 @@ impl fmt::Debug for Rumor {
 /// The messages between nodes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Message {
-    /// What it is for.
+    /// The kind of message.
     pub purpose: Purpose,
     /// The piggybacked updates.
     pub rumors: Vec<Rumor>,
 }
 
-/// `Ping {asker: n0} [n1 suspect@1]`.
+/// Formats as `Ping for n0 [n1 suspect@1]`.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.purpose.fmt(f)?;
@@ -95,29 +94,29 @@ impl fmt::Debug for Message {
     }
 }
 
-/// What a message is for.
+/// The kind of message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Purpose {
-    /// Are you there?
+    /// A ping.
     Ping {
-        /// Who wants to know.
+        /// The member that started the probe.
         asker: NodeId,
     },
-    /// Yes, it is there.
+    /// The response to a ping.
     Ack {
-        /// Who is.
+        /// The member that responded.
         target: NodeId,
-        /// Who wanted to know.
+        /// The member that started the probe.
         asker: NodeId,
     },
-    /// Ask it for me.
+    /// A ping-req: asks the receiver to ping `target` and relay its ack.
     PingRequest {
-        /// Whom.
+        /// The probed member.
         target: NodeId,
     },
-    /// I am a member now: who else is?
+    /// Announces a new member, and requests the membership list.
     Join,
-    /// These are.
+    /// The response to `Join`, with the membership list.
     Welcome,
     /// Carries only piggybacked updates.
     Tell,
@@ -139,16 +138,16 @@ impl fmt::Debug for Purpose {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// The probe has been waited for; go on with it, or with the next.
+    /// The ack timeout, which continues the probe or starts the next one.
     Probe,
 }
 
-/// What the outside asks.
+/// An external request to a node.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// Become a member.
+    /// Join the group.
     Join,
-    /// Be one no longer.
+    /// Leave the group.
     Leave,
 }
 
@@ -157,12 +156,12 @@ pub enum Input {
 pub enum Event {
     /// The member learned this about another, directly or by gossip.
     News(NodeId, Record),
-    /// It has refuted what was said of it.
+    /// The member refuted an accusation with this incarnation.
     Refutes(Incarnation),
 }
 
 impl State {
-    /// A member that knows these others, or a node that has not joined and knows none.
+    /// Creates a node with the given membership list.
     pub(super) fn new(standing: Standing, members: Vec<Option<Member>>, me: NodeId) -> State {
         State {
             standing,
@@ -173,7 +172,7 @@ impl State {
         }
     }
 
-    /// Its own record.
+    /// Returns the node's own record.
     pub fn own(&self) -> Record {
         let alive = Record::alive(self.incarnation);
         match self.standing {
@@ -187,12 +186,12 @@ impl State {
         self.standing != Standing::Outside
     }
 
-    /// What it knows of another.
+    /// Returns the node's record of `other`, if any.
     pub fn knows(&self, other: NodeId) -> Option<Record> {
         self.members[other.index()].map(|member| member.record)
     }
 
-    /// Returns the others of whom that is true, in order.
+    /// Returns the other members whose records satisfy `is_one`, in order.
     pub(super) fn others(&self, is_one: impl Fn(Record) -> bool) -> Vec<NodeId> {
         let mut others = Vec::new();
         for (at, member) in self.members.iter().enumerate() {

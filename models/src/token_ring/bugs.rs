@@ -6,13 +6,13 @@ use splitbrain::data;
 /// A known bug in the token ring.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A node that has timed out makes a new token.
+    /// A node regenerates the token after a timeout.
     MakesNewToken,
-    /// A node has the number of its last token in memory alone.
+    /// A node does not persist the number of its last token.
     ForgetsNumber,
-    /// A node passes the token on and does not check whether it arrives.
+    /// A node never retransmits the token.
     PassesOnce,
-    /// A node that crashed waits for the token, which it had.
+    /// A node that crashed while holding the token waits for it after its restart.
     DiesWithHolder,
 }
 
@@ -48,7 +48,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::DiesWithHolder.name(),
-        about: "A node crashes while it has the token, restarts, and waits for it like all others.",
+        about: "A node crashes while it holds the token, restarts, and waits for it like all the \
+                others.",
         source: "MIT 6.826 (1997), lecture 17: the ring must be watched for a token that is lost",
         invariant: "everybody-gets-in",
         explored: ("crash", &[]),

@@ -9,12 +9,12 @@
 //! worse than none. So here the token is retransmitted but never regenerated, as in Totem's ring
 //! (Amir et al. 1995):
 //!
-//! - **The token has a number**, one higher each time it is passed on. A node takes it only if the
-//!   number is higher than that of the last token it had. Any other is an old copy.
+//! - **The token has a number**, which increases each time it is passed on. A node accepts a token
+//!   only if its number is higher than that of the last one. Any other is an old copy.
 //! - **The sender retransmits the token** until it comes around again. If the original was lost,
 //!   the copy becomes the token; otherwise the copy is ignored.
-//! - **The number of the last token is on a node's disk.** After a crash it does not know whether
-//!   it had passed that on. It passes it on: at worst that is one more copy.
+//! - **A node persists the number of its last token.** After a crash it does not know whether it
+//!   had passed that token on, so it sends it again. At worst that is one more copy.
 //!
 //! A permanent crash still loses the token. The others would have to close the ring and agree on
 //! who regenerates it. That was the original purpose of leader [`election`](crate::election), and
@@ -38,7 +38,7 @@ use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 pub use bugs::Bug;
 pub use scenarios::TokenRingModel;
 
-/// Nodes in a ring, each before the one with the next number.
+/// A ring of nodes in the order of their ids.
 #[data(Saved)]
 pub struct TokenRing {
     /// The injected bug, if any.
@@ -57,26 +57,26 @@ pub struct Member {
 /// A node's status with respect to the token.
 #[data(Copy)]
 pub enum Stance {
-    /// It has no need of it.
+    /// It does not need the token.
     Idle,
-    /// It waits for it.
+    /// It waits for the token.
     Waiting,
-    /// It has it, and will pass it on in a moment.
+    /// It holds the token, and will soon pass it on.
     Holding,
     /// It is in the critical section.
     Inside,
 }
 
-/// Here is the token, with its number.
+/// The token, with its number.
 #[data(Copy, Saved)]
 pub struct Token(pub u32);
 
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// The node has had the token for long enough.
+    /// The holder passes the token on.
     PassOn,
-    /// The token has not come round since.
+    /// The token has not returned, so the node retransmits it.
     SayAgain,
 }
 
@@ -93,7 +93,7 @@ impl Protocol for TokenRing {
     type Input = Enter;
     type Event = Nothing;
 
-    /// As if the token had come round once: from n1, which had the first, to n0.
+    /// Starts as if the token had already circulated once, from n1 to n0.
     fn start(&self, out: &mut Out) -> Member {
         match out.me() {
             NodeId(0) => {
@@ -155,7 +155,7 @@ impl Protocol for TokenRing {
 }
 
 impl TokenRing {
-    /// Sends the token to the next node, and again if it does not come round.
+    /// Sends the token to the next node, and sets the retransmission timer.
     fn pass_on(&self, member: &Member, out: &mut Out) {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));

@@ -1,4 +1,4 @@
-//! What must hold of the ring, and under which faults it is checked.
+//! The invariants, goals and scenarios of the token ring.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
@@ -46,7 +46,7 @@ fn everybody_gets_in() -> Invariant<TokenRing> {
 
 /// n0 begins with the token whose number is the number of nodes.
 fn came_round() -> Goal<TokenRing> {
-    Goal::nodes("came-round", "The token has come round the ring.", |_, nodes| {
+    Goal::nodes("came-round", "The token has completed the ring.", |_, nodes| {
         nodes[0].state.token as usize > nodes.len()
     })
 }
@@ -114,16 +114,21 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<TokenRing>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "nodes in the ring", default: 3, range: 2..=9 },
-    Parameter { name: "passes", about: "times the token is passed on", default: 4, range: 0..=100 },
+    Parameter { name: "nodes", about: "Nodes in the ring.", default: 3, range: 2..=9 },
+    Parameter {
+        name: "passes",
+        about: "The number of times that the token is passed on.",
+        default: 4,
+        range: 0..=100,
+    },
     Parameter {
         name: "repeats",
-        about: "retransmissions of the token",
+        about: "Retransmissions of the token.",
         default: 1,
         range: 0..=100,
     },
-    Parameter { name: "crashes", about: "node crashes", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "node restarts", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -153,7 +158,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// The simulation settings: whoever has been in the critical section wants to go there again.
+/// The simulation settings. Clients keep requesting the critical section.
 fn storm() -> Storm<TokenRing> {
     Storm::default()
         .lasts(10.s(), 10.s())

@@ -8,13 +8,13 @@ use splitbrain::data;
 pub enum Bug {
     /// A participant in doubt that has timed out aborts.
     AbortsInDoubt,
-    /// A participant votes yes before that is in its log.
+    /// A participant votes yes without logging its vote.
     YesUnlogged,
     /// The coordinator sends its decision before it logs it.
     ToldBeforeLogged,
     /// The coordinator counts a missing vote as yes.
     SilenceIsConsent,
-    /// A coordinator that finds no decision in its log waits on.
+    /// A restarted coordinator without a logged decision keeps waiting for votes.
     WaitsForLostVotes,
 }
 
@@ -32,8 +32,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::YesUnlogged.name(),
-        about: "A participant votes yes and keeps that in memory alone. After a crash it finds no yes in \
-                its log, and aborts.",
+        about: "A participant votes yes without logging its vote. After a crash it finds no vote \
+                in its log, and aborts.",
         source: "MartinKalema/horizontal-scaling-convex#101",
         invariant: "agreement",
         explored: ("crash", &[]),
@@ -51,8 +51,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     BugInfo {
         name: Bug::SilenceIsConsent.name(),
         about: "After a timeout, the coordinator commits if nobody has voted no.",
-        source: "Bernstein, Hadzilacos & Goodman 1987, condition AC3, by omitting votes that are \
-                 missing",
+        source: "Bernstein, Hadzilacos & Goodman 1987, condition AC3, by ignoring missing votes",
         invariant: "all-said-yes",
         explored: ("votes", &[]),
         simulated: ("storm", &[]),

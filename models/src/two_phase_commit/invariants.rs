@@ -49,7 +49,7 @@ pub(super) fn final_decision() -> Invariant<TwoPhaseCommit> {
     )
 }
 
-/// Condition AC5, of the participants.
+/// Condition AC5, for the participants.
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     Invariant::recovers_despite_loss(
         "outcome-known",
@@ -68,11 +68,11 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     )
 }
 
-/// What the participants can do without the coordinator.
+/// The participants abort without the coordinator.
 pub(super) fn ended_without_coordinator() -> Goal<TwoPhaseCommit> {
     Goal::nodes(
         "ended-without-coordinator",
-        "The coordinator went down before it had decided, and everybody else knows the outcome.",
+        "The coordinator crashed before it decided, and all participants know the outcome.",
         |_, nodes| {
             let coordinator = &nodes[COORDINATOR.index()];
             !coordinator.up
@@ -82,11 +82,11 @@ pub(super) fn ended_without_coordinator() -> Goal<TwoPhaseCommit> {
     )
 }
 
-/// What they cannot.
+/// The participants are blocked without the coordinator.
 pub(super) fn blocked() -> Goal<TwoPhaseCommit> {
     Goal::nodes(
         "blocked",
-        "The coordinator is down, and everybody else is in doubt: they must wait for it.",
+        "The coordinator is down, and all participants are in doubt and must wait for it.",
         |_, nodes| {
             !nodes[COORDINATOR.index()].up
                 && nodes[1..].iter().all(|node| node.up && node.state.phase == Phase::InDoubt)

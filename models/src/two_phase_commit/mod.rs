@@ -1,4 +1,4 @@
-//! Two-phase commit: a transaction that several databases commit together, or none of them.
+//! Two-phase commit: several databases commit a transaction atomically.
 //!
 //! A **coordinator** asks the **participants** whether they can commit.
 //!
@@ -12,8 +12,8 @@
 //! committed. A participant in doubt must ask for the outcome. The coordinator knows it if it has
 //! decided. Other participants may know it too; one that has not voted yet aborts and reports that.
 //!
-//! After a crash a node goes on from its log. If there is neither a yes nor a decision in it, it
-//! aborts.
+//! After a crash a node recovers from its log. If that has neither a yes vote nor a decision, the
+//! node aborts.
 //!
 //! **Blocking.** If the coordinator stays down and all participants are in doubt, none can learn
 //! the decision, and they must wait while holding the transaction's locks. The scenario `blocking`
@@ -27,9 +27,10 @@
 //! every participant eventually learns the outcome.
 //!
 //! Not modelled:
-//! - What the transaction does, and what it locks: a participant votes as it likes.
-//! - A second transaction: none depends on another.
-//! - Forgetting: a real coordinator drops its decision when all have acknowledged it.
+//! - The transaction's work and locks: a participant votes nondeterministically.
+//! - A second transaction, because transactions commit independently.
+//! - Garbage collection: a real coordinator drops its decision when all participants have
+//!   acknowledged it.
 //!
 //! Sources: P. A. Bernstein, V. Hadzilacos, N. Goodman, *Concurrency Control and Recovery in
 //! Database Systems*, 1987, chapter 7. J. Gray, L. Lamport, *Consensus on Transaction Commit*, ACM
@@ -60,9 +61,9 @@ pub const COORDINATOR: NodeId = NodeId(0);
 /// The state of a node.
 #[data]
 pub struct Process {
-    /// How far it is.
+    /// The node's progress.
     pub phase: Phase,
-    /// At the coordinator: who has said yes.
+    /// At the coordinator: the participants that have voted yes.
     pub yes: BTreeSet<NodeId>,
 }
 
@@ -73,7 +74,7 @@ pub enum Phase {
     Collecting,
     /// A participant has not voted.
     Working,
-    /// A participant has said yes, and does not know the outcome.
+    /// A participant has voted yes, and does not know the outcome.
     InDoubt,
     /// It has committed.
     Committed,
@@ -84,13 +85,13 @@ pub enum Phase {
 /// The messages between nodes.
 #[data(Copy, Saved)]
 pub enum Message {
-    /// Can you commit?
+    /// The coordinator requests a vote.
     VoteRequest,
-    /// I can, and I shall wait for your word.
+    /// A yes vote. The sender waits for the decision.
     Yes,
-    /// I cannot, and have aborted.
+    /// A no vote. The sender has aborted.
     No,
-    /// I am in doubt: do you know the outcome?
+    /// A participant in doubt asks for the outcome.
     Ask,
     /// The transaction is committed.
     Commit,
@@ -101,9 +102,9 @@ pub enum Message {
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// A vote is missing, or the request for it.
+    /// The timeout for the votes, or for the vote request.
     GiveUp,
-    /// A node in doubt asks, and asks again.
+    /// A participant in doubt asks for the outcome, repeatedly.
     Ask,
 }
 
@@ -164,14 +165,14 @@ impl Protocol for TwoPhaseCommit {
             (Phase::Working | Phase::InDoubt, Message::Abort) => process.abort(out),
             (Phase::Committed, Message::Ask) => out.send(from, Message::Commit),
             (Phase::Aborted, Message::Ask) => out.send(from, Message::Abort),
-            // Without its vote nobody can have committed, and nobody will.
+            // Without this participant's vote, no node can have committed or ever will.
             (Phase::Working, Message::Ask) => {
                 process.abort(out);
                 out.send(from, Message::Abort);
             }
             // The sender learns the decision when it is made, or asks again.
             (Phase::Collecting | Phase::InDoubt, Message::Ask) => {}
-            // What comes twice or too late says nothing new.
+            // Duplicated and late messages carry no new information.
             (_, Message::VoteRequest | Message::Yes | Message::No) => {}
             (_, Message::Commit | Message::Abort) => {}
         }
@@ -200,7 +201,7 @@ impl Protocol for TwoPhaseCommit {
         }
     }
 
-    /// The log survives: a participant's yes, and a decision. Who finds neither aborts.
+    /// The log survives, with a yes vote or a decision. A node that finds neither aborts.
     fn restart(&self, crashed: &Process, out: &mut Out) -> Process {
         let mut process = Process { phase: crashed.phase, yes: BTreeSet::new() };
         match (crashed.phase, self.bug) {
@@ -232,7 +233,7 @@ impl Process {
         self.decide(Phase::Aborted, out);
     }
 
-    /// Writes the decision down. There is nothing left to wait for.
+    /// Logs the decision and cancels the timers.
     fn decide(&mut self, phase: Phase, out: &mut Out) {
         *self = Process { phase, yes: BTreeSet::new() };
         out.cancel_timer(Timer::GiveUp);

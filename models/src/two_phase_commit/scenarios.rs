@@ -1,4 +1,4 @@
-//! The scenarios: how many take part, who crashes, and who restarts.
+//! The scenarios for two-phase commit.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -16,8 +16,8 @@ impl Listed for TwoPhaseCommitModel {
 
     const INFO: ModelInfo<TwoPhaseCommit> = ModelInfo {
         name: "two_phase_commit",
-        about: "Several databases commit a transaction together, or none does; without their \
-                coordinator they may have to wait.",
+        about: "Several databases commit a transaction atomically, but may block if the \
+                coordinator fails.",
         source: "Bernstein, Hadzilacos & Goodman, Concurrency Control and Recovery in Database \
                  Systems, chapter 7 (1987); Gray & Lamport, Consensus on Transaction Commit, §3 \
                  (TODS 2006)",
@@ -52,7 +52,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {
         .invariant(invariants::agreement())
         .invariant(invariants::final_decision())
         .invariant(invariants::all_said_yes(participants));
-    // Who is blocked never knows the outcome: that is what the scenario is there to show.
+    // A blocked participant never learns the outcome, which is the point of that scenario.
     let scenario = match ask.scenario {
         "blocking" => scenario,
         _ => scenario.invariant(invariants::outcome_known()),
@@ -63,18 +63,18 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "participants",
-        about: "nodes that vote, beside the coordinator",
+        about: "Nodes that vote, excluding the coordinator.",
         default: 2,
         range: 1..=4,
     },
     Parameter {
         name: "questions",
-        about: "times that nodes in doubt ask for the outcome",
+        about: "The number of times that nodes in doubt ask for the outcome.",
         default: 1,
         range: 0..=10,
     },
-    Parameter { name: "crashes", about: "node crashes", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "node restarts", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -86,7 +86,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "crash",
-        about: "A node crashes and goes on from its log; in the end everybody knows the outcome.",
+        about: "A node crashes and recovers from its log; all nodes eventually learn the outcome.",
         engine: Engine::Explore,
         settings: &[("crashes", 1), ("restarts", 1)],
     },
@@ -110,7 +110,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<TwoPhaseCommit>> {
     let crashes = ask.get("crashes") > 0 && ask.scenario != "storm";
     let reachable = [

@@ -6,23 +6,23 @@ use splitbrain::data;
 /// A known bug in the log.
 #[data(Copy, Saved, Named)]
 pub enum Bug {
-    /// A write is answered when its record is written.
+    /// A write is acknowledged before its record is synced.
     AckBeforeSync,
-    /// A sync answers what was written while it was under way.
+    /// A sync also acknowledges writes made after it began.
     SyncAnswersLaterWrites,
-    /// A write is applied when its record is written, and answered when that is durable.
+    /// A write is applied before its record is durable.
     AppliedBeforeLogged,
-    /// A recovery stops at a torn record and leaves it where it is.
+    /// Recovery stops at a torn record without truncating it.
     TornTailKept,
-    /// A recovery looks at no checksums.
+    /// Recovery ignores checksums.
     TornReadAsWhole,
-    /// A recovery goes on from what it has read without a sync.
+    /// Recovery does not sync the records that it has read.
     RecoveredUnsynced,
-    /// The log is cut when a checkpoint is written.
+    /// The log is truncated before the checkpoint is synced.
     CheckpointTruncatesUnsynced,
-    /// A checkpoint bears the number of the last record that is written, not of the last in it.
+    /// A checkpoint is labelled with the last record written instead of the last one applied.
     CheckpointMislabelled,
-    /// When a sync is done, none begins for what was written meanwhile.
+    /// When a sync completes, none is started for writes made meanwhile.
     NextSyncForgotten,
 }
 
@@ -49,7 +49,7 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::AppliedBeforeLogged.name(),
         about: "A write is applied and read before its record is durable, so a crash undoes a \
                 value that a client has seen.",
-        source: "by letting readers not wait until a record is durable",
+        source: "by letting readers see a record before it is durable",
         invariant: "linearizability",
         explored: ("reads", &[]),
         simulated: ("storm", &[]),
@@ -82,8 +82,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     },
     BugInfo {
         name: Bug::CheckpointTruncatesUnsynced.name(),
-        about: "The log is cut when the checkpoint is written, and the power fails before it is \
-                synced.",
+        about: "The log is truncated when the checkpoint is written, and the power fails before \
+                the checkpoint is synced.",
         source: "tursodatabase/turso#4652",
         invariant: "durability",
         explored: ("checkpoint", &[]),

@@ -9,7 +9,7 @@ use splitbrain::{Broken, Calm, ClientId, Goal, Invariant, Observed, broken};
 
 use super::{Answer, Event, Input, Key, Lsn, Value, Waiting, WriteAheadLog};
 
-/// What was answered is never lost. The last answered record stands for all before it.
+/// No acknowledged write is lost. The last acknowledged record stands for all earlier ones.
 pub(super) fn durability() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "durability",
@@ -30,7 +30,7 @@ pub(super) fn durability() -> Invariant<WriteAheadLog> {
     )
 }
 
-/// No value that nobody wrote.
+/// Recovery finds no value that was never written.
 pub(super) fn validity() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "validity",
@@ -54,7 +54,7 @@ pub(super) fn validity() -> Invariant<WriteAheadLog> {
     )
 }
 
-/// The writes in the order of the log, without those that a crash took.
+/// The writes in log order, excluding those lost in a crash.
 type History = Vec<(Key, Value)>;
 
 /// Recovery finds a prefix of the log, and nothing else.
@@ -93,11 +93,11 @@ pub(super) fn prefix_order() -> Invariant<WriteAheadLog> {
     )
 }
 
-/// The store as its clients see it: a register for each key that was asked for. It is enough to
-/// look at each by itself (Herlihy & Wing 1990, on locality).
+/// The specification of the store: one register per key. Each can be checked separately, because
+/// linearizability is local (Herlihy & Wing 1990).
 type Registers = BTreeMap<Key, Linearizable<Register<Option<Value>>, ClientId>>;
 
-/// The store behaves as one that no crash can touch.
+/// The store behaves as if it never crashed.
 pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
     Invariant::history(
         "linearizability",
@@ -133,7 +133,7 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
     )
 }
 
-/// The log opens again, and nobody waits forever.
+/// The server recovers, and no client waits forever.
 pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
     Invariant::recovers_despite_loss(
         "written-in-the-end",
@@ -185,7 +185,7 @@ pub(super) fn found() -> Goal<WriteAheadLog> {
     )
 }
 
-/// A torn record is cut off.
+/// A torn record is truncated.
 pub(super) fn torn() -> Goal<WriteAheadLog> {
     Goal::event("torn-tail", "Recovery finds a torn record and truncates it.", |event| {
         matches!(event, Event::Recovered { torn: true, .. })
@@ -194,12 +194,12 @@ pub(super) fn torn() -> Goal<WriteAheadLog> {
 
 /// A checkpoint replaces a prefix of the log.
 pub(super) fn checkpointed() -> Goal<WriteAheadLog> {
-    Goal::event("log-cut", "A checkpoint is synced, and the log up to it is cut.", |event| {
+    Goal::event("log-cut", "A checkpoint is synced, and the log up to it is truncated.", |event| {
         matches!(event, Event::Checkpointed(_))
     })
 }
 
-/// Recovery begins at a checkpoint and goes on with the log.
+/// Recovery starts from a checkpoint and replays the log.
 pub(super) fn redone() -> Goal<WriteAheadLog> {
     Goal::seen(
         "image-and-log",

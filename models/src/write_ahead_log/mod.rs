@@ -33,10 +33,10 @@
 //! Not modelled:
 //! - Failed syncs: afterwards the disk's contents are unknown, and a second sync may report success
 //!   for data that the first lost (Rebello et al. 2020). The only remedy is to crash.
-//! - Disks that lie about syncs, that write out of order, or whose old records go bad.
-//! - Undo: a write is one record, so that there are no transactions to take back.
-//! - A file's own name and length, which need syncs of their own, and in which file systems differ
-//!   (Pillai et al. 2014): cutting a file is durable at once.
+//! - Disks that ignore syncs, reorder writes, or corrupt old records.
+//! - Undo: a write is a single record, so there are no transactions to roll back.
+//! - File metadata, which needs its own syncs and differs between file systems (Pillai et al.
+//!   2014): truncation is durable at once.
 //! - Client retries: a client without a response moves on to another request.
 //!
 //! Sources: J. Gray, A. Reuter, *Transaction Processing: Concepts and Techniques*, 1993. D. DeWitt
@@ -59,7 +59,7 @@ pub use state::{Answer, Event, Input, Key, Lsn, Record, Server, Store, Timer, Va
 /// A server with its log.
 #[data(Saved)]
 pub struct WriteAheadLog {
-    /// How many records are applied from one checkpoint to the next; with 0 there are none.
+    /// The number of applied records between checkpoints. 0 disables them.
     pub checkpoint: u32,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -87,7 +87,7 @@ impl Protocol for WriteAheadLog {
 
     fn on_input(&self, server: &mut Server, input: Input, out: &mut Outbox<Self>) {
         match input {
-            // The store holds nothing that is not durable, so it may be read at any time.
+            // The store holds only durable writes, so it may be read at any time.
             Input::Get(client, key) => {
                 let answer = Answer::Found(server.store.values.get(&key).copied());
                 out.emit(Event::Answered { client, answer });
@@ -113,8 +113,7 @@ impl Protocol for WriteAheadLog {
     fn on_timeout(&self, server: &mut Server, timer: Timer, out: &mut Outbox<Self>) {
         match timer {
             Timer::Sync => {
-                let covered =
-                    server.syncing.take().expect("the timer is set by a sync that begins");
+                let covered = server.syncing.take().expect("the timer is set only during a sync");
                 self.end_sync(server, covered, out);
                 match self.bug == Some(Bug::NextSyncForgotten)
                     && server.log.synced() < server.log.len()
@@ -133,7 +132,7 @@ impl Protocol for WriteAheadLog {
     fn restart(&self, crashed: &Server, out: &mut Outbox<Self>) -> Server {
         let mut images = out.recover(&crashed.images);
         let mut log = out.recover(&crashed.log);
-        // A torn image was never finished: the one before it is there, and the log after that.
+        // A torn image was never completed, so the previous image and the log after it still exist.
         if let Some(torn) = images.torn() {
             images.truncate(torn);
         }
@@ -141,7 +140,7 @@ impl Protocol for WriteAheadLog {
         for written in log.records() {
             match written {
                 Written::Whole(record) => store.apply(record),
-                // Where no checksum is looked at, half a record reads as what was there: zeros.
+                // Without checksums, a torn record reads as zeros.
                 Written::Torn if self.bug == Some(Bug::TornReadAsWhole) => {
                     out.mark(Bug::TornReadAsWhole.name());
                     store.apply(&Record { lsn: store.lsn.next(), ..Record::default() });
@@ -149,14 +148,14 @@ impl Protocol for WriteAheadLog {
                 Written::Torn => break,
             }
         }
-        // Nobody would find what is written after half a record.
+        // Records appended after a torn one would never be recovered.
         let torn = log.torn();
         match (torn, self.bug) {
             (Some(_), Some(Bug::TornTailKept)) => out.mark(Bug::TornTailKept.name()),
             (Some(_), Some(Bug::TornReadAsWhole)) | (None, _) => {}
             (Some(torn), _) => log.truncate(torn),
         }
-        // If only the process died, what was read may be in memory alone.
+        // After a process crash, the records that were read may be only in the page cache.
         if self.bug == Some(Bug::RecoveredUnsynced) && log.synced() < log.len() {
             out.mark(Bug::RecoveredUnsynced.name());
         } else {
@@ -173,7 +172,7 @@ impl Protocol for WriteAheadLog {
 
 /// Group commit.
 impl WriteAheadLog {
-    /// The sync is done that began when `covered` was the last record.
+    /// Completes the sync that began when `covered` was the last record.
     fn end_sync(&self, server: &mut Server, covered: Lsn, out: &mut Outbox<Self>) {
         let (before, covers) = (server.log.synced(), server.records_to(covered));
         out.sync_to(&mut server.log, covers);
@@ -186,7 +185,7 @@ impl WriteAheadLog {
     }
 }
 
-/// Begins to sync what is written, unless there is nothing new, or a sync is under way.
+/// Starts a sync, unless one is in progress or there is nothing to sync.
 fn begin_sync(server: &mut Server, out: &mut Outbox<WriteAheadLog>) {
     if server.syncing.is_none() && server.log.synced() < server.log.len() {
         server.syncing = Some(server.last);
@@ -194,7 +193,7 @@ fn begin_sync(server: &mut Server, out: &mut Outbox<WriteAheadLog>) {
     }
 }
 
-/// Applies the records up to that one, and answers those who wait for them.
+/// Applies the records up to `durable`, and answers their clients.
 fn commit(server: &mut Server, durable: Lsn, out: &mut Outbox<WriteAheadLog>) {
     server.apply_to(durable);
     for Waiting { client, lsn } in server.waiting.extract_if(.., |one| one.lsn <= durable) {
@@ -204,7 +203,8 @@ fn commit(server: &mut Server, durable: Lsn, out: &mut Outbox<WriteAheadLog>) {
 
 /// Checkpoints.
 impl WriteAheadLog {
-    /// Writes an image of the store, if enough was applied since the last one, and that is synced.
+    /// Writes an image of the store, if enough records were applied since the last one and that one
+    /// is synced.
     fn begin_checkpoint(&self, server: &mut Server, out: &mut Outbox<Self>) {
         let applied = server.store.lsn.0.saturating_sub(server.checkpoint().0);
         let under_way = server.images.synced() < server.images.len();
@@ -225,7 +225,7 @@ impl WriteAheadLog {
     }
 }
 
-/// The image is durable: the images before it are needless, and so is the log up to it.
+/// Syncs the image, and discards the earlier images and the log up to it.
 fn end_checkpoint(server: &mut Server, out: &mut Outbox<WriteAheadLog>) {
     out.sync(&mut server.images);
     server.images.let_go(server.images.len() - 1);

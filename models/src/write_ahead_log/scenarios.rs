@@ -1,4 +1,4 @@
-//! The scenarios: what clients write and read, and how often the power fails.
+//! The scenarios for the write-ahead log.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::simulate::{FaultKinds, Storm};
@@ -53,7 +53,7 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<WriteAheadLog>, String> {
     for client in (0..=ask.count("writers") as u8).map(ClientId) {
         scenario = scenario.client(lane(ask, client));
     }
-    // A server that stays down answers nobody.
+    // A server that stays down answers no client.
     if ask.get("crashes") == 0 || ask.get("restarts") > 0 {
         scenario = scenario.invariant(invariants::written_in_the_end());
     }
@@ -61,18 +61,28 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<WriteAheadLog>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "writers", about: "clients that write", default: 2, range: 1..=4 },
-    Parameter { name: "writes", about: "writes of each of them", default: 1, range: 1..=100 },
-    Parameter { name: "reads", about: "reads of one more client", default: 0, range: 0..=100 },
-    Parameter { name: "keys", about: "keys that are written, in turn", default: 1, range: 1..=100 },
+    Parameter { name: "writers", about: "Clients that write.", default: 2, range: 1..=4 },
+    Parameter { name: "writes", about: "Writes per writer.", default: 1, range: 1..=100 },
+    Parameter {
+        name: "reads",
+        about: "Reads by one additional client.",
+        default: 0,
+        range: 0..=100,
+    },
+    Parameter {
+        name: "keys",
+        about: "Keys, which are written in turn.",
+        default: 1,
+        range: 1..=100,
+    },
     Parameter {
         name: "checkpoint",
-        about: "records from one checkpoint to the next, or 0 for none",
+        about: "Records between checkpoints. 0: no checkpoints.",
         default: 0,
         range: 0..=1_000,
     },
-    Parameter { name: "crashes", about: "server crashes", default: 1, range: 0..=10 },
-    Parameter { name: "restarts", about: "server restarts", default: 1, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 1, range: 0..=10 },
+    Parameter { name: "restarts", about: "Restarts.", default: 1, range: 0..=10 },
 ];
 
 const SCENARIOS: &[ScenarioInfo] = &[
@@ -121,12 +131,12 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-/// Returns the value that a client writes as its k-th. No other write has it.
+/// Returns the unique value of a client's k-th write.
 fn value(ClientId(client): ClientId, k: u32) -> Value {
     Value(10 * (k + 1) + u32::from(client))
 }
 
-/// What a client asks in exploration: the last one reads, the others write.
+/// Returns a client's script for exploration. The last client reads, and the others write.
 fn lane(ask: &Ask<'_>, client: ClientId) -> Vec<(To, Input)> {
     let reads = ask.get("writers") == u64::from(client.0);
     let times = ask.count(if reads { "reads" } else { "writes" });
@@ -141,14 +151,14 @@ fn lane(ask: &Ask<'_>, client: ClientId) -> Vec<(To, Input)> {
     (0..times).map(asks).collect()
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<WriteAheadLog>> {
     let storm = ask.scenario == "storm";
     let (writes, every) = (ask.get("writers") * ask.get("writes"), ask.get("checkpoint"));
     let recovers = storm || ask.get("crashes") > 0 && ask.get("restarts") > 0;
     let reachable = [
         (true, invariants::answered()),
-        // While the first one syncs, two more have to write.
+        // Two more clients must write while the first one's sync is in progress.
         (ask.get("writers") > 2, invariants::group_commit()),
         (recovers, invariants::lost()),
         (recovers, invariants::found()),

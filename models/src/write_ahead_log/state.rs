@@ -1,4 +1,4 @@
-//! What the server remembers, what it writes, and what clients ask of it.
+//! The server's state, its records, and the clients' requests.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -6,8 +6,7 @@ use std::fmt::{self, Debug};
 use serde::{Deserialize, Serialize};
 use splitbrain::{ClientId, Disk, Written, data};
 
-/// A log sequence number: the place of a record among all that the log ever held, from 1. 0 stands
-/// for none yet.
+/// A log sequence number: a record's position among all records ever logged, from 1. 0 means none.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Lsn(pub u32);
 
@@ -18,18 +17,18 @@ impl Lsn {
     }
 }
 
-/// `#3`.
+/// Formats as `#3`.
 impl Debug for Lsn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "#{}", self.0)
     }
 }
 
-/// The name of something stored.
+/// A key of the store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Key(pub u8);
 
-/// `k0`.
+/// Formats as `k0`.
 impl Debug for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "k{}", self.0)
@@ -40,25 +39,25 @@ impl Debug for Key {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Value(pub u32);
 
-/// `v10`.
+/// Formats as `v10`.
 impl Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "v{}", self.0)
     }
 }
 
-/// A record of the log: a redo record, which says what to do and not what was there before.
+/// A redo record, which has the new value but not the old one.
 #[data(Copy, Default)]
 pub struct Record {
-    /// Its place.
+    /// Its log sequence number.
     pub lsn: Lsn,
-    /// What it writes to.
+    /// The key.
     pub key: Key,
-    /// What it writes.
+    /// The new value.
     pub value: Value,
 }
 
-/// The store: what the records up to one of them make. A checkpoint is an image of it.
+/// The key-value store that results from a prefix of the log. A checkpoint is an image of it.
 #[data(Default)]
 pub struct Store {
     /// The last record that was applied.
@@ -83,29 +82,29 @@ impl Store {
 pub struct Server {
     /// The log, from the last checkpoint on.
     pub log: Disk<Record>,
-    /// Images of the store. The last one that is synced makes up for the log before it.
+    /// Images of the store. The last synced one replaces the log up to it.
     pub images: Disk<Store>,
     /// The store, in memory.
     pub store: Store,
     /// The last record that was written.
     pub last: Lsn,
-    /// The last record that was written when the sync began that is under way.
+    /// The last record that the sync in progress covers, if there is one.
     pub syncing: Option<Lsn>,
-    /// Who waits for the answer to a write, in the order of the log.
+    /// The clients with unacknowledged writes, in log order.
     pub waiting: Vec<Waiting>,
 }
 
-/// A client that waits.
+/// A client with an unacknowledged write.
 #[data(Copy)]
 pub struct Waiting {
-    /// Who.
+    /// The client.
     pub client: ClientId,
-    /// For which record to be durable.
+    /// The record of its write.
     pub lsn: Lsn,
 }
 
 impl Server {
-    /// Returns how many records of the log there are up to that one.
+    /// Returns the number of records in the log up to `lsn`.
     pub(super) fn records_to(&self, lsn: Lsn) -> usize {
         let within = |written: &Written<Record>| match written {
             Written::Whole(record) => record.lsn <= lsn,
@@ -114,34 +113,34 @@ impl Server {
         self.log.records().iter().rposition(within).map_or(0, |at| at + 1)
     }
 
-    /// Applies the records up to that one, in their order.
+    /// Applies the records up to `lsn`, in order.
     pub(super) fn apply_to(&mut self, lsn: Lsn) {
         for written in self.log.records() {
             match written {
                 Written::Whole(record) if record.lsn <= lsn => self.store.apply(record),
-                // Later ones wait for their sync. What is torn is no record.
+                // Later records wait for their sync, and a torn record is invalid.
                 Written::Whole(_) | Written::Torn => {}
             }
         }
     }
 
-    /// Returns the last checkpoint that was begun; where there is none, the empty store.
+    /// Returns the LSN of the last checkpoint that was started, or 0 if there is none.
     pub(super) fn checkpoint(&self) -> Lsn {
         self.images.readable().last().map_or(Lsn::default(), |image| image.lsn)
     }
 }
 
-/// What a client asks.
+/// A client's request.
 #[data(Copy, Saved)]
 pub enum Input {
-    /// The key has this value from now on.
+    /// Sets the value of a key.
     Put(ClientId, Key, Value),
-    /// Which value has the key?
+    /// Reads the value of a key.
     Get(ClientId, Key),
 }
 
 impl Input {
-    /// Who asks.
+    /// Returns the client.
     pub fn client(self) -> ClientId {
         match self {
             Input::Put(client, ..) | Input::Get(client, _) => client,
@@ -149,19 +148,19 @@ impl Input {
     }
 }
 
-/// What a client is answered.
+/// A response to a client.
 #[data(Copy)]
 pub enum Answer {
-    /// To a put: it is durable, as this record.
+    /// The put is durable, as the record with this LSN.
     Written(Lsn),
-    /// To a get: the value, if there is one.
+    /// The result of a get.
     Found(Option<Value>),
 }
 
 /// The names of the timers.
 #[data(Copy, Saved)]
 pub enum Timer {
-    /// The sync of the log is done.
+    /// The sync of the log completes.
     Sync,
     /// The image of a checkpoint is synced.
     Checkpoint,
@@ -172,26 +171,26 @@ pub enum Timer {
 pub enum Event {
     /// A client is answered.
     Answered {
-        /// Who.
+        /// The client.
         client: ClientId,
-        /// What.
+        /// The response.
         answer: Answer,
     },
-    /// A sync made that many records durable.
+    /// A sync completed.
     Synced {
-        /// The amount to add.
+        /// The number of records that it made durable.
         records: usize,
     },
-    /// A checkpoint made up for the log up to that record, and the log was cut there.
+    /// A checkpoint completed, and the log was truncated up to this record.
     Checkpointed(Lsn),
     /// The server has recovered. It cannot know the fate of unacknowledged writes, but the monitors
     /// can.
     Recovered {
-        /// How many of them it found in its log.
+        /// The number of those writes that were recovered.
         found: usize,
-        /// How many are lost.
+        /// The number that were lost.
         lost: usize,
-        /// Whether half a record was at the end of its log.
+        /// Whether the log ended with a torn record.
         torn: bool,
     },
 }

@@ -79,8 +79,8 @@ pub(super) const BUGS: &[BugInfo] = &[
         name: Bug::LeaderHeardForever.name(),
         about: "A server keeps rejecting pre-votes after its leader has timed out. If the old \
                 leader has the longest log, no leader is ever elected again.",
-        source: "dissertation §9.6, by omitting the rule that a server refuses only for an \
-                 election timeout",
+        source: "dissertation §9.6, by omitting the rule that a server rejects pre-votes only for \
+                 an election timeout",
         invariant: "leader-in-the-end",
         explored: ("pre-vote-terms", &[("commands", 1), ("at", 1), ("crashes", 1)]),
         // Crashed servers restart at the end, as they do after a simulation's fault phase.

@@ -40,8 +40,8 @@ impl Listed for RaftExtensionsModel {
 
 const ONLY_EXPLORED: &[(&str, &str)] = &[(
     Bug::PreVoteMutualBlock.name(),
-    "two servers are stuck only where every other one is cut off for good, and a storm heals; \
-     while it rages, a world without mail says nothing, for mail is lost.",
+    "two servers stay stuck only if all others are unreachable forever, but a simulation heals \
+     every fault. Before that, messages are lost, so a quiescent state proves nothing.",
 )];
 
 const PARAMETERS: &[Parameter] = &[
@@ -96,7 +96,7 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "pre-vote",
-        about: "1: a server asks who would vote for it before it raises its term.",
+        about: "1: a server runs PreVote before it increments its term.",
         default: 0,
         range: 0..=1,
     },
@@ -122,20 +122,21 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "read-index",
-        about: "n0 leads, then n1, which takes a command; a client reads at n0.",
+        about: "n0 leads, then n1, which accepts a command; a client reads at n0.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 1), ("at", 2), ("reads", 1)],
     },
     ScenarioInfo {
         name: "no-op",
-        about: "n0 answered a command with n1's help; n1 leads next, and a client reads there.",
+        about: "n0 has committed a command with n1's help; n1 leads next, and a client reads \
+                there.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("commands", 1), ("at", 1), ("reads", 2)],
     },
     ScenarioInfo {
         name: "lease",
-        about: "n0 leads and has a lease; it ends, n1 leads and takes a command; a client reads \
-                twice at n0.",
+        about: "n0 leads with a lease. It expires, and n1 leads and accepts a command; a client \
+                reads twice at n0.",
         engine: Engine::Explore,
         settings: &[
             ("turns", 12),
@@ -148,7 +149,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "pre-vote",
-        about: "Three servers ask for pre-votes; two may stand in one term, and one vote decides.",
+        about: "Three servers with PreVote; two may become candidates in one term, and one vote \
+                decides.",
         engine: Engine::Explore,
         settings: &[("pre-vote", 1), ("turns", 12), ("noop", 0)],
     },
@@ -187,8 +189,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "snapshot",
-        about: "n0 leads, takes two commands and discards what it has applied; snapshots arrive \
-                late and more than once.",
+        about: "n0 leads, accepts two commands and compacts its log; snapshots arrive late and \
+                duplicated.",
         engine: Engine::Explore,
         settings: &[
             ("turns", 1),
@@ -201,7 +203,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep-lease",
-        about: "As `lease`, with a crash.",
+        about: "Like `lease`, with a crash.",
         engine: Engine::ExploreDeep,
         settings: &[
             ("turns", 12),
@@ -215,7 +217,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep-transfer",
-        about: "As `lease`, and n0 may hand its leadership to n1.",
+        about: "Like `lease`, and n0 may transfer its leadership to n1.",
         engine: Engine::ExploreDeep,
         settings: &[
             ("turns", 12),
@@ -229,7 +231,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "deep-snapshot",
-        about: "n0 leads, then n1, each takes a command and discards what it has applied.",
+        about: "n0 leads, then n1; each accepts a command and compacts its log.",
         engine: Engine::ExploreDeep,
         settings: &[
             ("turns", 12),
@@ -261,13 +263,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "any-check-quorum",
-        about: "Three timeouts at any servers: a leader steps down where no majority answers it.",
+        about: "Three timeouts at any servers; a leader steps down if no majority responds.",
         engine: Engine::ExploreDeep,
         settings: &[("check-quorum", 1), ("elections", 3), ("noop", 0)],
     },
     ScenarioInfo {
         name: "any-snapshot",
-        about: "As `snapshot`, and any server leads.",
+        about: "Like `snapshot`, with any server as the leader.",
         engine: Engine::ExploreDeep,
         settings: &[
             ("elections", 1),
@@ -279,15 +281,15 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Three servers with PreVote, ReadIndex, snapshots and transfers under every kind of \
-                fault; up to three clients write and read, an operator hands leadership over.",
+        about: "Three servers with PreVote, ReadIndex and snapshots under every kind of fault. Up \
+                to three clients write and read, and an operator transfers leadership.",
         engine: Engine::Simulate,
         settings: &[("pre-vote", 1), ("compact", 2), ("transfer", 1)],
     },
     ScenarioInfo {
         name: "storm-lease",
-        about: "Three servers with leases, whose clocks are off, drift and jump; up to three clients \
-                write and read.",
+        about: "Three servers with leases, whose clocks are skewed, drift and jump; up to three \
+                clients write and read.",
         engine: Engine::Simulate,
         settings: &[("by", 2), ("lease", 8), ("skew", 4)],
     },
@@ -299,8 +301,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm-check-quorum",
-        about: "Three servers with PreVote, whose leader steps down when no majority answers it, \
-                under every kind of fault.",
+        about: "Three servers with PreVote and CheckQuorum, under every kind of fault.",
         engine: Engine::Simulate,
         settings: &[("check-quorum", 1), ("pre-vote", 1), ("noop", 0), ("by", 0)],
     },

@@ -24,7 +24,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("only leaders are answered");
+            unreachable!("only leaders receive responses");
         };
         if !self.options.check_quorum {
             return;

@@ -164,7 +164,7 @@ pub(super) fn read_at_once<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A read waits for the renewal of a lease that was already renewed once.
 pub(super) fn lease_expired<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::node("lease-expired", "A lease is over, and a read waits until it is renewed.", |node| {
+    Goal::node("lease-expired", "A lease expires, and a read waits for its renewal.", |node| {
         match &node.state.role {
             Role::Leader(leader) => {
                 leader.rounds.confirmed.is_some()
@@ -180,7 +180,7 @@ pub(super) fn lease_expired<S: StateMachine>() -> Goal<Raft<S>> {
 pub(super) fn pre_vote_refused<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes(
         "pre-vote-refused",
-        "A server asks for pre-votes while a majority hears of a leader.",
+        "A server requests pre-votes while a majority is in contact with a leader.",
         |_, nodes| {
             let asks = nodes.iter().any(|node| asks_for_pre_votes(&node.state));
             let refuse = |state: &State<S>| state.leads() || state.hears_leader;
@@ -192,11 +192,9 @@ pub(super) fn pre_vote_refused<S: StateMachine>() -> Goal<Raft<S>> {
 
 /// A leader's successor leads.
 pub(super) fn transfer_completed<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::nodes(
-        "transfer-completed",
-        "A leader hands its leadership over, and its successor leads.",
-        |_, nodes| successor(nodes).is_some_and(|state| state.leads()),
-    )
+    Goal::nodes("transfer-completed", "A leadership transfer completes.", |_, nodes| {
+        successor(nodes).is_some_and(|state| state.leads())
+    })
 }
 
 /// Returns the target of a leadership transfer, if it is already in a later term.
@@ -210,9 +208,11 @@ fn successor<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Option<&State<S>> {
 
 /// A leader loses contact with a majority and steps down.
 pub(super) fn leader_stepped_down<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::event("leader-stepped-down", "A leader that no majority answers steps down.", |event| {
-        matches!(event, Event::SteppedDown { .. })
-    })
+    Goal::event(
+        "leader-stepped-down",
+        "A leader steps down because no majority responds.",
+        |event| matches!(event, Event::SteppedDown { .. }),
+    )
 }
 
 /// A follower catches up by a snapshot.
@@ -222,7 +222,7 @@ pub(super) fn snapshot_installed<S: StateMachine>() -> Goal<Raft<S>> {
     })
 }
 
-/// A late snapshot removes nothing.
+/// A delayed snapshot removes no entries.
 pub(super) fn suffix_kept<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::event("suffix-kept", "A follower keeps the entries that follow a snapshot.", |event| {
         matches!(event, Event::Installed { suffix: true })

@@ -116,7 +116,7 @@ impl<S: StateMachine> Raft<S> {
             (_, Message::PreVote { .. }) => {}
 
             (Role::Leader(_), Message::TimeoutNow { .. }) => {
-                unreachable!("{from} hands over term {term}, which this server leads");
+                unreachable!("{from} transfers term {term}, which this server leads");
             }
             (_, Message::TimeoutNow { .. }) => self.take_over(state, out),
             (
@@ -137,7 +137,7 @@ impl<S: StateMachine> Raft<S> {
             (Role::Leader(_), Message::Confirmed { round, .. }) => {
                 self.note_confirmed(state, from, round, out);
             }
-            // It led this term before it retired, or crashed and forgot.
+            // The server led this term, but has since stepped down or restarted.
             (_, Message::Confirmed { .. }) => {}
 
             (
@@ -147,7 +147,7 @@ impl<S: StateMachine> Raft<S> {
                 | Message::Append { .. }
                 | Message::Appended { .. }
                 | Message::Rejected { .. }),
-            ) => unreachable!("{core:?} is in the table of the core"),
+            ) => unreachable!("{core:?} is handled by `on_message`"),
         }
     }
 }
@@ -160,7 +160,7 @@ pub(super) fn ignores_extension<S: StateMachine>(state: &State<S>, message: &Mes
         Message::PreVote { granted: false, .. } => is_past || is_now,
         // A server may request pre-votes several times in a term, and counts earlier grants.
         Message::PreVote { granted: true, .. } | Message::TimeoutNow { .. } => is_past,
-        // A server stands for election once a term, so it will not lead this one again.
+        // A server is a candidate at most once per term, so it will not lead this term again.
         Message::Confirmed { round, .. } => match &state.role {
             Role::Leader(leader) => is_past || is_now && leader.rounds.are_past(*round),
             Role::Candidate { .. } => is_past,

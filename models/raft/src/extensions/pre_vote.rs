@@ -64,7 +64,7 @@ impl<S: StateMachine> Raft<S> {
     /// Counts a pre-vote, and starts an election with a majority.
     pub(super) fn count_pre_vote(&self, state: &mut State<S>, voter: NodeId, out: &mut Out<S>) {
         let Role::PreCandidate { votes } = &mut state.role else {
-            unreachable!("only servers that asked count");
+            unreachable!("only pre-candidates count pre-votes");
         };
         if let Err(at) = votes.binary_search(&voter) {
             votes.insert(at, voter);

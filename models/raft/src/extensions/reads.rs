@@ -91,7 +91,7 @@ pub struct Pending<C> {
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// Whether this leader answers reads through the log.
+    /// Returns whether this leader answers reads through the log.
     pub(in super::super) fn reads_by_log(&self, leader: &Leader<S::Operation>) -> bool {
         match self.options.reads {
             Reads::Log => true,
@@ -109,7 +109,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let Role::Leader(leader) = &state.role else {
-            unreachable!("only leaders take reads");
+            unreachable!("only leaders accept reads");
         };
         if self.reads_by_log(leader) {
             return self.take_command(state, request, out);
@@ -122,11 +122,11 @@ impl<S: StateMachine> Raft<S> {
             self.begin_round(state, out);
         }
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("it leads still");
+            unreachable!("the server is still the leader");
         };
         let round = match self.options.reads {
             Reads::Index => leader.rounds.begun,
-            // Whichever round renews the lease will do.
+            // Any round that renews the lease is enough.
             Reads::Log | Reads::Lease { .. } => None,
         };
         leader.reads.push(Pending { request, round });
@@ -136,7 +136,7 @@ impl<S: StateMachine> Raft<S> {
     /// Starts a round of heartbeats to confirm leadership.
     fn begin_round(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("only leaders ask");
+            unreachable!("only leaders start rounds");
         };
         let round = match self.options.reads {
             Reads::Lease { .. } => Round(out.now()),
@@ -200,7 +200,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("only leaders are confirmed");
+            unreachable!("only leaders receive confirmations");
         };
         leader.rounds.note(from, round, &state.members, out.me());
         self.answer_reads(state, Wait::Confirmation, out);
@@ -228,7 +228,7 @@ impl<S: StateMachine> Raft<S> {
             count = leader.reads.len();
         }
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("it leads still");
+            unreachable!("the server is still the leader");
         };
         for Pending { request, .. } in leader.reads.drain(..count) {
             let (client, serial) = (request.client, request.serial);

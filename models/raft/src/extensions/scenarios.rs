@@ -16,7 +16,7 @@ use crate::parts::machine::{Add, Request, Serial, Total};
 
 type Counter = Raft<Total>;
 
-/// The scenarios that are asked whether every schedule recovers.
+/// The scenarios that check recovery after faults stop.
 const RECOVERS: [&str; 7] = [
     "pre-vote",
     "pre-vote-terms",
@@ -27,7 +27,7 @@ const RECOVERS: [&str; 7] = [
     "storm-check-quorum",
 ];
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let protocol =
         Raft { bug: ask.bug.and_then(Bug::named), options: options(ask)?, ..Raft::new(Total(0)) };
@@ -88,8 +88,8 @@ fn options(ask: &Ask<'_>) -> Result<Options, String> {
     let (lease, skew) = (ask.get("lease"), ask.get("skew"));
     if ask.get("by") == 2 && lease <= skew {
         return Err(format!(
-            "a lease of {lease} ticks is over at once where clocks may lose {skew} in it: make \
-             `lease` greater than `skew`"
+            "a lease of {lease} ticks expires at once if clocks may drift by {skew}: make `lease` \
+             greater than `skew`"
         ));
     }
     Ok(Options {
@@ -148,7 +148,7 @@ fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
             let command = match first_request(0) {
                 Input::Command(request) => Payload::Command(request),
                 Input::Change(_) | Input::Read(_) | Input::Transfer(_) => {
-                    unreachable!("it is a command")
+                    unreachable!("the first request is a command")
                 }
             };
             let stored = stored(n0, n1, Index(1), command, Index(1));

@@ -8,10 +8,10 @@ use super::super::{Bug, Out, Raft};
 use crate::parts::machine::{Applied, StateMachine};
 use crate::parts::segments::Segments;
 
-/// Whether the next entry for this follower was discarded.
+/// Returns whether the next entry for this follower was discarded.
 pub(in super::super) fn lacks_discarded<S: StateMachine>(state: &State<S>, to: NodeId) -> bool {
     let Role::Leader(leader) = &state.role else {
-        unreachable!("only leaders know what followers lack");
+        unreachable!("only leaders track followers");
     };
     leader.followers[to.index()].next <= state.log.base().index
 }
@@ -25,7 +25,7 @@ pub(in super::super) fn send_snapshot<S: StateMachine>(
     let (term, base) = (state.term, state.log.base().clone());
     let entries = state.log.entries().clone();
     let (prev_index, prev_term) = (base.index, base.term);
-    let applied = state.snapshot.clone().expect("what was discarded is in a snapshot");
+    let applied = state.snapshot.clone().expect("discarded entries are in a snapshot");
     out.send(to, Message::InstallSnapshot { term, base, applied });
     if !entries.is_empty() {
         let commit = state.commit;
@@ -90,7 +90,7 @@ impl<S: StateMachine> Raft<S> {
     ) {
         state.role = Role::Follower;
         let end = base.index;
-        // What is committed here already is as good as the snapshot.
+        // A snapshot of entries that are already committed here adds nothing.
         let mut is_news = end > state.commit;
         if self.bug == Some(Bug::SnapshotTruncatesSuffix) && self.truncates(state, &base) {
             out.mark(Bug::SnapshotTruncatesSuffix.name());

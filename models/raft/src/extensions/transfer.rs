@@ -14,7 +14,7 @@ impl<S: StateMachine> Raft<S> {
     /// Starts a leadership transfer, which times out after an election timeout.
     pub(in super::super) fn hand_over(&self, state: &mut State<S>, to: NodeId, out: &mut Out<S>) {
         let Role::Leader(leader) = &mut state.role else {
-            unreachable!("only leaders hand over");
+            unreachable!("only leaders transfer leadership");
         };
         leader.transfer = Some(to);
         let lacks_entries = leader.followers[to.index()].matched < state.log.last();
@@ -27,7 +27,7 @@ impl<S: StateMachine> Raft<S> {
 
     /// Sends TimeoutNow to the transfer target, if there is one and its log is up to date.
     pub(in super::super) fn hand_over_if_caught_up(&self, state: &mut State<S>, out: &mut Out<S>) {
-        // It may have left the cluster by what it has just committed.
+        // The leader may have just committed its own removal.
         let Role::Leader(leader) = &mut state.role else { return };
         let Some(to) = leader.transfer else { return };
         if leader.followers[to.index()].matched < state.log.last() {

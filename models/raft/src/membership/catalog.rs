@@ -1,4 +1,4 @@
-//! Changes of members in the catalog: parameters, scenarios and known bugs by name.
+//! The catalog entry of membership changes: parameters, scenarios and known bugs.
 
 use splitbrain::catalog::{Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 
@@ -8,7 +8,7 @@ use super::bugs::BUGS;
 use super::scenarios;
 use crate::parts::machine::Total;
 
-/// Raft whose members change, replicating a counter.
+/// Raft with membership changes, replicating a counter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct RaftMembershipModel;
 
@@ -37,7 +37,7 @@ impl Listed for RaftMembershipModel {
     }
 }
 
-/// Digits that name servers.
+/// The range of a parameter that names servers by digits.
 const DIGITS: std::ops::RangeInclusive<u64> = 0..=999_999_999;
 
 const PARAMETERS: &[Parameter] = &[
@@ -79,7 +79,8 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "at",
-        about: "Where the changes are asked for, one digit each: 12 is n0, n1. 0 is any leader.",
+        about: "The servers that receive the changes, one digit each: 12 is n0, n1. 0 is any \
+                leader.",
         default: 0,
         range: DIGITS,
     },
@@ -92,7 +93,8 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "loyal",
-        about: "1: servers that hear of a leader disregard candidates; 0: they do not.",
+        about: "1: servers that have recently heard from a leader ignore vote requests; 0: they \
+                do not.",
         default: 0,
         range: 0..=1,
     },
@@ -103,7 +105,7 @@ const PARAMETERS: &[Parameter] = &[
 const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "add",
-        about: "n0 leads two servers and adds a third, which counts at once.",
+        about: "n0 leads two servers and adds a third, which votes at once.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("turns", 1), ("add", 3), ("commands", 1)],
     },
@@ -128,19 +130,20 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "loyal",
-        about: "The same, where servers that hear of a leader disregard n2.",
+        about: "Like `removed-server`, but servers that have recently heard from a leader ignore \
+                n2.",
         engine: Engine::Explore,
         settings: &[("turns", 13), ("remove", 3), ("loyal", 1)],
     },
     ScenarioInfo {
         name: "leader-removed",
-        about: "n0 leads, removes itself and retires; n1 leads those who are left.",
+        about: "n0 leads, removes itself and retires; n1 leads the remaining servers.",
         engine: Engine::Explore,
         settings: &[("turns", 12), ("remove", 1)],
     },
     ScenarioInfo {
         name: "learner",
-        about: "n2 learns, catches up, and is made a voter.",
+        about: "n2 joins as a learner, catches up, and becomes a voter.",
         engine: Engine::Explore,
         settings: &[("members", 2), ("turns", 12), ("learn", 3), ("add", 3)],
     },
@@ -192,15 +195,15 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "storm",
-        about: "Five servers, of which an operator adds and removes one after the other, under \
-                every kind of fault.",
+        about: "An operator adds and removes five servers one at a time, under every kind of \
+                fault.",
         engine: Engine::Simulate,
         settings: &[("nodes", 5), ("loyal", 1)],
     },
     ScenarioInfo {
         name: "storm-joint",
-        about: "Five servers, among which an operator changes many at once by joint consensus, \
-                under every kind of fault.",
+        about: "An operator changes several of five servers at once by joint consensus, under \
+                every kind of fault.",
         engine: Engine::Simulate,
         settings: &[("nodes", 5), ("members", 3), ("loyal", 1)],
     },

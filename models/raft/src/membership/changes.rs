@@ -111,7 +111,7 @@ impl<S: StateMachine> Raft<S> {
         state.members = members;
     }
 
-    /// Whether a leader may begin a change now.
+    /// Returns whether a leader may begin a change now.
     ///
     /// The previous change must be committed, because two single-server changes add up to a
     /// two-server change (§6, dissertation §4.1). Joint consensus must be over too, because its
@@ -207,7 +207,7 @@ impl<S: StateMachine> Raft<S> {
         self.options.loyal && is_candidate && (state.hears_leader || state.leads())
     }
 
-    /// Whether these votes elect a leader.
+    /// Returns whether these votes elect a leader.
     pub(in super::super) fn elects(
         &self,
         members: &Configuration,

@@ -119,7 +119,7 @@ fn committed<'a, S: StateMachine>(observed: &'a Observed<'_, Raft<S>>) -> Option
 
 /// A single-step change is committed.
 pub(super) fn change_committed<S: StateMachine>() -> Goal<Raft<S>> {
-    Goal::seen("change-committed", "A change of members is committed.", |_, observed| {
+    Goal::seen("change-committed", "A membership change is committed.", |_, observed| {
         committed(observed).is_some_and(|(members, _)| !members.is_joint())
     })
 }
@@ -152,7 +152,7 @@ pub(super) fn leader_retired<S: StateMachine>() -> Goal<Raft<S>> {
 pub(super) fn successor_elected<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes(
         "successor-elected",
-        "A leader has removed itself, and another leads the members that it left.",
+        "A leader has removed itself, and another server leads the remaining members.",
         |_, nodes| {
             nodes.iter().map(|node| &node.state).filter(|state| state.leads()).any(|leader| {
                 let change = leader.log.last_change();
@@ -192,11 +192,11 @@ pub(super) fn change_rolled_back<S: StateMachine>() -> Goal<Raft<S>> {
     )
 }
 
-/// A server that the others have removed does not know it, and stands for election.
+/// A removed server is unaware of its removal and starts an election.
 pub(super) fn removed_server_stands<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::nodes(
         "removed-server-stands",
-        "A server that was removed does not know it, and stands for election.",
+        "A removed server is unaware of its removal and starts an election.",
         |_, nodes| {
             let candidates = nodes
                 .iter()

@@ -55,8 +55,8 @@
 //! Not modelled:
 //! - The rounds in which a leader measures a learner's progress (dissertation §4.2.1), because they
 //!   depend on timing: a learner may be promoted once it has all committed entries.
-//! - How servers are started and stopped: one that is not a member yet runs with an empty log, and
-//!   one that was removed keeps its log and may be taken in again.
+//! - Starting and stopping servers: one that is not a member yet runs with an empty log, and a
+//!   removed one keeps its log and may be added again.
 //! - Notifying the operator when a change is committed: it learns only that a leader has accepted
 //!   the request, which is idempotent and may be repeated.
 //! - Whatever else the model `raft` leaves out.

@@ -12,7 +12,7 @@ use crate::parts::machine::{Add, Request, Serial, Total};
 
 type Counter = Raft<Total>;
 
-/// The scenarios that are explored and asked whether every schedule recovers.
+/// The explored scenarios that check recovery after faults stop.
 const RECOVERS: [&str; 9] = [
     "add",
     "remove",
@@ -25,7 +25,7 @@ const RECOVERS: [&str; 9] = [
     "crash",
 ];
 
-/// Returns the scenario asked for.
+/// Builds the requested scenario.
 pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = ask.get("nodes");
     let members = match ask.get("members") {
@@ -43,8 +43,8 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
         _ => true,
     };
     if !fits_storm {
-        return Err("the operator names four or five servers in `storm`, and three or five in \
-                    `storm-joint`: set `nodes` so"
+        return Err("`storm` needs four or five servers, and `storm-joint` three or five: set \
+                    `nodes` accordingly"
             .to_string());
     }
     let options = Options {
@@ -105,7 +105,7 @@ fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
     Ok(lanes)
 }
 
-/// What the operator asks for, in this order.
+/// Returns the operator's changes, in order.
 fn changes(ask: &Ask<'_>) -> Result<Vec<Change>, String> {
     let mut changes = Vec::new();
     changes.extend(nodes_named(ask, "learn")?.into_iter().map(Change::Learner));
@@ -159,7 +159,7 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(60.s(), 20.s())
         .progress(match ask.get("noop") {
-            // Without commands nothing of its term is committed then, however long it leads.
+            // Without a no-op or commands, a leader never commits an entry of its own term.
             0 => {
                 Goal::node("leader-leads", "A server leads.", |node| node.up && node.state.leads())
             }
@@ -204,13 +204,13 @@ fn of_four(asked: u32) -> Change {
     }
 }
 
-/// Three of five servers, three others, all, two.
+/// Cycles through four sets of voters among five servers.
 fn joint(asked: u32) -> Change {
     let sets: [&[u8]; 4] = [&[0, 3, 4], &[0, 1, 2], &[0, 1, 2, 3, 4], &[2, 3]];
     Change::Joint(sets[asked as usize % sets.len()].iter().copied().map(NodeId).collect())
 }
 
-/// One of three servers, two others, all.
+/// Cycles through three sets of voters among three servers.
 fn joint_of_three(asked: u32) -> Change {
     let sets: [&[u8]; 3] = [&[0], &[1, 2], &[0, 1, 2]];
     Change::Joint(sets[asked as usize % sets.len()].iter().copied().map(NodeId).collect())

@@ -33,7 +33,7 @@ pub struct Serial(pub u32);
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 pub struct Request<C> {
-    /// Who asks.
+    /// The client.
     pub client: ClientId,
     /// The command's serial number.
     pub serial: Serial,
@@ -45,13 +45,13 @@ pub struct Request<C> {
 #[data(Saved)]
 #[serde(deny_unknown_fields, bound = "")]
 pub struct Applied<S: StateMachine> {
-    /// The machine.
+    /// The state machine.
     pub machine: S,
-    /// The clients it has heard of, in order.
+    /// The sessions, sorted by client.
     sessions: Vec<Session<S::Output>>,
 }
 
-/// What one client was answered last.
+/// The last response to one client.
 #[data(Saved)]
 #[serde(deny_unknown_fields)]
 struct Session<O> {
@@ -77,7 +77,7 @@ impl<S: StateMachine> Applied<S> {
         Applied { machine, sessions: Vec::new() }
     }
 
-    /// Whether the request was applied before.
+    /// Returns whether the request was applied before.
     #[inline]
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<S::Output> {
         match self.place(client).map(|at| &self.sessions[at]) {
@@ -87,7 +87,7 @@ impl<S: StateMachine> Applied<S> {
         }
     }
 
-    /// Applies the request, whether or not it was applied before, and remembers the answer.
+    /// Applies the request, even if it is a duplicate, and records the response.
     #[inline]
     pub fn apply(&mut self, request: &Request<S::Operation>) -> S::Output {
         let output = self.machine.apply(&request.command);

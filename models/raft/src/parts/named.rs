@@ -26,7 +26,7 @@ pub fn nodes_named(
     named.collect()
 }
 
-/// Returns the decimal digits of a number, the first one first; 0 has none.
+/// Returns the decimal digits of a number, most significant first. 0 has none.
 fn digits(mut number: u64) -> Vec<u64> {
     let mut digits = Vec::new();
     while number > 0 {

@@ -11,14 +11,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// How long a segment is.
+/// The length of a segment.
 const SEGMENT: usize = 32;
 
 /// A list that compares by its values, because equal lists may be split into segments differently.
 #[derive(Clone)]
 pub struct Segments<T> {
-    /// Those that will not change, each [`SEGMENT`] long. Copies share the list too, so that
-    /// copying takes constant time. `None` spares short lists an allocation.
+    /// The immutable segments, each [`SEGMENT`] long. The list itself is shared too, so that
+    /// cloning takes constant time. `None` spares short lists an allocation.
     full: Option<Arc<Vec<Arc<[T]>>>>,
     /// The number of leading values of the first segment that are not in this list; less than a
     /// segment.
@@ -28,7 +28,7 @@ pub struct Segments<T> {
 }
 
 impl<T> Segments<T> {
-    /// An empty list.
+    /// Creates an empty list.
     pub fn new() -> Segments<T> {
         Segments { full: None, skipped: 0, open: Vec::new() }
     }
@@ -51,12 +51,12 @@ impl<T> Segments<T> {
         }
     }
 
-    /// Returns how many values it has.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.full().len() * SEGMENT - self.skipped + self.open.len()
     }
 
-    /// Returns whether it has none.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -136,7 +136,7 @@ impl<T> Segments<T> {
 }
 
 impl<T: Clone> Segments<T> {
-    /// Returns the list without its first `many` values; all that is full is shared.
+    /// Returns the list without its first `many` values. Full segments are shared.
     pub fn behind(&self, many: usize) -> Segments<T> {
         let place = many.min(self.len()) + self.skipped;
         match self.full().get(place / SEGMENT..) {

@@ -34,7 +34,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All of them.
+    /// All kinds.
     pub const ALL: [Kind; 8] = [
         Kind::GCounter,
         Kind::PnCounter,
@@ -46,7 +46,7 @@ impl Kind {
         Kind::Sequence,
     ];
 
-    /// Its name, as in files and names of scenarios.
+    /// Returns the name that files and scenarios use.
     pub const fn name(self) -> &'static str {
         match self {
             Kind::GCounter => "g-counter",
@@ -65,27 +65,27 @@ impl Kind {
 #[data(Copy, Saved)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
-    /// A counter goes up by one.
+    /// Increments a counter.
     Increment,
-    /// A counter goes down by one.
+    /// Decrements a counter.
     Decrement,
-    /// A register is written.
+    /// Writes a register.
     Write(u8),
-    /// The flag is enabled.
+    /// Enables the flag.
     Enable,
-    /// The flag is disabled.
+    /// Disables the flag.
     Disable,
-    /// An element is added to the set.
+    /// Adds an element to the set.
     Add(u8),
-    /// An element is removed from the set.
+    /// Removes an element from the set.
     Remove(u8),
-    /// A value is put under a key of the map.
+    /// Sets a key of the map to a value.
     Put(u8, u8),
-    /// What is under a key of the map is removed.
+    /// Removes a key from the map.
     Delete(u8),
-    /// An element is inserted so that it has that index.
+    /// Inserts an element at an index.
     Insert(u8, char),
-    /// The element of that index is erased.
+    /// Erases the element at an index.
     Erase(u8),
 }
 
@@ -232,7 +232,7 @@ impl AnyCrdt {
         }
     }
 
-    /// Updates it; returns the delta.
+    /// Applies an update and returns its delta.
     ///
     /// # Panics
     /// Panics if `change` is for another type or refers to an absent element.
@@ -259,7 +259,7 @@ impl AnyCrdt {
             (AnyCrdt::Sequence(it), Change::Erase(at)) => {
                 AnyCrdt::Sequence(it.remove(usize::from(at)))
             }
-            (it, change) => panic!("{change:?} is no update of {it:?}"),
+            (it, change) => panic!("{change:?} does not apply to {it:?}"),
         }
     }
 

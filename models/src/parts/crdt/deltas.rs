@@ -34,12 +34,12 @@ pub struct DeltaBuffer<D> {
     acknowledged: BTreeMap<NodeId, u32>,
 }
 
-/// What another replica must be sent.
+/// What a peer must be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Due<D> {
-    /// It has everything.
+    /// Nothing, because the peer has acknowledged everything.
     Nothing,
-    /// These, merged.
+    /// The join of these deltas.
     Deltas(Vec<D>),
     /// The full state, because some of the missing deltas were discarded.
     Everything,
@@ -68,12 +68,12 @@ impl<D> DeltaBuffer<D> {
         self.next
     }
 
-    /// Returns whether that replica has acknowledged everything.
+    /// Returns whether the peer `to` has acknowledged everything.
     pub fn has_told(&self, to: NodeId) -> bool {
         self.acknowledged.get(&to).copied().unwrap_or(0) >= self.next
     }
 
-    /// What that replica must be sent.
+    /// Returns what the peer `to` must be sent.
     pub fn due(&self, to: NodeId) -> Due<&D> {
         let from = self.acknowledged.get(&to).copied().unwrap_or(0);
         if from >= self.next {

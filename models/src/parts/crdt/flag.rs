@@ -37,7 +37,7 @@ impl EnableWinsFlag {
         EnableWinsFlag { kernel: self.kernel.fork(me.into()) }
     }
 
-    /// Enables it; returns the delta.
+    /// Enables the flag; returns the delta.
     pub fn enable(&mut self) -> EnableWinsFlag {
         EnableWinsFlag { kernel: self.kernel.replace(|()| true, Some(())) }
     }

@@ -4,8 +4,8 @@ use crate::parts::dots::ReplicaId;
 use crate::parts::table::Table;
 use splitbrain::data;
 
-/// A counter that only grows: a number for each replica, which only that replica raises. The value
-/// is their sum, and merging takes the greater of two numbers, so that nothing is counted twice.
+/// A grow-only counter, with one count per replica that only that replica increments. The value is
+/// their sum. Merging takes the maximum of each count, so nothing is counted twice.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::GCounter;

@@ -1,15 +1,15 @@
-//! What types with removal have in common: a store of dots, and the context of all dots seen.
+//! The common core of types with removal: a dot store and its causal context.
 
 use splitbrain::data;
 use std::collections::BTreeMap;
 
 use crate::parts::dots::{Dot, DotContext, ReplicaId};
 
-/// Entries under dots, with the context of all dots ever seen.
+/// Entries keyed by dots, with the context of all dots ever seen.
 ///
-/// A dot that is in the context and has no entry was removed. So a removal needs no tombstone.
-/// Merging keeps what both have, and what one has and the other never saw. (Almeida et al. 2018,
-/// §7.4: the lattice `DotFun⟨V⟩ × CausalContext`.)
+/// A dot that is in the context but has no entry was removed, so a removal needs no tombstone.
+/// Merging keeps an entry if both sides have it, or if one has it and the other never saw it.
+/// (Almeida et al. 2018, §7.4: the lattice `DotFun⟨V⟩ × CausalContext`.)
 #[data(Saved)]
 pub(crate) struct DotKernel<V> {
     pub(crate) me: ReplicaId,
@@ -18,12 +18,12 @@ pub(crate) struct DotKernel<V> {
 }
 
 impl<V: Clone> DotKernel<V> {
-    /// No entry, and nothing seen.
+    /// Creates an empty kernel at replica `me`.
     pub(crate) fn new(me: ReplicaId) -> Self {
         DotKernel { me, entries: BTreeMap::new(), context: DotContext::new() }
     }
 
-    /// The same at another replica.
+    /// Returns a copy for another replica.
     pub(crate) fn fork(&self, me: ReplicaId) -> Self {
         DotKernel { me, ..self.clone() }
     }
@@ -61,7 +61,7 @@ impl<V: Clone> DotKernel<V> {
         self.context.merge(&other.context);
     }
 
-    /// Returns the dots that were seen and are gone.
+    /// Returns the dots whose entries were removed.
     pub(crate) fn removed(&self) -> Vec<Dot> {
         self.context.dots().filter(|dot| !self.entries.contains_key(dot)).collect()
     }

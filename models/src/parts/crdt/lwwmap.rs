@@ -34,7 +34,7 @@ pub struct LwwMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
-    /// Returns the empty map, at that replica.
+    /// Creates an empty map at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> LwwMap<K, V> {
         LwwMap { me: me.into(), written: BTreeMap::new() }
     }
@@ -44,12 +44,12 @@ impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
         LwwMap { me: me.into(), written: self.written.clone() }
     }
 
-    /// Puts a value under a key; returns the delta.
+    /// Sets the value of a key; returns the delta.
     pub fn insert(&mut self, key: K, value: V) -> LwwMap<K, V> {
         self.write(key, Some(value))
     }
 
-    /// Removes what is under a key; returns the delta.
+    /// Removes a key; returns the delta.
     pub fn remove(&mut self, key: &K) -> LwwMap<K, V> {
         self.write(key.clone(), None)
     }
@@ -62,7 +62,7 @@ impl<K: Ord + Clone, V: Clone> LwwMap<K, V> {
         delta
     }
 
-    /// A key's value and metadata.
+    /// Returns the value of `key`, if any.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.written.get(key).and_then(|(_, value)| value.as_ref())
     }

@@ -13,11 +13,11 @@ use crate::parts::dots::ReplicaId;
 pub struct Stamp {
     /// The logical time.
     pub at: u32,
-    /// Who wrote.
+    /// The writer.
     pub by: ReplicaId,
 }
 
-/// `3@n0`.
+/// Formats as `3@n0`.
 impl std::fmt::Debug for Stamp {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}@{}", self.at, self.by)

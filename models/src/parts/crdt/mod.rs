@@ -6,13 +6,13 @@
 //! idempotent, so order and duplicates do not matter, and replicas that have seen the same updates
 //! are equal. This needs no consensus, and assumes only that some messages eventually arrive.
 //!
-//! | type | concurrent updates | knows by |
+//! | type | concurrent updates | metadata |
 //! |---|---|---|
 //! | [`GCounter`], [`PnCounter`] | all count | a number for each replica |
-//! | [`LwwRegister`], [`LwwMap`] | the latest stamp stands | stamps, tombstones |
+//! | [`LwwRegister`], [`LwwMap`] | the latest stamp wins | stamps, tombstones |
 //! | [`MvRegister`] | all values are kept | dots |
 //! | [`EnableWinsFlag`], [`OrSet`] | enabling and adding win | dots |
-//! | [`Sequence`] | neighbours in the same order everywhere | stamps, tombstones |
+//! | [`Sequence`] | ordered the same at every replica | stamps, tombstones |
 //!
 //! An update also returns its *delta*: the least state that conveys it. Deltas are merged like any
 //! other state; a [`DeltaBuffer`] keeps them until all peers have acknowledged them.

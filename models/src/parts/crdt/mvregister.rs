@@ -40,7 +40,7 @@ impl<V: Ord + Clone> MvRegister<V> {
         MvRegister { kernel: self.kernel.fork(me.into()) }
     }
 
-    /// Writes a value in place of all that are seen here; returns the delta.
+    /// Writes a value that replaces all observed ones; returns the delta.
     pub fn write(&mut self, value: V) -> MvRegister<V> {
         MvRegister { kernel: self.kernel.replace(|_| true, Some(value)) }
     }

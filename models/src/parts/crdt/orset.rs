@@ -30,7 +30,7 @@ pub struct OrSet<E> {
 }
 
 impl<E: Ord + Clone> OrSet<E> {
-    /// Returns the empty set, at that replica.
+    /// Creates an empty set at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> OrSet<E> {
         OrSet { kernel: DotKernel::new(me.into()) }
     }
@@ -40,7 +40,7 @@ impl<E: Ord + Clone> OrSet<E> {
         OrSet { kernel: self.kernel.fork(me.into()) }
     }
 
-    /// Adds an element; returns the delta. One dot is enough, so it replaces those it finds.
+    /// Adds an element; returns the delta. The new dot replaces the element's observed ones.
     pub fn add(&mut self, element: E) -> OrSet<E> {
         let kernel = self.kernel.replace(|there| *there == element, Some(element.clone()));
         OrSet { kernel }

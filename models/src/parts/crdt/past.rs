@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::{Change, Kind, Reading};
 use crate::parts::dots::{Dot, DotContext, ReplicaId};
 
-/// The updates that went into a value, each once.
+/// The set of updates that a value reflects.
 ///
 /// ```
 /// use splitbrain_models::parts::crdt::{Change, Kind, Past, Reading};
@@ -35,7 +35,7 @@ use crate::parts::dots::{Dot, DotContext, ReplicaId};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(from = "Written", into = "Written")]
 pub struct Past {
-    /// In order. Replicas share the past that they have in common.
+    /// Sorted by dot. Replicas share storage for the updates that they have in common.
     updates: Arc<Vec<(Dot, Arc<Update>)>>,
 }
 
@@ -60,9 +60,9 @@ impl From<Written> for Past {
 /// One update.
 #[data(Saved)]
 pub struct Update {
-    /// What it changed.
+    /// The operation.
     pub change: Change,
-    /// What it had seen.
+    /// The updates that were visible to it.
     pub saw: DotContext,
     /// The position in arbitration order, greater than that of every update seen; the replica id
     /// breaks ties. An erasure comes directly after the last update seen, because only insertions
@@ -97,12 +97,12 @@ impl Past {
         }
     }
 
-    /// Returns the names of all updates.
+    /// Returns the dots of all updates.
     pub fn seen(&self) -> DotContext {
         self.updates.iter().map(|(dot, _)| *dot).collect()
     }
 
-    /// Adds all updates of the other.
+    /// Adds all updates of `other`.
     pub fn merge(&mut self, other: &Past) {
         if self.includes(other) {
             return;
@@ -132,7 +132,7 @@ impl Past {
             })
     }
 
-    /// Returns whether it has all updates of the other.
+    /// Returns whether this past has all updates of `other`.
     pub fn includes(&self, other: &Past) -> bool {
         if Arc::ptr_eq(&self.updates, &other.updates) {
             return true;
@@ -144,7 +144,7 @@ impl Past {
             })
     }
 
-    /// Returns whether it has that update.
+    /// Returns whether this past has the update `dot`.
     pub fn contains(&self, dot: Dot) -> bool {
         self.at(dot).is_some()
     }
@@ -154,7 +154,7 @@ impl Past {
         place.ok().map(|at| &self.updates[at])
     }
 
-    /// Returns the updates, by name.
+    /// Returns the updates, sorted by dot.
     pub fn updates(&self) -> impl DoubleEndedIterator<Item = (&Dot, &Update)> + ExactSizeIterator {
         self.updates.iter().map(|(dot, update)| (dot, &**update))
     }
@@ -164,7 +164,7 @@ impl Past {
         Past { updates: Arc::new(self.at(dot).cloned().into_iter().collect()) }
     }
 
-    /// Returns the pairs of updates that did not see each other.
+    /// Returns the pairs of concurrent updates.
     pub fn concurrent(&self) -> impl Iterator<Item = (&Update, &Update)> {
         let unseen = |dot: &Dot, by: &Update| !by.saw.contains(*dot);
         self.updates.iter().flat_map(move |(one, first)| {
@@ -175,7 +175,7 @@ impl Past {
         })
     }
 
-    /// Returns whether two of the updates did not see each other.
+    /// Returns whether any two updates are concurrent.
     pub fn is_concurrent(&self) -> bool {
         self.concurrent().next().is_some()
     }
@@ -204,7 +204,7 @@ impl Past {
         }
     }
 
-    /// Each increment counts once.
+    /// Returns the number of increments minus the number of decrements.
     fn count(&self) -> i64 {
         let each = self.updates.iter().map(|(_, update)| match update.change {
             Change::Increment => 1,
@@ -226,7 +226,7 @@ impl Past {
         }))
     }
 
-    /// For each key the last thing that was put there, unless it was deleted last.
+    /// Returns the last value written to each key, unless it was deleted afterwards.
     fn map(&self) -> BTreeMap<u8, u8> {
         let mut map = BTreeMap::new();
         for (_, update) in self.in_order() {
@@ -242,7 +242,7 @@ impl Past {
     /// Applies insertions in arbitration order, each directly after its predecessor, and hides
     /// erased characters.
     fn text(&self) -> String {
-        // What was inserted in which order of reading; and which of it each update was about.
+        // The inserted characters in reading order, and the character that each erasure removed.
         let mut letters: Vec<(Dot, char)> = Vec::new();
         let mut erased: BTreeMap<Dot, Dot> = BTreeMap::new();
         for (&dot, update) in self.in_order() {
@@ -276,7 +276,7 @@ impl Past {
     /// Returns the updates in the order of arbitration.
     fn in_order(&self) -> Vec<(&Dot, &Update)> {
         let mut all: Vec<_> = self.updates().collect();
-        // Of erasures after the same insertion, one that has seen another has seen more.
+        // Among erasures after the same insertion, one that saw another has a larger context.
         let saw = |update: &Update| match is_erasure(update.change) {
             true => 1 + update.saw.dots().count(),
             false => 0,
@@ -285,7 +285,7 @@ impl Past {
         all
     }
 
-    /// Returns the updates that were seen by no other one that `takes` them away.
+    /// Returns the updates that were not seen by any update that cancels them, as `takes` decides.
     fn unseen_by(&self, takes: impl Fn(&Update, &Update) -> bool) -> impl Iterator<Item = &Update> {
         self.updates().filter_map(move |(dot, update)| {
             let gone = self.updates().any(|(_, by)| by.saw.contains(*dot) && takes(update, by));
@@ -294,7 +294,7 @@ impl Past {
     }
 }
 
-/// Returns whether an update takes a letter away.
+/// Returns whether an update erases a character.
 fn is_erasure(change: Change) -> bool {
     matches!(change, Change::Erase(_))
 }
@@ -307,7 +307,7 @@ fn written(update: &Update) -> Option<u8> {
     }
 }
 
-/// In order, each once.
+/// Sorts the values and removes duplicates.
 fn sorted(values: impl Iterator<Item = u8>) -> Vec<u8> {
     values.collect::<BTreeSet<u8>>().into_iter().collect()
 }

@@ -39,12 +39,12 @@ impl PnCounter {
         PnCounter { up: self.up.fork(me), down: self.down.fork(me) }
     }
 
-    /// Counts up; returns the delta.
+    /// Increments the counter; returns the delta.
     pub fn increment(&mut self, by: u64) -> PnCounter {
         PnCounter { up: self.up.increment(by), down: GCounter::new(self.down.me) }
     }
 
-    /// Counts down; returns the delta.
+    /// Decrements the counter; returns the delta.
     pub fn decrement(&mut self, by: u64) -> PnCounter {
         PnCounter { up: GCounter::new(self.up.me), down: self.down.increment(by) }
     }
@@ -55,7 +55,7 @@ impl PnCounter {
         self.down.merge(&other.down);
     }
 
-    /// Returns the count, as far as is known here.
+    /// Returns the count as known at this replica.
     pub fn value(&self) -> i64 {
         self.up.value() as i64 - self.down.value() as i64
     }

@@ -33,9 +33,9 @@ use crate::parts::dots::ReplicaId;
 #[data(Saved)]
 pub struct Sequence<E> {
     pub(crate) me: ReplicaId,
-    /// Every element ever inserted, with the one it was inserted after; none is the head.
+    /// Every element ever inserted, with its predecessor. `None` is the head.
     pub(crate) inserted: Vec<Inserted<E>>,
-    /// Those that were removed.
+    /// The stamps of the removed elements.
     pub(crate) removed: BTreeSet<Stamp>,
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct Inserted<E> {
 }
 
 impl<E: Ord + Clone> Sequence<E> {
-    /// Returns the empty sequence, at that replica.
+    /// Creates an empty sequence at replica `me`.
     pub fn new(me: impl Into<ReplicaId>) -> Sequence<E> {
         Sequence { me: me.into(), inserted: Vec::new(), removed: BTreeSet::new() }
     }
@@ -58,7 +58,7 @@ impl<E: Ord + Clone> Sequence<E> {
         Sequence { me: me.into(), ..self.clone() }
     }
 
-    /// Inserts an element so that it has that index, from 0; returns the delta.
+    /// Inserts an element at `index`; returns the delta.
     ///
     /// # Panics
     /// Panics if `index` is greater than the length.
@@ -74,7 +74,7 @@ impl<E: Ord + Clone> Sequence<E> {
         delta
     }
 
-    /// Removes the element of that index; returns the delta.
+    /// Removes the element at `index`; returns the delta.
     ///
     /// # Panics
     /// Panics if `index` is out of bounds.
@@ -89,12 +89,12 @@ impl<E: Ord + Clone> Sequence<E> {
         self.shown().into_iter().map(|shown| shown.element.clone()).collect()
     }
 
-    /// Returns how many elements there are.
+    /// Returns the number of elements.
     pub fn len(&self) -> usize {
         self.shown().len()
     }
 
-    /// Returns whether there are none.
+    /// Returns whether the sequence is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -116,7 +116,7 @@ impl<E: Ord + Clone> Sequence<E> {
         for inserted in &self.inserted {
             after.entry(inserted.after).or_default().push(inserted);
         }
-        // Earlier ones lie below later ones, and what stands after an element above both.
+        // Depth-first search: the latest sibling is on top of the stack, and children go above it.
         let mut stack = after.remove(&None).unwrap_or_default();
         let mut shown = Vec::new();
         while let Some(next) = stack.pop() {

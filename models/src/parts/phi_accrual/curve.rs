@@ -1,4 +1,4 @@
-//! The curve: from how late a heartbeat is, in deviations, to the level of suspicion.
+//! Maps a heartbeat's lateness, in standard deviations, to a suspicion level.
 
 use super::{ONE, Phi};
 
@@ -6,7 +6,7 @@ use super::{ONE, Phi};
 const LATEST: i128 = 10_000 * ONE as i128;
 /// log₁₀ e, in billionths.
 const LOG_E: i128 = 434_294_482;
-/// The distance of the table's entries.
+/// The spacing of the table's entries.
 const STEP: i128 = ONE as i128 / 4;
 
 /// log₁₀(1 + e^−x) in millionths, for x = 0, ¼, ½, …, 16.
@@ -37,8 +37,8 @@ pub fn phi_of(late: i128, deviation: i128) -> Phi {
     }
 }
 
-/// log₁₀(1 + e^z), z and the result in millionths. Between knots it is a straight line, from a knot
-/// to the next, so that it never falls.
+/// Returns log₁₀(1 + e^z), with z and the result in millionths. It interpolates linearly between
+/// knots, so it never decreases.
 fn curve(z: i128) -> Phi {
     let last = TABLE.len() as i128 - 1;
     let knot = |at: i128| {
