@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, way};
 use splitbrain::simulate::{FaultKinds, Latency, Plan, Storm, Workload, record, run};
-use splitbrain::{Act, ClientId, Goal, Observed, Scenario, Span, To, Undisturbed, Units};
+use splitbrain::{Act, ClientId, Goal, Observed, Scenario, Span, To, Units};
 use splitbrain_models::chain::{Chain, ChainModel, Event, Input, Message, Request, Server, State};
 use splitbrain_models::parts::machine::Serial;
 

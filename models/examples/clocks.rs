@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::Nodes;
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, way};
-use splitbrain::{Nodes, Undisturbed};
 use splitbrain_models::clocks::{Clocks, ClocksModel, State};
 use splitbrain_models::parts::clocks::{HybridLogicalClock, HybridStamp};
 

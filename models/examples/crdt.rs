@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::Scenario;
 use splitbrain::catalog::{Model, build};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, explore, reach};
-use splitbrain::{Scenario, Undisturbed};
 use splitbrain_models::crdt::{CrdtModel, Replication};
 use splitbrain_models::parts::crdt::{AnyCrdt, Change, Kind, OrSet};
 use splitbrain_models::parts::dots::ReplicaId;

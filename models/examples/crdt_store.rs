@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::Scenario;
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, reach};
-use splitbrain::{Scenario, Undisturbed};
 use splitbrain_models::crdt_store::{CrdtStoreModel, Replica};
 
 const COST: &str = "\

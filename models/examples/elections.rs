@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Kind, Story, tell};
 use splitbrain::explore::{Limits, way};
-use splitbrain::{NodeId, Nodes, Scenario, Undisturbed};
+use splitbrain::{NodeId, Nodes, Scenario};
 use splitbrain_models::election::randomized::{Lot, Member, Stance};
 use splitbrain_models::election::{Election, ElectionModel, Standing, State};
 

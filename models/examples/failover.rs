@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, explore, reach};
 use splitbrain::simulate::{Latency, Plan, Storm, Workload, run};
-use splitbrain::{Goal, Observed, Scenario, Span, Undisturbed, Units};
+use splitbrain::{Goal, Observed, Scenario, Span, Units};
 use splitbrain_models::primary_backup::{Event, PrimaryBackup, PrimaryBackupModel};
 
 const LATENCY: &str = "\

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::Nodes;
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, way};
-use splitbrain::{Nodes, Undisturbed};
 use splitbrain_models::lock::Token;
 use splitbrain_models::replicated_lock::{Client, ReplicatedLock, ReplicatedLockModel, State};
 

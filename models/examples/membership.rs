@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Moment, tell};
 use splitbrain::explore::{Limits, reach};
 use splitbrain::simulate::{Fault, Latency, Plan, TimedFault, Workload, record};
-use splitbrain::{NodeId, Scenario, Undisturbed, Units};
+use splitbrain::{NodeId, Scenario, Units};
 use splitbrain_models::swim::{Swim, SwimModel};
 
 const SUSPICION: &str = "\

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::{Shared, Undisturbed, follow_all};
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, way};
-use splitbrain::{Node, NodeId, Nodes, Shared, Undisturbed, follow_all};
+use splitbrain::{Node, NodeId, Nodes};
 use splitbrain_models::multi_leader::{Leader, MultiLeader, MultiLeaderModel};
 
 const BEFORE: &str = "\

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, explore, way};
-use splitbrain::{Nodes, Scenario, Undisturbed};
+use splitbrain::{Nodes, Scenario};
 use splitbrain_models::paxos::{Paxos, PaxosModel, Phase, Proposer, State, Value};
 
 const V1: Value = Value(1);

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, way};
-use splitbrain::{NodeId, Scenario, Undisturbed};
+use splitbrain::{NodeId, Scenario};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos::{MultiPaxos, Slot};
 use splitbrain_models::parts::machine::Total;

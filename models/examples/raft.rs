@@ -1,9 +1,11 @@
 //! The lifecycle of a Raft cluster: it elects a leader, replicates a command, loses the leader,
 //! elects another, and adds a server. `cargo run --example raft`
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, way};
-use splitbrain::{ClientId, Faults, Firing, NodeId, Nodes, Scenario, To, Undisturbed};
+use splitbrain::settings::Firing;
+use splitbrain::{ClientId, Faults, NodeId, Nodes, Scenario, To};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Change, Index, Input, Options, Raft, Timer};
 

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::{Story, tell};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::{Act, ClientId, NodeId, Step, Undisturbed};
+use splitbrain::{Act, ClientId, NodeId, Step};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{
     Entry, Index, Input, Message, Payload, Raft, RaftExtensionsModel, Round, Term,

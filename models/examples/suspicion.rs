@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::Undisturbed;
 use splitbrain::catalog::build;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, reach};
 use splitbrain_models::parts::phi_accrual::{Phi, PhiAccrual, Settings};

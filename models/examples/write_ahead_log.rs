@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
+use splitbrain::engine::{Undisturbed, follow_all};
 use splitbrain::explain::tell;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Plan, Workload, record};
-use splitbrain::{Act, ClientId, NodeId, Scenario, Step, Undisturbed, Units, follow_all};
+use splitbrain::{Act, ClientId, NodeId, Scenario, Step, Units};
 use splitbrain_models::write_ahead_log::{
     Input, Key, Server, Timer, Value, WriteAheadLog, WriteAheadLogModel,
 };

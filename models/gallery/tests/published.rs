@@ -1,8 +1,8 @@
 //! Checks that the specifications have the state counts and depths that TLC finds. The gallery's
 //! page in the manual cites the source of each count. TLC's depth includes the initial state.
 
-use splitbrain::Undisturbed;
 use splitbrain::catalog::Request;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
@@ -23,7 +23,7 @@ fn explored(what: &str) -> ExploreReport {
     }
     let catalog = catalog();
     let model = catalog.model(words[0]).expect("a specification");
-    model.explore(&request, &Limits::default(), &mut Undisturbed).expect("it makes sense")
+    model.explore(&request, &Limits::default(), &mut Undisturbed).expect("a valid scenario")
 }
 
 /// Checks that each scenario passes with the given state count and depth, and that the docs agree.

@@ -3,8 +3,9 @@
 
 use std::borrow::Cow;
 
+use splitbrain::engine::Data;
 use splitbrain::invariants::{Agreement, LeaderCompleteness};
-use splitbrain::{Data, Goal, Invariant, NodeId, Observed, Protocol};
+use splitbrain::{Goal, Invariant, NodeId, Observed, Protocol};
 
 use crate::{Index, Term};
 

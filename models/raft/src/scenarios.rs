@@ -1,8 +1,9 @@
 //! The scenarios for Raft.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Keeps, Storm};
-use splitbrain::{Act, ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::extensions::no_unheard_leader;
 use super::invariants;

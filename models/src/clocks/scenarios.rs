@@ -46,7 +46,7 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Clocks>, String> {
         })
         .storm(storm(kind, nodes));
     if matches!(kind, Kind::Hybrid | Kind::Guarded) {
-        scenario = scenario.clocks(splitbrain::Clocks {
+        scenario = scenario.clocks(splitbrain::settings::Clocks {
             of: (0..nodes).map(NodeId::at).collect(),
             until: ask.get("ticks"),
             apart: ask.get("apart"),

@@ -1,8 +1,9 @@
 //! The scenarios in which replicated types are checked.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::{Bug, Exchange, Memory, Replication, Timer, invariants, lists};
 use crate::parts::crdt::{Change, Kind};

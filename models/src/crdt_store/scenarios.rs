@@ -1,8 +1,9 @@
 //! The scenarios in which stores are checked.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::{Bug, Gossip, Key, Replica, Timer, Update, invariants};
 use crate::parts::crdt::{Change, Kind};

@@ -1,8 +1,9 @@
 //! The scenarios in which elections are checked.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::bully::{self, Timer};
 use super::randomized::Stance;

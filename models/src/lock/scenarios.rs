@@ -2,8 +2,9 @@
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Clocks, Faults, Firing, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::state::Event;

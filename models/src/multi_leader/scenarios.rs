@@ -1,8 +1,9 @@
 //! The scenarios for multi-leader replication.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
 

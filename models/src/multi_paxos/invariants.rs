@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use splitbrain::engine::Data;
 use splitbrain::invariants::Agreement;
-use splitbrain::{
-    Broken, Calm, Data, Goal, Held, Invariant, NodeId, Nodes, Observed, broken, data,
-};
+use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, broken, data};
 
 use super::MultiPaxos;
 use super::state::{Event, Proposal, Slot, Value};

@@ -1,8 +1,9 @@
 //! The scenarios in which Multi-Paxos is checked.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Act, ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::state::{Event, Message, Proposal, Slot, Slots, Timer, Value};
 use super::{Bug, MultiPaxos, invariants};

@@ -23,10 +23,10 @@ use splitbrain::{NodeId, data};
 /// other.increment(bob);
 /// assert_eq!(one.compare(&other), Causality::Before);
 ///
-/// one.increment(alice); // without knowing of bob's
+/// one.increment(alice); // concurrent with bob's
 /// assert!(one.concurrent(&other));
 ///
-/// one.merge(&other); // alice hears of it
+/// one.merge(&other); // alice receives it
 /// assert!(other.happened_before(&one));
 /// assert_eq!(one.to_string(), "[n0:2 n1:1]");
 /// ```

@@ -1,8 +1,9 @@
 //! The detector in the catalog: parameters, scenarios and known bugs by name.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Clocks, Faults, Firing, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Detection, Input, TICK, Timer, WATCHER, invariants};

@@ -1,8 +1,9 @@
 //! The scenarios: servers, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::{Bug, Event, Input, Mode, PrimaryBackup, Request, Timer, invariants};
 use crate::parts::counted;

@@ -1,8 +1,9 @@
 //! The scenarios for the textbook Raft.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Act, ClientId, Faults, Firing, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Faults, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Entry, Input, Message, Part, RaftTextbook, Timer, invariants};

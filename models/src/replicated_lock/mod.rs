@@ -69,7 +69,8 @@ mod server;
 mod state;
 mod store;
 
-use splitbrain::{ClientId, Embeds, NodeId, Outbox, Protocol, data};
+use splitbrain::engine::Embeds;
+use splitbrain::{ClientId, NodeId, Outbox, Protocol, data};
 
 use crate::lock::{self, Input, Request, Store};
 use crate::raft::{self, Raft};

@@ -4,11 +4,12 @@
 use std::collections::BTreeSet;
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, way};
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
-    ClientId, Clocks, Faults, Firing, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To,
-    Undisturbed, Units,
+    ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units,
 };
 
 use super::bugs::BUGS;

@@ -1,8 +1,9 @@
 //! The scenarios for SWIM.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::{Bug, Input, Purpose, Swim, Timer, invariants};
 use crate::parts::named::nodes_named;

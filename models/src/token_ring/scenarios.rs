@@ -2,10 +2,9 @@
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{
-    Calm, Faults, Firing, Goal, Invariant, NodeId, Nodes, Scenario, To, Units, broken,
-};
+use splitbrain::{Calm, Faults, Goal, Invariant, NodeId, Nodes, Scenario, To, Units, broken};
 
 use super::bugs::BUGS;
 use super::{Bug, Enter, Stance, Timer, TokenRing};

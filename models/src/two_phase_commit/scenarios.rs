@@ -1,8 +1,9 @@
 //! The scenarios for two-phase commit.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Goal, Scenario, Units};
+use splitbrain::{Faults, Goal, Scenario, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Timer, TwoPhaseCommit, invariants};

@@ -50,7 +50,8 @@ mod invariants;
 mod scenarios;
 mod state;
 
-use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, Written, data};
+use splitbrain::engine::Written;
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
 pub use scenarios::WriteAheadLogModel;

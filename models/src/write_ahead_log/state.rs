@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
-use splitbrain::{ClientId, Disk, Written, data};
+use splitbrain::engine::Written;
+use splitbrain::{ClientId, Disk, data};
 
 /// A log sequence number: a record's position among all records ever logged, from 1. 0 means none.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]

@@ -1,8 +1,9 @@
 //! The scenarios shared by both protocols.
 
 use splitbrain::catalog::{Ask, Parameter};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Scenario, Units};
+use splitbrain::{Faults, Scenario, Units};
 
 use super::{AtomicCommit, Timer, invariants};
 

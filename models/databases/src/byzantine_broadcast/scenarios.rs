@@ -2,8 +2,9 @@
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::liars::{TimerOrLie, WithLiars};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Act, Faults, Firing, Goal, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Broadcast, Bug, ByzantineBroadcast, Message, SENDER, Value, invariants};

@@ -2,8 +2,9 @@
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Act, ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::counted::{self, Request};
 use splitbrain_models::parts::machine::Serial;

@@ -1,8 +1,9 @@
 //! The systems in which Kafka is checked: brokers, records, elections and faults.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::detector::Suspect;
 use splitbrain_models::parts::named::nodes_named;
 

@@ -2,8 +2,9 @@
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::Key::{X, Y};
 use super::Program::{Deposit, Report, Transfer, Withdraw};

@@ -1,8 +1,9 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
 use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Keeps, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted::{self, Request};
 use splitbrain_models::parts::machine::Serial;
 use splitbrain_models::parts::named::nodes_named;

@@ -6,14 +6,12 @@
 use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
-#[expect(clippy::disallowed_types, reason = "the time is only printed")]
-use std::time::Instant;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::Campaign;
-use splitbrain::{Evidence, Verdict};
+use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
 
 const MODEL: &dyn AnyModel = &RaftModel;
@@ -24,6 +22,9 @@ const SEED: u64 = 1;
 
 /// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.
 const SEVERITY: [u8; 4] = [0, 4, 3, 1];
+
+/// The width at which bounds are wrapped.
+const WIDTH: usize = 100;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -58,20 +59,26 @@ fn check_all(out: &mut dyn Write) -> Result<u8> {
     for info in scenarios(Engine::Explore).chain(scenarios(Engine::Simulate)) {
         let request = Request { scenario: info.name.to_string(), ..Request::default() };
         #[expect(clippy::disallowed_types, reason = "the time is only printed")]
-        let started = Instant::now();
-        let (verdict, size, lines) = if info.engine == Engine::Explore {
+        let started = std::time::Instant::now();
+        let (verdict, size, lines, untested) = if info.engine == Engine::Explore {
             let limits = Limits { threads: threads(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
-            (report.verdict, format!("{} states", report.states), report.system.bounds)
+            let size = format!("{} states", report.states);
+            (report.verdict, size, report.system.bounds, report.untested)
         } else {
             let campaign = Campaign { threads: threads(), ..Campaign::new(RUNS, SEED) };
             let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
-            (report.verdict, format!("{} steps", report.tally.steps), report.system.assumptions)
+            let size = format!("{} steps", report.tally.steps);
+            (report.verdict, size, report.system.assumptions, report.untested)
         };
         let seconds = started.elapsed().as_secs_f64();
         writeln!(out, "{:<12} {size:>15} {seconds:>5.1} s  {verdict}", info.name)?;
         verdicts.push(verdict);
-        bounds.push((info.name, lines));
+        for note in untested {
+            writeln!(out, "{:<12} note: {note}", "")?;
+        }
+        let clauses = lines.iter().flat_map(|line| line.split("; ")).map(str::to_string);
+        bounds.push((info.name, clauses.collect()));
     }
     let held = verdicts.iter().filter(|verdict| verdict.holds()).count();
     writeln!(out, "\n{held} of {} checks hold. Bounds and assumptions:", verdicts.len())?;
@@ -82,10 +89,32 @@ fn check_all(out: &mut dyn Write) -> Result<u8> {
     Ok(verdicts.iter().map(Verdict::exit_code).max_by_key(severity).ok_or("nothing to check")?)
 }
 
-/// Prints each bound once, after the scenarios that it applies to.
-fn print_bounds(bounds: &[(&str, Vec<String>)], out: &mut dyn Write) -> Result<()> {
-    for (name, lines) in bounds {
-        writeln!(out, "{name:<12} {}", lines.join("; "))?;
+/// Prints the bounds that most scenarios share once, and then the remaining ones of each scenario.
+fn print_bounds(bounds: &[(&str, Vec<String>)], out: &mut dyn Write) -> io::Result<()> {
+    let lacking = |bound: &String| -> Vec<&str> {
+        bounds.iter().filter(|(_, own)| !own.contains(bound)).map(|(name, _)| *name).collect()
+    };
+    let mut shared = Vec::new();
+    for bound in bounds.iter().flat_map(|(_, own)| own) {
+        let except = lacking(bound);
+        if 2 * except.len() < bounds.len() && !shared.contains(&bound) {
+            shared.push(bound);
+            match except.is_empty() {
+                true => writeln!(out, "{:<12} {bound}", "all")?,
+                false => writeln!(out, "{:<12} {bound} (except {})", "all", except.join(", "))?,
+            }
+        }
+    }
+    for (name, own) in bounds {
+        let mut line = format!("{name:<12}");
+        for bound in own.iter().filter(|bound| !shared.contains(bound)) {
+            if line.len() + bound.len() + 2 > WIDTH {
+                writeln!(out, "{line}")?;
+                line = " ".repeat(12);
+            }
+            line += &format!(" {bound};");
+        }
+        writeln!(out, "{}", line.trim_end_matches(';'))?;
     }
     Ok(())
 }
@@ -105,7 +134,7 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     // A search that misses a known bug is never a pass.
     let verdict = match report.verdict {
         Verdict::Holds { covered } => {
-            let omitted = vec![splitbrain::Omission::Unchecked("the bug was not found".into())];
+            let omitted = vec![Omission::Unchecked("the bug was not found".into())];
             Evidence { omitted, covered, ..Evidence::default() }.verdict()
         }
         verdict => verdict,

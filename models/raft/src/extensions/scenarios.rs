@@ -1,10 +1,9 @@
 //! The scenarios for Raft's extensions.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{
-    Act, ClientId, Clocks, Faults, Firing, Goal, Links, NodeId, Scenario, Step, To, Units,
-};
+use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::super::log::{Entry, Index, Payload};
 use super::super::scenarios::{ask_command, elected, elections, first_request, lanes, nodes_named};

@@ -1,8 +1,9 @@
 //! The scenarios for membership changes.
 
 use splitbrain::catalog::Ask;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{ClientId, Faults, Firing, Goal, Links, NodeId, Observed, Scenario, To, Units};
+use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Observed, Scenario, To, Units};
 
 use super::super::scenarios::{elections, first_request, nodes_named};
 use super::super::state::{Event, Input, Timer};
