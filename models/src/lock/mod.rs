@@ -5,9 +5,9 @@
 //! with a token and an expiry time. A lease lets the lock survive its holder's crash: the service
 //! grants the lock again once the lease has expired by its own clock. The holder must therefore
 //! stop relying on it earlier. Clocks are assumed to be within `skew` ticks of each other, and the
-//! holder gives up `skew` ticks early (Gray & Cheriton's ε). While its clock reads less than `until
-//! - skew`, the service's reads less than `until`. So at any moment at most one client believes
-//! that it holds the lock.
+//! holder gives up `skew` ticks early (Gray & Cheriton's ε). While its clock reads less than
+//! `until - skew`, the service's reads less than `until`. So at any moment at most one client
+//! believes that it holds the lock.
 //!
 //! That does not protect the store. A client may check its lease, send a write and then pause, or
 //! the write may be delayed in the network until another client holds the lock (Kleppmann 2016,
