@@ -122,7 +122,8 @@ fn from_the_future() {
         println!("  Its events at 101, 102 and 103 are stamped {later:?}.");
     }
     println!(
-        "\nThe first clock has lost track of physical time, and so will every clock that receives its
+        "\nThe first clock has lost track of physical time, and so will every clock that \
+         receives its
 timestamps: they stay ordered, but are no longer close to real time. The second has only dropped
 a message."
     );

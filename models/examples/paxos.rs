@@ -16,11 +16,8 @@ fn main() -> Result<(), String> {
     println!("THE RACE");
     println!();
     println!("Three acceptors (a1, a2, a3), any two of them a quorum, and two proposers (p1, p2).");
-    println!(
-        "p1 proposes v1 and p2 proposes v2. Ballot 1.n3 is the first ballot of node n3, \
-              which is"
-    );
-    println!("p1; n4 is p2. The trace takes a shortest path to each of five waypoints in turn:");
+    println!("p1 proposes v1 and p2 proposes v2. Ballot 1.n3 is the first ballot of node n3,");
+    println!("which is p1; n4 is p2. The trace takes a shortest path to each of five waypoints:");
     println!();
     let race = race()?;
     for station in &race.waypoints {
@@ -53,11 +50,8 @@ fn main() -> Result<(), String> {
     let story = tell(&stubborn, &first.trace, Some("agreement"));
     println!("{}", story.to_text());
     println!();
-    println!(
-        "No node knows that two values are chosen, and perhaps none ever will. Only an \
-              observer of"
-    );
-    println!("all votes can see it, such as the invariant.");
+    println!("No node knows that two values are chosen, and perhaps none ever will. Only an");
+    println!("observer of all votes can see it, such as the invariant.");
     Ok(())
 }
 

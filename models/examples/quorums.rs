@@ -42,7 +42,8 @@ const SYSTEMS: [(&str, &str, Settings<'_>, &str); 3] = [
         "A 2x2 grid: n0 n1 above n2 n3",
         "deep-grid",
         &[],
-        "Each phase waits for one other acceptor: phase 1 for n2 in n0's column, and phase 2 for n1 in
+        "Each phase waits for one other acceptor: phase 1 for n2 in n0's column, and phase 2 for \
+         n1 in
 its row. n3 receives nothing. But if n3 becomes a candidate, the column that promises intersects
 the row that accepted, at n0 or n1, so n3 learns of the command.",
     ),
@@ -50,7 +51,8 @@ the row that accepted, at n0 or n1, so n3 learns of the command.",
 
 fn main() -> Result<(), String> {
     println!(
-        "Paxos decides a command in two phases. In phase 1, acceptors promise to ignore lower ballots and
+        "Paxos decides a command in two phases. In phase 1, acceptors promise to ignore lower \
+         ballots and
 report what they have accepted. In phase 2, they accept the leader's value. A stable leader runs
 phase 1 once, and phase 2 for each command. The runs below have one command, as in single-decree
 Paxos. A later leader must learn what was chosen, so every quorum of phase 1 must intersect

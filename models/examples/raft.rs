@@ -25,13 +25,15 @@ const CHAPTERS: [Chapter; 7] = [
     (
         "n0 is elected",
         |_, nodes| nodes[0].state.leads(),
-        "n0 times out, starts term 1 and votes for itself. With n1's vote it has a majority, so n2 is not
+        "n0 times out, starts term 1 and votes for itself. With n1's vote it has a majority, so \
+         n2 is not
 needed. It appends a no-op, in order to commit an entry of its own term soon.",
     ),
     (
         "A command is committed",
         |_, nodes| nodes[0].state.commit == Index(2),
-        "A client asks n0 to add 1. The entry is committed once n0 knows that two of three servers have
+        "A client asks n0 to add 1. The entry is committed once n0 knows that two of three \
+         servers have
 it, which also commits the no-op before it. Only then does n0 apply it and reply.",
     ),
     (
@@ -42,14 +44,16 @@ it, which also commits the no-op before it. Only then does n0 apply it and reply
     (
         "n1 is elected",
         |_, nodes| nodes[1].state.leads(),
-        "The command cannot be lost. A new leader needs two of three votes, so one comes from a server
+        "The command cannot be lost. A new leader needs two of three votes, so one comes from a \
+         server
 that has the command, and that server rejects candidates with a less up-to-date log. n2 could
 not have won, because n1 would have rejected it.",
     ),
     (
         "n3 becomes a member",
         |_, nodes| nodes[1].state.commit == Index(4),
-        "n1 may change the configuration only after it has committed an entry of its own term, so that
+        "n1 may change the configuration only after it has committed an entry of its own term, \
+         so that
 entry is replicated to n2 first. Then n1 appends a configuration of four voters, which takes
 effect at once. Three of the four must store it. n0 is down, so n3 is needed, and nothing is
 committed until it has caught up. (`Change::Learner` would have let it catch up first.)",
@@ -57,7 +61,8 @@ committed until it has caught up. (`Change::Learner` would have let it catch up 
     (
         "n0 is removed",
         |_, nodes| nodes[1].state.commit == Index(5),
-        "Four voters tolerate only one failure, like three, and n0 has already failed. So the operator
+        "Four voters tolerate only one failure, like three, and n0 has already failed. So the \
+         operator
 removes it, which two of the other three must store. n0 receives no more messages. If it
 restarted, it would be unaware of its removal, and would disrupt the others with elections that
 it cannot win.",
@@ -65,7 +70,8 @@ it cannot win.",
     (
         "All servers learn of the commit",
         |_, nodes| nodes[1..].iter().all(|node| node.state.commit == Index(5)),
-        "So far only n1 knows that the change is committed. The others learn it from the next message,
+        "So far only n1 knows that the change is committed. The others learn it from the next \
+         message,
 here a heartbeat. That heartbeat refers to an entry that n3 lacks, so n3 rejects it, and n1
 resends the entry.",
     ),

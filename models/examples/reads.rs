@@ -77,7 +77,8 @@ fn main() {
     let story = tell(&scenario, &found.found[0].trace, Some(&found.found[0].invariant));
     println!("== With none of them\n");
     println!(
-        "n0 believes that it leads, and answers at once from its own state. But n2 has elected n1 (steps
+        "n0 believes that it leads, and answers at once from its own state. But n2 has elected \
+         n1 (steps
 6 to 9), and n0 does not know it. A client adds 1 at n1 and gets its response (10 to 12). Then
 n0 answers another client that the counter is 0 (13), which is a stale read. No shorter trace
 has one. A ReadIndex round would have prevented it, because n2 no longer follows n0.\n"
