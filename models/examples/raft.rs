@@ -72,8 +72,7 @@ it cannot win.",
         |_, nodes| nodes[1..].iter().all(|node| node.state.commit == Index(5)),
         "So far only n1 knows that the change is committed. The others learn it from the next \
          message,
-here a heartbeat. That heartbeat refers to an entry that n3 lacks, so n3 rejects it, and n1
-resends the entry.",
+here a heartbeat. n3's response shows that it lacks the last entry, so n1 resends that.",
     ),
 ];
 
