@@ -3,6 +3,7 @@
 //! `check-raft` explores and simulates the correct protocol. `check-raft BUG` enables a known bug
 //! and prints a counterexample. The exit codes are those of the command line.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -23,7 +24,7 @@ const SEED: u64 = 1;
 /// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.
 const SEVERITY: [u8; 4] = [0, 4, 3, 1];
 
-/// The width at which bounds are wrapped.
+/// The width at which the report is wrapped.
 const WIDTH: usize = 100;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -52,10 +53,11 @@ fn help(out: &mut dyn Write) -> Result<u8> {
     Ok(0)
 }
 
-/// Checks every scenario that takes seconds, and returns the most severe exit code.
+/// Checks every scenario except the deep ones, and returns the most severe exit code.
 fn check_all(out: &mut dyn Write) -> Result<u8> {
     let scenarios = |engine| MODEL.scenarios().iter().filter(move |info| info.engine == engine);
     let (mut verdicts, mut bounds) = (Vec::new(), Vec::new());
+    let mut notes: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for info in scenarios(Engine::Explore).chain(scenarios(Engine::Simulate)) {
         let request = Request { scenario: info.name.to_string(), ..Request::default() };
         #[expect(clippy::disallowed_types, reason = "the time is only printed")]
@@ -63,26 +65,30 @@ fn check_all(out: &mut dyn Write) -> Result<u8> {
         let (verdict, size, lines, untested) = if info.engine == Engine::Explore {
             let limits = Limits { threads: threads(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
-            let size = format!("{} states", report.states);
+            let size = format!("explored {} states", report.states);
             (report.verdict, size, report.system.bounds, report.untested)
         } else {
             let campaign = Campaign { threads: threads(), ..Campaign::new(RUNS, SEED) };
             let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
-            let size = format!("{} steps", report.tally.steps);
+            let size = format!("simulated {} runs, {} steps", report.runs, report.tally.steps);
             (report.verdict, size, report.system.assumptions, report.untested)
         };
         let seconds = started.elapsed().as_secs_f64();
-        writeln!(out, "{:<12} {size:>15} {seconds:>5.1} s  {verdict}", info.name)?;
+        let result = if verdict.holds() { "holds".to_string() } else { verdict.to_string() };
+        print_row(info.name, &format!("{result}: {size} in {seconds:.1} s"), out)?;
         verdicts.push(verdict);
-        for note in untested {
-            writeln!(out, "{:<12} note: {note}", "")?;
-        }
         let clauses = lines.iter().flat_map(|line| line.split("; ")).map(str::to_string);
         bounds.push((info.name, clauses.collect()));
+        for note in untested {
+            notes.entry(note).or_default().push(info.name);
+        }
     }
     let held = verdicts.iter().filter(|verdict| verdict.holds()).count();
     writeln!(out, "\n{held} of {} checks hold. Bounds and assumptions:", verdicts.len())?;
     print_bounds(&bounds, out)?;
+    for (note, names) in notes {
+        print_row("note", &format!("in {}, {note}", names.join(" and ")), out)?;
+    }
     writeln!(out, "\nTo see a counterexample: cargo run --bin check-raft forgot-vote")?;
 
     let severity = |code: &u8| SEVERITY.iter().position(|known| known == code);
@@ -91,32 +97,37 @@ fn check_all(out: &mut dyn Write) -> Result<u8> {
 
 /// Prints the bounds that most scenarios share once, and then the remaining ones of each scenario.
 fn print_bounds(bounds: &[(&str, Vec<String>)], out: &mut dyn Write) -> io::Result<()> {
-    let lacking = |bound: &String| -> Vec<&str> {
-        bounds.iter().filter(|(_, own)| !own.contains(bound)).map(|(name, _)| *name).collect()
-    };
     let mut shared = Vec::new();
     for bound in bounds.iter().flat_map(|(_, own)| own) {
-        let except = lacking(bound);
+        let others = bounds.iter().filter(|(_, own)| !own.contains(bound));
+        let except: Vec<&str> = others.map(|(name, _)| *name).collect();
         if 2 * except.len() < bounds.len() && !shared.contains(&bound) {
             shared.push(bound);
             match except.is_empty() {
-                true => writeln!(out, "{:<12} {bound}", "all")?,
-                false => writeln!(out, "{:<12} {bound} (except {})", "all", except.join(", "))?,
+                true => print_row("all", bound, out)?,
+                false => print_row("all", &format!("{bound} (except {})", except.join(", ")), out)?,
             }
         }
     }
     for (name, own) in bounds {
-        let mut line = format!("{name:<12}");
-        for bound in own.iter().filter(|bound| !shared.contains(bound)) {
-            if line.len() + bound.len() + 2 > WIDTH {
-                writeln!(out, "{line}")?;
-                line = " ".repeat(12);
-            }
-            line += &format!(" {bound};");
-        }
-        writeln!(out, "{}", line.trim_end_matches(';'))?;
+        let rest: Vec<&str> =
+            own.iter().filter(|it| !shared.contains(it)).map(|it| &**it).collect();
+        print_row(name, &rest.join("; "), out)?;
     }
     Ok(())
+}
+
+/// Prints a label and a text in two columns, wrapping the text.
+fn print_row(label: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
+    let mut line = format!("{label:<12}");
+    for word in text.split(' ') {
+        if line.len() + 1 + word.len() > WIDTH {
+            writeln!(out, "{line}")?;
+            line = " ".repeat(12);
+        }
+        line = format!("{line} {word}");
+    }
+    writeln!(out, "{line}")
 }
 
 /// Explores the scenario that exposes a bug, and prints the counterexample.

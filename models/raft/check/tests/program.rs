@@ -21,7 +21,7 @@ fn every_quick_scenario_holds_and_the_report_fits_on_a_screen() {
     let (checks, bounds) = out.split_once("Bounds and assumptions:").unwrap();
     for info in RaftModel.scenarios() {
         let is_its = |line: &&str| line.starts_with(&format!("{} ", info.name));
-        let held = checks.lines().filter(is_its).filter(|line| line.contains(" holds ")).count();
+        let held = checks.lines().filter(is_its).filter(|line| line.contains(" holds: ")).count();
         assert_eq!(held, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
     }
     for shared in ["3 nodes (except retry, storm-5)", "heartbeats never fire"] {
