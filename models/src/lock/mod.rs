@@ -5,9 +5,9 @@
 //! with a token and an expiry time. A lease lets the lock survive its holder's crash: the service
 //! grants the lock again once the lease has expired by its own clock. The holder must therefore
 //! stop relying on it earlier. Clocks are assumed to be within `skew` ticks of each other, and the
-//! holder gives up `skew` ticks early (Gray & Cheriton's ε). While its clock reads less than `until
-//! - skew`, the service's reads less than `until`. So at any moment at most one client believes
-//! that it holds the lock.
+//! holder gives up `skew` ticks early (Gray & Cheriton's ε). While its clock reads less than
+//! `until - skew`, the service's reads less than `until`. So at any moment at most one client
+//! believes that it holds the lock.
 //!
 //! That does not protect the store. A client may check its lease, send a write and then pause, or
 //! the write may be delayed in the network until another client holds the lock (Kleppmann 2016,
@@ -47,6 +47,7 @@ mod bugs;
 mod invariants;
 mod scenarios;
 mod state;
+pub(crate) mod store;
 pub(crate) mod uses;
 
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
@@ -62,9 +63,9 @@ pub use uses::{FencedOperation, FencedOutput, FencedRegister};
 /// The lock service, its clients and the store.
 #[data(Saved)]
 pub struct Lock {
-    /// How many ticks a lease lasts; more than `skew`.
+    /// The length of a lease in ticks. It must exceed `skew`.
     pub lease: u64,
-    /// How many ticks before the end a client gives its lease up: as many as clocks may be apart.
+    /// The maximum clock skew in ticks. A client gives up its lease that much early.
     pub skew: u64,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
@@ -83,7 +84,7 @@ impl Protocol for Lock {
     fn start(&self, out: &mut Outbox<Self>) -> State {
         match out.me() {
             SERVICE => State::Service(Service::default()),
-            last if last == store(out) => State::Store(Store::default()),
+            last if last == store::node(out) => State::Store(Store::default()),
             _ => State::Client(Client::default()),
         }
     }
@@ -138,14 +139,14 @@ impl Protocol for Lock {
                 client.answered(of, Event::Found(newest), out);
             }
             (State::Store(store), Message::Write(fence)) => {
-                let answer = self.take_write(store, fence, out);
+                let answer = store.write(fence, self.bug, out);
                 out.send(from, answer);
             }
             (State::Store(store), Message::Read(fence)) => {
-                let answer = self.take_read(store, fence, out);
+                let answer = store.read(fence, self.bug, out);
                 out.send(from, answer);
             }
-            (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
+            (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
 
@@ -153,7 +154,7 @@ impl Protocol for Lock {
         match (&mut *state, timer) {
             (State::Service(service), Timer::Expire) => self.pass_on(service, None, out),
             (State::Client(client), Timer::Retry) => client.retry(out),
-            (state, timer) => unreachable!("nobody sets {timer:?} at {state:?}"),
+            (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
     }
 
@@ -163,14 +164,14 @@ impl Protocol for Lock {
             (Stance::Idle, _) => true,
             (Stance::Waiting, _) | (Stance::Holding { .. }, Input::Acquire) => false,
             (Stance::Holding { .. }, Input::Renew | Input::Release) => true,
-            // One request at a time, so that the answers to a client come in its order.
+            // Allow one request at a time, so that responses arrive in order.
             (Stance::Holding { open, .. }, Input::Write | Input::Read) => open.is_none(),
         }
     }
 
     fn on_input(&self, state: &mut State, input: Input, out: &mut Outbox<Self>) {
         let State::Client(client) = state else {
-            unreachable!("only clients take inputs, not {state:?}")
+            unreachable!("only clients accept inputs, not {state:?}")
         };
         match (client.stance, input) {
             (Stance::Idle, Input::Acquire) => {
@@ -179,29 +180,23 @@ impl Protocol for Lock {
             }
             // The client has lost the lock, so the request is dropped.
             (Stance::Idle, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
-            // Releasing a lease that is over does no harm: it is the token that is released.
+            // Releasing an expired lease is harmless, because the release names its token.
             (Stance::Holding { .. }, Input::Release) => {
                 out.send(SERVICE, Message::Release(client.token));
                 client.give_up(out);
             }
-            // Here the client looks at its clock. What it sends may still arrive too late.
+            // The client checks its lease here, but its request may still arrive too late.
             (Stance::Holding { ends, .. }, _) if out.now() >= ends => client.give_up(out),
             (Stance::Holding { .. }, Input::Renew) => {
                 out.send(SERVICE, Message::Renew(client.token));
             }
-            (Stance::Holding { ends, asked, value, .. }, Input::Write) => {
-                let (asked, open) = (asked + 1, Some(Request::Write));
-                client.stance = Stance::Holding { ends, asked, open, value };
-                let fence = client.send_request(asked, Request::Write, out);
-                out.emit(Event::Writes(fence));
+            (Stance::Holding { ends, asked, value, .. }, Input::Write | Input::Read) => {
+                let request = if input == Input::Write { Request::Write } else { Request::Read };
+                let asked = asked + 1;
+                client.stance = Stance::Holding { ends, asked, open: Some(request), value };
+                store::invoke(request, Fence { token: client.token, number: asked }, out);
             }
-            (Stance::Holding { ends, asked, value, .. }, Input::Read) => {
-                let (asked, open) = (asked + 1, Some(Request::Read));
-                client.stance = Stance::Holding { ends, asked, open, value };
-                client.send_request(asked, Request::Read, out);
-                out.emit(Event::Reads);
-            }
-            (stance, input) => unreachable!("a client that is {stance:?} takes no {input:?}"),
+            (stance, input) => unreachable!("unexpected {input:?} at a client that is {stance:?}"),
         }
     }
 
@@ -216,12 +211,12 @@ impl Protocol for Lock {
         match crashed {
             State::Service(service) => {
                 let mut issued = service.issued;
-                if self.has(Bug::TokenReset) && issued > Token::default() {
+                if self.bug == Some(Bug::TokenReset) && issued > Token::default() {
                     out.mark(Bug::TokenReset.name());
                     issued = Token::default();
                 }
                 let mut lease = service.lease;
-                if self.has(Bug::LeaseForgotten) && lease.is_some() {
+                if self.bug == Some(Bug::LeaseForgotten) && lease.is_some() {
                     out.mark(Bug::LeaseForgotten.name());
                     lease = None;
                 }
@@ -235,19 +230,39 @@ impl Protocol for Lock {
     }
 }
 
+impl store::UsesStore for Lock {
+    const RETRY: Timer = Timer::Retry;
+
+    fn message(message: Message) -> Message {
+        message
+    }
+
+    fn event(event: Event) -> Event {
+        event
+    }
+
+    fn as_event(event: &Event) -> Option<Event> {
+        Some(*event)
+    }
+
+    fn as_client(state: &State) -> Option<Client> {
+        if let State::Client(client) = state { Some(*client) } else { None }
+    }
+}
+
 /// The service.
 impl Lock {
-    /// Hands the lock to the first that waits if it is free or its lease has expired. `asker` is
-    /// the client whose request is being handled.
+    /// Grants the lock to the first waiting client, if it is free or its lease has expired. `asker`
+    /// is the client whose request is being handled.
     fn pass_on(&self, service: &mut Service, asker: Option<NodeId>, out: &mut Outbox<Self>) {
         let Some(&holder) = service.waiting.first() else { return };
         let now = out.now();
         if let Some(lease) = service.lease {
             let is_over = !lease.lasts(now);
-            if is_over && self.has(Bug::NeverExpires) {
+            if is_over && self.bug == Some(Bug::NeverExpires) {
                 out.mark(Bug::NeverExpires.name());
             }
-            if !is_over || self.has(Bug::NeverExpires) {
+            if !is_over || self.bug == Some(Bug::NeverExpires) {
                 return out.set_timer(Timer::Expire, 100.ms()..200.ms());
             }
             out.emit(Event::Expired(lease.token));
@@ -274,7 +289,7 @@ impl Lock {
                 lease.until = until;
                 out.send(from, Message::Renewed { token, until });
             }
-            Some(_) | None if self.has(Bug::RenewAfterExpiry) => {
+            Some(_) | None if self.bug == Some(Bug::RenewAfterExpiry) => {
                 out.mark(Bug::RenewAfterExpiry.name());
                 out.send(from, Message::Renewed { token, until });
             }
@@ -282,12 +297,11 @@ impl Lock {
         }
     }
 
-    /// Frees the lock if that token has it. An older token's release is a late one: its lease is
-    /// over and the lock another's.
+    /// Frees the lock if `token` holds it. A release with an older token is stale, and is ignored.
     fn release(&self, service: &mut Service, token: Token, out: &mut Outbox<Self>) {
         let Some(lease) = service.lease else { return };
         if lease.token != token {
-            if !self.has(Bug::ReleaseNotOwner) {
+            if self.bug != Some(Bug::ReleaseNotOwner) {
                 return;
             }
             out.mark(Bug::ReleaseNotOwner.name());
@@ -307,7 +321,7 @@ impl Lock {
         }
         let mut ends = self.belief_ends(until, out);
         let now = out.now();
-        if now >= ends && self.has(Bug::ReturnAfterExpiry) {
+        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
             ends = now + self.lease - self.skew;
         }
@@ -323,7 +337,7 @@ impl Lock {
     /// Returns the local tick at which a client stops relying on a lease that lasts `until` a tick
     /// of the service's clock, allowing for the maximum skew.
     fn belief_ends(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
-        if self.has(Bug::ClockSkew) && self.skew > 0 {
+        if self.bug == Some(Bug::ClockSkew) && self.skew > 0 {
             out.mark(Bug::ClockSkew.name());
             return until;
         }
@@ -332,12 +346,12 @@ impl Lock {
 }
 
 impl Client {
-    /// Returns whether at this tick of its own clock it believes that it holds the lock.
+    /// Returns whether the client believes that it holds the lock when its clock reads `now`.
     pub fn believes(&self, now: u64) -> bool {
         matches!(self.stance, Stance::Holding { ends, .. } if now < ends)
     }
 
-    /// Returns the write that made the value it works on, if it knows any.
+    /// Returns the write that produced the value that the client builds on, if it knows one.
     pub fn value(&self) -> Option<Fence> {
         match self.stance {
             Stance::Holding { value, .. } => value,
@@ -345,32 +359,20 @@ impl Client {
         }
     }
 
-    /// Sends a request to the store, and again after a while. A copy changes nothing there.
-    fn send_request(&self, number: u8, request: Request, out: &mut Outbox<Lock>) -> Fence {
-        let fence = Fence { token: self.token, number };
-        let message = match request {
-            Request::Write => Message::Write(fence),
-            Request::Read => Message::Read(fence),
-        };
-        out.send(store(out), message);
-        out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
-        fence
-    }
-
-    /// Asks again. Request, grant or answer may be lost, or the service may have crashed with its
-    /// queue.
+    /// Repeats the pending request. A message may have been lost, or the service may have lost its
+    /// queue in a crash.
     fn retry(&mut self, out: &mut Outbox<Lock>) {
         match self.stance {
             Stance::Waiting => ask(out),
             Stance::Holding { ends, .. } if out.now() >= ends => self.give_up(out),
             Stance::Holding { asked, open: Some(request), .. } => {
-                self.send_request(asked, request, out);
+                store::send(request, Fence { token: self.token, number: asked }, out);
             }
-            stance => unreachable!("a client that is {stance:?} has nothing to ask again"),
+            stance => unreachable!("a client that is {stance:?} has nothing to retry"),
         }
     }
 
-    /// Leaves the lock, and waits for no more answers.
+    /// Gives up the lock, and abandons any pending request.
     fn give_up(&mut self, out: &mut Outbox<Lock>) {
         if matches!(self.stance, Stance::Holding { open: Some(_), .. }) {
             out.emit(Event::Abandons);
@@ -379,14 +381,15 @@ impl Client {
         self.stance = Stance::Idle;
     }
 
-    /// The store answered its last request; answers to earlier ones are late copies.
+    /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
     fn answered(&mut self, fence: Fence, learned: Event, out: &mut Outbox<Lock>) {
         if let Stance::Holding { asked, open, value, .. } = &mut self.stance
             && open.is_some()
             && fence == (Fence { token: self.token, number: *asked })
         {
             *open = None;
-            // After a refusal it may go on from anything: nothing it writes will be taken.
+            // After a rejection the value does not matter, because all further writes are rejected
+            // too.
             *value = Some(if let Event::Found(newest) = learned { newest } else { fence });
             out.cancel_timer(Timer::Retry);
             out.emit(learned);
@@ -394,55 +397,8 @@ impl Client {
     }
 }
 
-/// The store.
-impl Lock {
-    /// Takes a write unless it is late, and answers. A copy of the newest one is answered as the
-    /// first was.
-    fn take_write(&self, store: &mut Store, fence: Fence, out: &mut Outbox<Self>) -> Message {
-        if fence == store.newest {
-            return Message::Written(fence);
-        }
-        if store.is_late(fence) {
-            let same_lease = fence.token == store.heard;
-            match self.bug {
-                Some(Bug::NoFencing) => out.mark(Bug::NoFencing.name()),
-                Some(Bug::TokenGe) if same_lease => out.mark(Bug::TokenGe.name()),
-                _ => {
-                    out.emit(Event::Fenced(fence));
-                    return Message::Refused(fence);
-                }
-            }
-        }
-        *store = Store { newest: fence, heard: fence.token };
-        out.emit(Event::Stored(fence));
-        Message::Written(fence)
-    }
-
-    /// Answers a read unless it is stale. From now on older writes are stale, because the reader
-    /// builds on the value and would overwrite them.
-    fn take_read(&self, store: &mut Store, fence: Fence, out: &mut Outbox<Self>) -> Message {
-        if self.has(Bug::ReadsUnfenced) && fence.token != store.heard {
-            out.mark(Bug::ReadsUnfenced.name());
-        } else if store.is_late(fence) {
-            return Message::Refused(fence);
-        } else {
-            store.heard = fence.token;
-        }
-        Message::Value { of: fence, newest: store.newest }
-    }
-
-    fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-}
-
-/// Asks the service for the lock, and again after a while.
+/// Requests the lock and sets the retry timer.
 fn ask(out: &mut Outbox<Lock>) {
     out.send(SERVICE, Message::Acquire);
-    out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
-}
-
-/// Returns the node that is the store.
-fn store(out: &Outbox<Lock>) -> NodeId {
-    NodeId::at(out.cluster() - 1)
+    store::set_retry(out);
 }

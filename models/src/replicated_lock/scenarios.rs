@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, way};
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
-    ClientId, Clocks, Faults, Firing, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To,
-    Undisturbed, Units,
+    ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units,
 };
 
 use super::bugs::BUGS;
@@ -27,8 +28,8 @@ impl Listed for ReplicatedLockModel {
 
     const INFO: ModelInfo<ReplicatedLock> = ModelInfo {
         name: "replicated_lock",
-        about: "A lock service with leases and fencing tokens, replicated by Raft: it survives its \
-                leader.",
+        about: "A lock service with leases and fencing tokens, replicated by Raft so that it \
+                survives a leader's crash.",
         source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI \
                  2006); Ongaro, Consensus: Bridging Theory and Practice (2014), §6.3",
         prose: include_str!("mod.rs"),
@@ -38,14 +39,19 @@ impl Listed for ReplicatedLockModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
     let (lease, skew) = (ask.get("lease"), ask.get("skew"));
     if lease <= 2 * skew {
         return Err(format!(
-            "a lease of {lease} is over before it begins when clocks may be {skew} apart: \
-                 make `lease` greater than twice `skew`"
+            "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
+             greater than twice `skew`"
         ));
     }
     let (servers, clients) = (ask.get("servers") as u8, ask.get("clients") as u8);
@@ -89,8 +95,8 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
         scenario = scenario.after(name, steps);
     }
     scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
-    // Without further faults, all servers may become leader, and whoever leads reads its clock.
-    // Without a majority nobody does.
+    // Progress needs a running majority, and a clock at every server, because any of them may lead
+    // after faults stop.
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
     if have_clocks && (ask.get("crashes") == 0 || ask.get("restarts") > 0) {
         scenario = scenario.invariant(invariants::answered_in_the_end());
@@ -99,59 +105,54 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
 }
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "servers", about: "servers of the service", default: 3, range: 1..=9 },
-    Parameter { name: "clients", about: "clients of the lock", default: 2, range: 1..=4 },
-    Parameter { name: "lease", about: "ticks a lease lasts", default: 3, range: 1..=1_000 },
+    Parameter { name: "servers", about: "Servers of the lock service.", default: 3, range: 1..=9 },
+    Parameter { name: "clients", about: "Clients of the lock.", default: 2, range: 1..=4 },
+    Parameter {
+        name: "lease",
+        about: "The length of a lease, in ticks.",
+        default: 3,
+        range: 1..=1_000,
+    },
     Parameter {
         name: "skew",
-        about: "ticks clocks may be apart; clients keep twice as many as a margin",
+        about: "The maximum clock skew, in ticks. The clients' safety margin is twice that.",
         default: 1,
         range: 1..=100,
     },
     Parameter {
         name: "ticks",
-        about: "ticks a clock makes in exploration",
+        about: "The number of ticks that clocks advance in exploration.",
         default: 0,
         range: 0..=100,
     },
     Parameter {
         name: "from",
-        about: "where exploration begins: 1: n0 leads; 2: alice has the lock; 3: n1 knows; 4: n1 \
-                leads, too; 5: n0 is down",
+        about: "Where exploration starts. 1: n0 leads; 2: alice has the lock; 3: n1 knows it; 4: \
+                n1 also leads; 5: n0 is down.",
         default: 1,
         range: 0..=5,
     },
     Parameter {
         name: "turns",
-        about: "whose election timers fire, one digit each: 12 is n0, n1; these servers have \
-                clocks",
+        about: "The servers whose election timers fire, one digit each: 12 is n0, n1. These \
+                servers have clocks.",
         default: 12,
         range: 1..=999_999_999,
     },
-    Parameter { name: "heartbeats", about: "heartbeat timeouts", default: 0, range: 0..=10 },
-    Parameter {
-        name: "acquires",
-        about: "times each client asks for the lock",
-        default: 1,
-        range: 1..=10,
-    },
-    Parameter { name: "renews", about: "renewals alice asks for", default: 0, range: 0..=10 },
-    Parameter { name: "writes", about: "writes of each holder", default: 0, range: 0..=10 },
+    Parameter { name: "heartbeats", about: "Heartbeat timeouts.", default: 0, range: 0..=10 },
+    Parameter { name: "acquires", about: "Lock requests per client.", default: 1, range: 1..=10 },
+    Parameter { name: "renews", about: "Renewals by alice.", default: 0, range: 0..=10 },
+    Parameter { name: "writes", about: "Writes per holder.", default: 0, range: 0..=10 },
     Parameter {
         name: "reads",
-        about: "reads of each holder before its writes, and again after them",
+        about: "Reads per holder before its writes, and again after them.",
         default: 0,
         range: 0..=10,
     },
-    Parameter {
-        name: "releases",
-        about: "whether holders give the lock back",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter { name: "retries", about: "client retries", default: 0, range: 0..=10 },
-    Parameter { name: "crashes", about: "servers that crash", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "servers that restart", default: 0, range: 0..=5 },
+    Parameter { name: "releases", about: "1: holders release the lock.", default: 0, range: 0..=1 },
+    Parameter { name: "retries", about: "Client retries.", default: 0, range: 0..=10 },
+    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=5 },
+    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=5 },
 ];
 
 /// No scenario has a budget for loss or duplication: links are set links, which cover both.
@@ -164,13 +165,13 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "expiry",
-        about: "A lease expires, by clocks that disagree, and the servers agree that it is over.",
+        about: "A lease expires under clock skew, and the servers commit its expiry.",
         engine: Engine::Explore,
         settings: &[("servers", 2), ("turns", 1), ("from", 2), ("writes", 1), ("ticks", 3)],
     },
     ScenarioInfo {
         name: "reads",
-        about: "Holders read what the one before wrote and write over it, and no update is lost.",
+        about: "Holders read and overwrite each other's values, and no update is lost.",
         engine: Engine::Explore,
         settings: &[
             ("servers", 2),
@@ -202,7 +203,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "failover",
-        about: "n0 grants the lock and is lost; n1 takes the lock back and grants it to another.",
+        about: "n0 grants the lock and crashes; n1 frees it and grants it to another client.",
         engine: Engine::Explore,
         settings: &[
             ("from", 5),
@@ -214,7 +215,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
     ScenarioInfo {
         name: "restart",
-        about: "n1 crashes and restarts, and knows what it had stored.",
+        about: "n1 crashes and restarts with its persistent state.",
         engine: Engine::Explore,
         settings: &[("clients", 1), ("from", 2), ("crashes", 1), ("restarts", 1)],
     },
@@ -248,7 +249,7 @@ const SCENARIOS: &[ScenarioInfo] = &[
     ScenarioInfo {
         name: "storm",
         about: "Three servers and three clients under loss, duplication, pauses, crashes and \
-                clocks that disagree.",
+                clock skew.",
         engine: Engine::Simulate,
         settings: &[
             ("clients", 3),
@@ -298,7 +299,7 @@ fn way_there(
         calm = calm.waypoint(sentence, *reached);
     }
     way(&calm, &Limits::default(), &mut Undisturbed)
-        .map_err(|why| format!("there is no way to where exploration begins: {why}"))
+        .map_err(|why| format!("the starting state of the exploration is unreachable: {why}"))
 }
 
 fn server(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Server {
@@ -311,18 +312,18 @@ fn server(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Server {
 fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
     match &nodes[at].state {
         State::Client(client) => client,
-        state => unreachable!("the nodes behind the servers are clients, not {state:?}"),
+        state => unreachable!("the nodes after the servers are clients, not {state:?}"),
     }
 }
 
-/// Returns the nodes' names: the servers have none of their own.
+/// Returns the nodes' names. The servers keep their ids.
 fn names(servers: usize, clients: usize) -> Vec<&'static str> {
     let servers = ["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"].into_iter().take(servers);
     let clients = ["alice", "bob", "carol", "dave"].into_iter().take(clients);
     servers.chain(clients).chain(["store"]).collect()
 }
 
-/// The clients have clocks, and the servers that may lead.
+/// The clients have clocks, and so do the servers that may lead.
 fn clocks(ask: &Ask<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
     let leaders: BTreeSet<NodeId> = turns.iter().copied().collect();
     let clients = (ask.get("servers") as usize..nodes - 1).map(NodeId::at);
@@ -334,7 +335,7 @@ fn clocks(ask: &Ask<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
     }
 }
 
-/// What one client asks, in order. Only the first one renews: that makes for fewer states.
+/// Returns one client's inputs, in order. Only the first client renews, which saves states.
 fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
     let times = |parameter: &str, input| vec![input; usize::from(ask.count(parameter))];
     let round = [
@@ -349,12 +350,12 @@ fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
     round.repeat(usize::from(ask.count("acquires")))
 }
 
-/// What clients learn of the store is watched only where they read, as in [`lock`](crate::lock).
+/// The store's responses are checked only where clients read, as in [`lock`](crate::lock).
 fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
-        invariants::tokens_never_decrease(),
-        invariants::mutual_exclusion(),
+        uses::tokens_never_decrease(),
+        uses::mutual_exclusion(),
         invariants::linearizability(),
     ];
     if ask.get("reads") > 0 {
@@ -364,23 +365,23 @@ fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
     all
 }
 
-/// What is reachable under these parameters.
+/// Returns the goals that are reachable with these parameters.
 fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
     let some = |parameter| ask.get(parameter) > 0;
     let run_out = ask.scenario == "storm" || ask.get("ticks") >= ask.get("lease");
     let passed_on = ask.get("clients") > 1 && (run_out || some("releases"));
     let failover = ask.get("turns") > 9;
     let reachable = [
-        (ask.get("from") < 2, invariants::acquired()),
+        (ask.get("from") < 2, uses::acquired()),
         (run_out, invariants::lease_expired()),
         (passed_on, invariants::passed_on()),
         (passed_on && failover, invariants::passed_on_after_failover()),
-        (passed_on && some("writes"), invariants::write_fenced()),
-        (some("renews"), invariants::renewed()),
+        (passed_on && some("writes"), uses::write_fenced()),
+        (some("renews"), uses::renewed()),
         (some("renews") && ask.scenario == "renewal", invariants::renewed_in_time()),
         (failover && some("retries") && ask.get("from") == 1, invariants::answered_again()),
         (some("restarts") && ask.scenario == "restart", invariants::grant_survives_restart()),
-        (some("reads") && some("writes") && passed_on, invariants::handed_over()),
+        (some("reads") && some("writes") && passed_on, uses::handed_over()),
     ];
     reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
 }
@@ -392,10 +393,10 @@ fn storm(clients: u8) -> Storm<ReplicatedLock> {
         .fault_kinds(FaultKinds::ALL)
         .clients(clients, request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
-        .progress(invariants::acquired())
+        .progress(uses::acquired())
 }
 
-/// What a client of the simulator asks, over and over.
+/// Returns a simulated client's k-th request, from a repeating cycle.
 fn request(protocol: &ReplicatedLock, client: ClientId, k: u32) -> Option<(To, Input)> {
     let round = [
         Input::Acquire,

@@ -1,11 +1,17 @@
 //! The invariants and goals of the transaction.
 
-use std::collections::BTreeSet;
-
 use splitbrain::invariants::Agreement;
 use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
 
-use super::{COORDINATOR, Event, Phase, TwoPhaseCommit};
+use super::atomic_commit::AtomicCommit;
+pub(super) use super::atomic_commit::{aborted, all_said_yes, committed};
+use super::{COORDINATOR, Event, Phase, Process, TwoPhaseCommit};
+
+impl AtomicCommit for TwoPhaseCommit {
+    fn phase(process: &Process) -> Phase {
+        process.phase
+    }
+}
 
 /// Returns the first node in that phase.
 fn first_in(phase: Phase, nodes: &Nodes<TwoPhaseCommit>) -> Option<NodeId> {
@@ -43,29 +49,7 @@ pub(super) fn final_decision() -> Invariant<TwoPhaseCommit> {
     )
 }
 
-/// Condition AC3. The monitor has those who have not said yes.
-pub(super) fn all_said_yes(participants: BTreeSet<NodeId>) -> Invariant<TwoPhaseCommit> {
-    Invariant::history(
-        "all-said-yes",
-        "Nobody commits unless every participant has voted yes.",
-        participants,
-        |missing, observed| match observed {
-            Observed::Event { node, event: Event::SaidYes, .. } => {
-                missing.remove(node);
-                Ok(())
-            }
-            Observed::Event { node, event: Event::Decided(Phase::Committed), .. } => {
-                match missing.first() {
-                    Some(other) => broken(format!("{node} commits, and {other} has not said yes")),
-                    None => Ok(()),
-                }
-            }
-            _ => Ok(()),
-        },
-    )
-}
-
-/// Condition AC5, of the participants.
+/// Condition AC5, for the participants.
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     Invariant::recovers_despite_loss(
         "outcome-known",
@@ -84,25 +68,11 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     )
 }
 
-/// All is well.
-pub(super) fn committed() -> Goal<TwoPhaseCommit> {
-    Goal::nodes("committed", "Everybody has committed.", |_, nodes| {
-        nodes.iter().all(|node| node.state.phase == Phase::Committed)
-    })
-}
-
-/// Somebody cannot commit, or waited too long.
-pub(super) fn aborted() -> Goal<TwoPhaseCommit> {
-    Goal::nodes("aborted", "Everybody has aborted.", |_, nodes| {
-        nodes.iter().all(|node| node.state.phase == Phase::Aborted)
-    })
-}
-
-/// What the participants can do without the coordinator.
+/// The participants abort without the coordinator.
 pub(super) fn ended_without_coordinator() -> Goal<TwoPhaseCommit> {
     Goal::nodes(
         "ended-without-coordinator",
-        "The coordinator went down before it had decided, and everybody else knows the outcome.",
+        "The coordinator crashed before it decided, and all participants know the outcome.",
         |_, nodes| {
             let coordinator = &nodes[COORDINATOR.index()];
             !coordinator.up
@@ -112,11 +82,11 @@ pub(super) fn ended_without_coordinator() -> Goal<TwoPhaseCommit> {
     )
 }
 
-/// What they cannot.
+/// The participants are blocked without the coordinator.
 pub(super) fn blocked() -> Goal<TwoPhaseCommit> {
     Goal::nodes(
         "blocked",
-        "The coordinator is down, and everybody else is in doubt: they must wait for it.",
+        "The coordinator is down, and all participants are in doubt and must wait for it.",
         |_, nodes| {
             !nodes[COORDINATOR.index()].up
                 && nodes[1..].iter().all(|node| node.up && node.state.phase == Phase::InDoubt)

@@ -1,0 +1,55 @@
+//! CheckQuorum (dissertation §6.2): a leader that loses contact with a majority steps down, so that
+//! clients try another server.
+
+use splitbrain::NodeId;
+
+use super::super::state::{Event, Role, State, Timer};
+use super::super::{Bug, Out, Raft};
+use crate::parts::machine::StateMachine;
+
+impl<S: StateMachine> Raft<S> {
+    /// Gives a majority another election timeout to respond, if CheckQuorum is enabled.
+    pub(in super::super) fn wait_for_majority(&self, out: &mut Out<S>) {
+        match self.options.check_quorum {
+            true => out.set_timer(Timer::Election, self.options.timing.election()),
+            false => out.cancel_timer(Timer::Election),
+        }
+    }
+
+    /// Records a follower's response, whether it is a success or a failure.
+    pub(in super::super) fn note_answer(
+        &self,
+        state: &mut State<S>,
+        from: NodeId,
+        out: &mut Out<S>,
+    ) {
+        let Role::Leader(leader) = &mut state.role else {
+            unreachable!("only leaders receive responses");
+        };
+        if !self.options.check_quorum {
+            return;
+        }
+        if let Err(at) = leader.answered.binary_search(&from) {
+            leader.answered.insert(at, from);
+        }
+        let there = |node| node == out.me() || leader.answered.contains(&node);
+        if state.members.decided_if(there) {
+            leader.answered.clear();
+            self.wait_for_majority(out);
+        }
+    }
+
+    /// Handles a leader's timeout without responses from a majority. A leader that is a majority by
+    /// itself stays leader.
+    pub(in super::super) fn miss_majority(&self, state: &mut State<S>, out: &mut Out<S>) {
+        if state.members.decided_by(&[out.me()]) {
+            return self.wait_for_majority(out);
+        }
+        out.emit(Event::SteppedDown { term: state.term });
+        if self.bug == Some(Bug::NoStepDown) {
+            out.mark(Bug::NoStepDown.name());
+            return self.wait_for_majority(out);
+        }
+        self.stop_leading(state, out);
+    }
+}
