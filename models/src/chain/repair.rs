@@ -15,7 +15,7 @@ impl Chain {
         if layout.epoch <= server.layout.epoch {
             return;
         }
-        if self.has(Bug::EarlyTail) && self.names(layout.joining.as_slice(), server, me) {
+        if self.bug == Some(Bug::EarlyTail) && self.names(layout.joining.as_slice(), server, me) {
             out.mark(Bug::EarlyTail.name());
             let epoch = layout.epoch;
             return self.adopt(server, &Layout { epoch, ..layout.joined() }, out);
@@ -26,13 +26,13 @@ impl Chain {
         }
     }
 
-    /// Returns whether these are this server, in this life.
+    /// Returns whether `replicas` includes this server's current incarnation.
     pub(super) fn names(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
-        let same = |life| life == server.life || self.has(Bug::NoLives);
+        let same = |life| life == server.life || self.bug == Some(Bug::NoLives);
         replicas.iter().any(|replica| replica.server == me && same(replica.life))
     }
 
-    /// A server acts by a new layout from now on, as a member.
+    /// Adopts a new layout as a member.
     fn adopt(&self, server: &mut Server, layout: &Layout, out: &mut Outbox<Self>) {
         let resumes = server.standing == Standing::Outside;
         server.layout = layout.clone();
@@ -53,7 +53,7 @@ impl Chain {
         if server.is_clean() && !joins {
             return;
         }
-        if self.has(Bug::NoResend) && !joins {
+        if self.bug == Some(Bug::NoResend) && !joins {
             return out.mark(Bug::NoResend.name());
         }
         let after = if joins { Sequence::default() } else { server.clean };
@@ -69,7 +69,7 @@ impl Chain {
         message: Message,
         out: &mut Outbox<Self>,
     ) {
-        let layout = message.layout().expect("servers name the layout they act by");
+        let layout = message.layout().expect("messages between servers carry a layout");
         let (current, standing) = (*layout == server.layout, server.standing);
         match (standing, message) {
             (_, Message::Resend { layout, updates, .. })
@@ -100,7 +100,7 @@ impl Chain {
             | (_, Message::Forward { .. })
             | (_, Message::Acknowledge { .. })
             | (_, Message::AskVersion { .. }) => {}
-            (_, message) => unreachable!("{message:?} names no layout"),
+            (_, message) => unreachable!("{message:?} carries no layout"),
         }
     }
 
@@ -113,7 +113,7 @@ impl Chain {
         out: &mut Outbox<Self>,
     ) -> usize {
         let early = sequence > server.history.last().next();
-        if early && self.has(Bug::NoSequence) && !server.history.taken().contains(&update) {
+        if early && self.bug == Some(Bug::NoSequence) && !server.history.taken().contains(&update) {
             out.mark(Bug::NoSequence.name());
             server.history.append(update);
             return 1;
@@ -134,7 +134,7 @@ impl Chain {
         let new =
             numbered.map(|(number, update)| server.history.offer(number, update)).sum::<usize>();
         if new == 0 && server.clean > after {
-            match self.has(Bug::NoReclean) {
+            match self.bug == Some(Bug::NoReclean) {
                 true => out.mark(Bug::NoReclean.name()),
                 false => acknowledge(server, out),
             }

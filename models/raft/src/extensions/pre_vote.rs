@@ -1,0 +1,76 @@
+//! PreVote (dissertation §9.6): a server raises its term only if a majority would elect it.
+
+use splitbrain::NodeId;
+
+use super::super::election::request_vote;
+use super::super::log::Index;
+use super::super::state::{Message, Role, State, Term};
+use super::super::{Bug, Out, Raft};
+use crate::parts::machine::StateMachine;
+
+impl<S: StateMachine> Raft<S> {
+    /// Handles an election timeout at a server that is not the leader.
+    pub(in super::super) fn miss_leader(&self, state: &mut State<S>, out: &mut Out<S>) {
+        if self.bug == Some(Bug::LeaderHeardForever) && state.hears_leader {
+            out.mark(Bug::LeaderHeardForever.name());
+        } else {
+            self.hear_no_leader(state, out);
+        }
+        if self.is_bound(state, out) {
+            self.wait_for_leader(state, out);
+        } else if self.options.pre_vote {
+            self.ask_for_pre_votes(state, out);
+        } else {
+            self.stand_for_election(state, request_vote, out);
+        }
+    }
+
+    /// Requests pre-votes without changing the term or the vote.
+    fn ask_for_pre_votes(&self, state: &mut State<S>, out: &mut Out<S>) {
+        if self.bug == Some(Bug::PreVoteClearsVote) && state.voted_for.take().is_some() {
+            out.mark(Bug::PreVoteClearsVote.name());
+        }
+        state.role = Role::PreCandidate { votes: Vec::new() };
+        self.wait_for_leader(state, out);
+        let (last_index, last_term) = (state.log.last(), state.log.last_term());
+        let call = Message::RequestPreVote { term: state.term, last_index, last_term };
+        self.ask_electors(state, &call, out);
+        self.count_pre_vote(state, out.me(), out);
+    }
+
+    /// Responds to a pre-vote request. `end` is the term and index of the sender's last entry.
+    pub(super) fn consider_pre_vote(
+        &self,
+        state: &State<S>,
+        from: NodeId,
+        term: Term,
+        end: (Term, Index),
+        out: &mut Out<S>,
+    ) {
+        if term < state.term {
+            if self.bug == Some(Bug::PreVoteMutualBlock) {
+                return out.mark(Bug::PreVoteMutualBlock.name());
+            }
+            // The sender may have the only up-to-date log, so it must learn the term.
+            return out.send(from, Message::PreVote { term: state.term, granted: false });
+        }
+        // Any other rejection would carry no information.
+        let misses_leader = !state.leads() && !state.hears_leader;
+        if misses_leader && self.is_up_to_date(state, end, out) {
+            out.send(from, Message::PreVote { term, granted: true });
+        }
+    }
+
+    /// Counts a pre-vote, and starts an election with a majority.
+    pub(super) fn count_pre_vote(&self, state: &mut State<S>, voter: NodeId, out: &mut Out<S>) {
+        let Role::PreCandidate { votes } = &mut state.role else {
+            unreachable!("only pre-candidates count pre-votes");
+        };
+        if let Err(at) = votes.binary_search(&voter) {
+            votes.insert(at, voter);
+        }
+        if state.members.decided_by(votes) {
+            self.stand_for_election(state, request_vote, out);
+        }
+    }
+}
