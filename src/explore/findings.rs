@@ -14,6 +14,7 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::system::calm::numbered::NumberedParts;
 use crate::system::calm::{Recovery, Show};
 use crate::system::monitors::Shown;
+use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::replay;
 use crate::system::settle::lines_while_settling;
 use crate::system::situation::Situation;
@@ -514,6 +515,9 @@ fn evidence(
             let asked = scenario.temporal_names(limits.only.as_deref());
             findings.liveness.add_to(&mut evidence, &asked);
         }
+    }
+    if matches!(ended, Ended::Exhausted) {
+        qualify_refinements(scenario, (CheckedBy::Exploration, &findings.unmoved), &mut evidence);
     }
     if let Some(last) = evidence.unreached.last_mut() {
         // A state that fingerprints missed may be the one that reaches it.

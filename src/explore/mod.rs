@@ -14,6 +14,7 @@ mod estimate;
 mod findings;
 mod interrupted;
 mod liveness;
+mod mapped_steps;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;

@@ -13,6 +13,7 @@ use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
 use crate::explore::findings::{Ended, Findings, Parent, Search};
 use crate::explore::liveness::{GraphExtent, LivenessAnswer, LivenessCheck};
+use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::{Limits, Searched};
 use crate::observer::{Observer, Progress};
 use crate::protocol::node::{Panicked, asked};
@@ -21,7 +22,8 @@ use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::space::StateSpace;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::budget::{Bound, Firing};
-use crate::scenario::invariant::Scope;
+use crate::scenario::invariant::{Scope, Violation};
+use crate::scenario::refinement::RefinementKind;
 use crate::shape::Shape;
 use crate::system::behaviour::LivenessViolation;
 use crate::system::calm::Show;
@@ -35,7 +37,8 @@ pub(super) fn suits(scenario: &AnyScenario, limits: &Limits) -> bool {
     let by_state = |scope: &Scope<AnyProtocol>| match scope {
         Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) => true,
         Scope::Recovers(..) | Scope::Temporal(_) => true,
-        Scope::History(_) | Scope::Settles(..) => false,
+        Scope::History(monitor) => monitor.refinement() == Some(RefinementKind::State),
+        Scope::Settles(..) => false,
     };
     system(scenario).is_some()
         && scenario.nodes == 1
@@ -69,6 +72,8 @@ pub(super) struct TransitionStates<'a> {
     /// goals and state constraints read nothing else.
     here: Situation,
     findings: Findings<AnyStep>,
+    /// The check of refinements and predicates on steps, if there are any.
+    mapped_steps: Option<MappedSteps>,
     /// The steps before the search.
     way: Vec<AnyStep>,
     /// The liveness properties to check, and their graph.
@@ -102,6 +107,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             outside: 0,
             here: starts[0].here.clone(),
             findings: Findings::new(scenario),
+            mapped_steps: scenario.maps_states().then(MappedSteps::default),
             way: way.to_vec(),
             properties: scenario.temporal_names(limits.only.as_deref()),
             liveness: None,
@@ -119,6 +125,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
                 search.findings.cut.insert(Bound::Boundary);
             }
         }
+        search.findings.unmoved = (0..scenario.histories().count()).collect();
         if !search.properties.is_empty() {
             match LivenessCheck::new(scenario, &search.properties, way, &mut *search.space) {
                 Ok(check) => search.liveness = Some(check),
@@ -200,6 +207,9 @@ impl TransitionStates<'_> {
         if is_last && successors > 0 {
             self.findings.cut.insert(Bound::Depth);
         }
+        if self.mapped_steps.is_some() && !is_last {
+            self.check_steps(at, successors)?;
+        }
         if let Some(check) = &mut self.liveness {
             match check.begin_state(&mut *self.space, successors) {
                 Ok(()) => {
@@ -218,6 +228,35 @@ impl TransitionStates<'_> {
                 let parent = Parent { state: at as u32, successor: successor as u32 };
                 self.check_and_store(parent, depth + 1)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Checks the refinements and the predicates on steps, on every step of an expanded state.
+    fn check_steps(&mut self, at: usize, successors: usize) -> Result<(), String> {
+        let Some(mut steps) = self.mapped_steps.take() else { return Ok(()) };
+        self.space.read(at, self.here.world.nodes[0].make_mut().state.as_any_mut());
+        steps.start_from(self.scenario, &self.here);
+        for successor in 0..successors {
+            if !self.space.changes_state(successor) {
+                continue;
+            }
+            let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+            self.space.read_state_of(successor, node);
+            for violation in steps.check(self.scenario, &self.here, &mut self.findings.unmoved) {
+                self.note_violation(violation, Parent { state: at as u32, successor: successor as u32 })?;
+            }
+        }
+        self.mapped_steps = Some(steps);
+        Ok(())
+    }
+
+    /// Records a violation in the state that is being checked, unless its invariant has one.
+    fn note_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
+        if self.findings.is_new(&violation) {
+            let mut trace = self.checked_trace(parent.state as usize)?;
+            trace.push(self.step(parent, &self.here.world.nodes[0].state)?);
+            self.findings.found.push((violation, trace));
         }
         Ok(())
     }
@@ -266,8 +305,11 @@ impl TransitionStates<'_> {
         let Some(check) = self.liveness.take() else { return Ok(()) };
         let mut holding = Vec::new();
         for name in self.properties.clone() {
-            if self.findings.done(self.limits) {
-                self.findings.liveness.unknown.push((name, "another is violated".to_string()));
+            // The safety of a refinement may be violated already.
+            let is_violated = self.findings.found.iter().any(|(it, _)| it.invariant == name);
+            if is_violated || self.findings.done(self.limits) {
+                let why = "the search ended at a violation".to_string();
+                self.findings.liveness.unknown.extend((!is_violated).then_some((name, why)));
                 continue;
             }
             let progress = Progress::Exploring {
@@ -317,7 +359,10 @@ impl TransitionStates<'_> {
     fn confirm(&mut self, name: &'static str, trace: Vec<AnyStep>, why_not: &str) {
         let whole = [&self.way[..], &trace].concat();
         match LivenessViolation::of(self.scenario, &whole, Some(name)) {
-            Some(found) => self.findings.found.push((found.violation, trace)),
+            Some(found) if self.findings.is_new(&found.violation) => {
+                self.findings.found.push((found.violation, trace));
+            }
+            Some(_) => {}
             None => self.findings.liveness.unknown.push((name, why_not.to_string())),
         }
     }
@@ -340,11 +385,7 @@ impl TransitionStates<'_> {
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
         asked(|| self.space.read_successor(successor, node)).map_err(|panic| panic.0)?;
         for violation in self.here.violations(self.scenario, Some(NodeId(0))) {
-            if self.findings.is_new(&violation) {
-                let mut trace = self.checked_trace(parent.state as usize)?;
-                trace.push(self.step(parent, &self.here.world.nodes[0].state)?);
-                self.findings.found.push((violation, trace));
-            }
+            self.note_violation(violation, parent)?;
         }
         if !self.scenario.includes(&self.here.world) {
             self.findings.cut.insert(Bound::Boundary);

@@ -14,6 +14,7 @@ use crate::protocol::Protocol;
 use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
 use crate::shape::{Shape, clear};
 use crate::simulate::campaign::kinds::kind_of;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::replay;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
@@ -54,10 +55,8 @@ pub(crate) fn add_ways(
         let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
         // Checking single states finds neither liveness violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC
-            && named.all(|invariant| {
-                invariant.kind() != InvariantKind::Recovers
-                    && invariant.kind() != InvariantKind::Temporal
-            });
+            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
+ && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested
@@ -86,7 +85,7 @@ pub(super) fn ways(
 ) -> Result<(Vec<Found>, Option<String>), String> {
     scenario.validate()?;
     scenario.promised(invariant)?;
-    if !scenario.temporal_names(Some(invariant)).is_empty() {
+    if scenario.find_invariant(invariant).is_some_and(|it| it.kind() == InvariantKind::Temporal) {
         return Err(format!(
             "`{invariant}` is a liveness property, of which exploration finds one counterexample"
         ));

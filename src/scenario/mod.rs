@@ -21,6 +21,7 @@ pub(crate) mod refinement;
 pub(crate) mod replica;
 pub(crate) mod rules;
 pub(crate) mod states;
+mod step_monitor;
 pub(crate) mod storm;
 pub(crate) mod temporal;
 

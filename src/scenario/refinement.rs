@@ -19,6 +19,7 @@ use crate::protocol::transitions::Transitions;
 use crate::protocol::{Data, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
+use crate::scenario::step_monitor::StepMonitor;
 
 /// How an implementation `P` corresponds to a specification `S`; see [`Scenario::refines`].
 ///
@@ -226,13 +227,10 @@ impl<P: Protocol> Scenario<P> {
     pub fn refines<S: Transitions>(self, spec: S, mapping: Mapping<P, S>) -> Self {
         let Mapping { name, sentence, form } = mapping;
         let monitor: Box<dyn Monitor<P>> = match form {
-            MappingForm::State(map) => Box::new(StateMapping::<P, S, ()> {
-                kind: RefinementKind::State,
-                spec: Arc::new(spec),
-                history: (),
-                record: |(), _| {},
-                map: Arc::new(move |system, world, ()| map(system, &world.nodes[0].state)),
-            }),
+            MappingForm::State(map) => {
+                let wrap = |spec, state| Box::new(SpecState::<S> { spec, state }) as _;
+                Box::new(StepMonitor::of_refinement(spec, map, wrap))
+            }
             MappingForm::Monitor(monitor) => monitor(spec),
         };
         self.invariant(Invariant::of(name, sentence, Scope::History(monitor)))

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use crate::protocol::transitions::Transitions;
 use crate::protocol::{Embeds, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{Invariant, InvariantKind, Scope};
+use crate::scenario::invariant::{Invariant, Scope};
 
 /// A temporal formula over the states of a transition system; see [`Scenario::temporal`].
 #[doc(alias("LTL", "formula"))]
@@ -209,16 +209,35 @@ impl<T: Transitions> Scenario<T> {
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// Returns the names of the liveness properties, or only of the one called `only`.
+    /// Returns the names of the invariants that have [claims](Invariant::claims), or only of the one
+    /// called `only`.
     pub(crate) fn temporal_names(&self, only: Option<&str>) -> Vec<&'static str> {
         let mut names = Vec::new();
         for invariant in &self.invariants {
             let is_asked = only.is_none_or(|only| only == invariant.name);
-            if is_asked && invariant.kind() == InvariantKind::Temporal {
+            if is_asked && invariant.has_claims(&self.protocol) {
                 names.push(invariant.name);
             }
         }
         names
+    }
+}
+
+impl<P: Protocol> Invariant<P> {
+    /// Returns the claims of a liveness property, or those of a refinement whose specification has
+    /// fairness.
+    pub(crate) fn claims<'a>(&'a self, system: &'a P) -> Option<Box<dyn Claims + 'a>> {
+        match &self.scope {
+            Scope::Temporal(property) => Some(property.claims(system)),
+            Scope::History(monitor) => monitor.fairness(system),
+            _ => None,
+        }
+    }
+
+    /// Whether it has [claims](Self::claims). Unlike that function, this does not run the function
+    /// that builds the formulas of a liveness property.
+    pub(crate) fn has_claims(&self, system: &P) -> bool {
+        matches!(self.scope, Scope::Temporal(_)) || self.claims(system).is_some()
     }
 }
 
@@ -288,7 +307,7 @@ pub(crate) trait Claims {
 }
 
 /// Downcasts a state that an engine passes to [`Claims`].
-pub(crate) fn state_of<T: Transitions>(state: &dyn Any) -> &T::State {
+pub(crate) fn state_of<P: Protocol>(state: &dyn Any) -> &P::State {
     state.downcast_ref().expect("a state of this system")
 }
 

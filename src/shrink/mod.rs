@@ -38,6 +38,7 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{NO_PANIC, Violation};
 use crate::shrink::fit::{Following, Rewriting, Texts};
 use crate::simulate::{Failure, Plan};
+use crate::system::behaviour::LivenessViolation;
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
 use crate::system::untyped::{
@@ -185,7 +186,7 @@ fn shrink_trace(
     let mut work = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
     let minimality = work.until_interrupted(|work| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
-        if !scenario.temporal_names(Some(invariant)).is_empty() {
+        if LivenessViolation::of(scenario, trace, Some(invariant)).is_some() {
             work.stage("found");
             return Minimality::AsFound;
         }

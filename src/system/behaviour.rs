@@ -8,9 +8,11 @@
 use crate::protocol::Protocol;
 use crate::protocol::node::{Panicked, asked};
 use crate::protocol::transitions::fair_actions::FairAction;
-use crate::scenario::invariant::{InvariantKind, Violation, held};
+use crate::scenario::invariant::{Violation, held};
 use crate::scenario::temporal::ClaimForm;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
+use crate::system::replay::follow_all;
+use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::verdict::Omission;
@@ -24,14 +26,19 @@ pub(crate) struct LivenessViolation {
 }
 
 impl LivenessViolation {
-    /// Returns how the trace violates the named invariant, if that is a liveness property.
+    /// Returns how the trace violates the named invariant, if that has claims.
     pub(crate) fn of(
         scenario: &AnyScenario,
         trace: &[AnyStep],
         name: Option<&str>,
     ) -> Option<LivenessViolation> {
         let name = name?;
-        scenario.find_invariant(name).filter(|it| it.kind() == InvariantKind::Temporal)?;
+        let invariant = scenario.find_invariant(name).filter(|it| it.has_claims(&scenario.protocol))?;
+        // A step that a specification does not allow is reported instead of its fairness.
+        let is_safe = |end: Situation| end.violation(scenario, None, Some(name)).is_none();
+        if invariant.refinement().is_some() && !follow_all(scenario, trace).is_ok_and(is_safe) {
+            return None;
+        }
         let (prefix, reason) = match LabelledTrace::of(scenario, trace, &[name]) {
             Ok(labelled) => {
                 let (prefix, reason) = labelled?.first_violation()?;

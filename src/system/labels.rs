@@ -5,7 +5,6 @@
 
 use crate::protocol::transitions::fair_actions::FairAction;
 use crate::protocol::transitions::space::StateSpace;
-use crate::scenario::invariant::Scope;
 use crate::scenario::temporal::{Claim, ClaimForm, Claims};
 use crate::system::untyped::AnyScenario;
 
@@ -120,8 +119,7 @@ impl<'a> Labeller<'a> {
         let (mut state_bits, mut step_bits) = (fair.len(), fair.len());
         let (mut claims, mut properties) = (Vec::new(), Vec::new());
         for invariant in scenario.invariants.iter().filter(|it| names.contains(&it.name)) {
-            let Scope::Temporal(property) = &invariant.scope else { continue };
-            let own = property.claims(&scenario.protocol);
+            let Some(own) = invariant.claims(&scenario.protocol) else { continue };
             let list = own.list();
             let reads_steps = list.iter().any(|claim| claim.form.reads_steps());
             properties.push((own, reads_steps.then_some(step_bits)));
@@ -163,7 +161,7 @@ impl<'a> Labeller<'a> {
             });
             for (claims, first) in &mut self.properties {
                 if let Some(first) = *first {
-                    let next = space.step(successor).2;
+                    let next = space.successor(successor);
                     claims.label_step(next, &mut |claim| add_bit(step, first + claim, true));
                 }
             }

@@ -241,7 +241,13 @@ pub(crate) fn qualify_refinements<P: Protocol>(
         if unmoved.contains(&at) {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
-        evidence.covered += &format!("; `{name}`: safety only");
+        // Exploration checks the fairness under a mapping of a transition system's state, or reports
+        // that as an omission.
+        let is_complete = invariant.refinement() == Some(RefinementKind::State)
+            && (by == CheckedBy::Exploration || invariant.claims(&scenario.protocol).is_none());
+        if !is_complete {
+            evidence.covered += &format!("; `{name}`: safety only");
+        }
     }
     if by == CheckedBy::Exploration && scenario.maps_states() && scenario.nodes > 1 {
         evidence.covered += "; a refinement mapping turns off symmetry reduction and sleep sets";

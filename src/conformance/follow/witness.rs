@@ -24,6 +24,7 @@ use crate::scenario::budget::Ledger;
 use crate::scenario::invariant::{Invariant, Scope, Violation};
 use crate::system::checks::{Checks, asked_now};
 use crate::system::monitors::{Audience, Shown};
+use crate::system::refinement::check_initial_state;
 use crate::system::replay::go_on;
 use crate::system::situation::{Look, Situation, first_watches};
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value};
@@ -72,7 +73,7 @@ pub(in crate::conformance) fn is_safety(invariant: &Invariant<AnyProtocol>) -> b
 
 /// Returns whether an invariant depends on the messages in flight.
 pub(super) fn reads_messages(invariant: &Invariant<AnyProtocol>) -> bool {
-    matches!(invariant.scope, Scope::World(_) | Scope::Quiet(_))
+    invariant.reads_messages() || matches!(invariant.scope, Scope::Quiet(_))
 }
 
 struct Retaking<'a> {
@@ -231,6 +232,8 @@ impl<'a> Retaking<'a> {
                 mailbox.put(scenario.links, me, message.clone());
             }
         }
+        let watches = Arc::make_mut(&mut self.here.watches);
+        check_initial_state(scenario, &self.here.world, watches);
         self.check(None);
         Ok(())
     }

@@ -210,8 +210,8 @@ impl LivenessFindings {
     pub(super) fn add_to(&self, evidence: &mut Evidence, asked: &[&'static str]) {
         const OTHER_SEARCH: &str = "only the search for transition systems checks it, and that \
             does not run with the reference search, coverage, checkpoints, workers, declared \
-            symmetry, waypoints, faults, clocks, timer bounds, or invariants on histories or \
-            convergence";
+            symmetry, waypoints, faults, clocks, timer bounds, convergence, or other \
+            history invariants than `Mapping::state` and `always_step`";
         let skipped = asked.iter().filter(|name| !self.answered.contains(name));
         let unknown = self.unknown.iter().map(|(name, why)| (name, why.as_str()));
         for (name, why) in unknown.chain(skipped.map(|name| (name, OTHER_SEARCH))) {

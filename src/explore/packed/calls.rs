@@ -302,7 +302,7 @@ impl Values<'_> {
                 let said = asked(|| check(&self.scenario.protocol, NodeId::at(at), node));
                 said.is_ok_and(|result| result.is_ok())
             }
-            Scope::History(_) => true,
+            Scope::History(monitor) => !monitor.maps_states(),
             Scope::Recovers(..) | Scope::Temporal(_) => true,
             Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) | Scope::Settles(..) => false,
         })

@@ -30,14 +30,16 @@ pub trait StateSpace {
     fn expanded(&self) -> &dyn Any;
     /// Whether a successor differs from that state.
     fn changes_state(&self, successor: usize) -> bool;
-    /// Returns that state, the action that leads to a successor, and the successor.
-    fn step(&mut self, successor: usize) -> (&dyn Any, &dyn Any, &dyn Any);
+    /// Returns the [`Transitions::State`] of a successor.
+    fn successor(&mut self, successor: usize) -> &dyn Any;
     /// Asks the system for its fairness conditions.
     fn load_fairness(&mut self) -> Vec<FairAction>;
     /// Calls `includes` with the index of each loaded condition that accepts the step to a successor.
     fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize));
     /// Puts a successor into a node, with the actions that are enabled there as its timers.
     fn read_successor(&mut self, successor: usize, node: &mut dyn Any);
+    /// Puts a successor into a node, and leaves its timers as they are.
+    fn read_state_of(&self, successor: usize, node: &mut dyn Any);
     /// Stores a successor that is new.
     fn store(&mut self, successor: usize);
     /// Returns the index of the enabled action that leads to a successor, and its choices.
@@ -172,10 +174,9 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
         !self.store.is_at(self.successors[successor].1, self.expanded_at)
     }
 
-    fn step(&mut self, successor: usize) -> (&dyn Any, &dyn Any, &dyn Any) {
-        let (action, draft) = &self.successors[successor];
-        self.store.read_draft(*draft, &mut self.next);
-        (&self.expanded, action, &self.next)
+    fn successor(&mut self, successor: usize) -> &dyn Any {
+        self.store.read_draft(self.successors[successor].1, &mut self.next);
+        &self.next
     }
 
     fn load_fairness(&mut self) -> Vec<FairAction> {
@@ -200,6 +201,11 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
         let delay = SOON.into();
         timers.clear();
         timers.extend(self.spare.drain(..).map(|(action, _)| (action, delay)));
+    }
+
+    fn read_state_of(&self, successor: usize, node: &mut dyn Any) {
+        let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        self.store.read_draft(self.successors[successor].1, &mut node.state);
     }
 
     fn store(&mut self, successor: usize) {

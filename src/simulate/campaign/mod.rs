@@ -41,6 +41,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::system::replay::{Replay, follow_all, replay, unwatched};
+use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
@@ -570,10 +571,17 @@ impl CampaignTotals {
             );
             omitted.push(Omission::Recovery { invariant, why });
         }
-        for name in scenario.temporal_names(campaign.only.as_deref()) {
-            omitted.push(Omission::liveness(name, "a simulation cannot check it; use exploration"));
+        for invariant in &scenario.invariants {
+            let is_asked = campaign.only.as_ref().is_none_or(|only| only == invariant.name);
+            if is_asked && invariant.kind() == InvariantKind::Temporal {
+                let why = "a simulation cannot check it; use exploration";
+                omitted.push(Omission::liveness(invariant.name, why));
+            }
         }
-        Evidence { violation: broken.cloned(), omitted, unreached: missing, covered }
+        let violation = broken.cloned();
+        let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
+        qualify_refinements(scenario, (CheckedBy::Simulation, &results.unmoved), &mut evidence);
+        evidence
     }
 }
 

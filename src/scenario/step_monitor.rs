@@ -1,0 +1,220 @@
+//! Properties of the steps of a transition system: predicates on steps, and the fairness that a
+//! refinement must preserve.
+//!
+//! The engines check a predicate on steps as they check a refinement mapping. Its
+//! [`AbstractState`] is the system's own state.
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use splitbrain_invariants::{Held, broken};
+
+use crate::protocol::Protocol;
+use crate::protocol::cluster::World;
+use crate::protocol::transitions::Transitions;
+use crate::protocol::transitions::fair_actions::Fairness;
+use crate::scenario::Scenario;
+use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
+use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::scenario::temporal::{Claim, ClaimForm, Claims, LivenessProperty, state_of};
+
+impl<T: Transitions> Scenario<T> {
+    /// Adds the safety property `[][holds]_vars`: `holds` must return `true` for the states before
+    /// and after every step that changes the state. If no step does, the verdict is vacuous.
+    ///
+    /// Exploration and simulation both check it. For example, a counter never decreases:
+    /// `|_, before, after| after.count >= before.count`.
+    #[doc(alias("action property", "step invariant"))]
+    pub fn always_step(
+        self,
+        name: &'static str,
+        sentence: &'static str,
+        holds: fn(&T, &T::State, &T::State) -> bool,
+    ) -> Scenario<T> {
+        let map = move |system: &T, state: &T::State| -> Box<dyn AbstractState> {
+            Box::new(StateBeforeStep { system: system.clone(), state: state.clone(), holds })
+        };
+        let monitor = StepMonitor { map: Arc::new(map), fairness: None };
+        self.invariant(Invariant::of(name, sentence, Scope::History(Box::new(monitor))))
+    }
+}
+
+/// A state, with the predicate that the next step must satisfy.
+struct StateBeforeStep<T: Transitions> {
+    system: T,
+    state: T::State,
+    holds: fn(&T, &T::State, &T::State) -> bool,
+}
+
+impl<T: Transitions> StateBeforeStep<T> {
+    fn state_in(other: &dyn AbstractState) -> &T::State {
+        &(other as &dyn Any).downcast_ref::<Self>().expect("states of one system").state
+    }
+}
+
+impl<T: Transitions> AbstractState for StateBeforeStep<T> {
+    fn check_initial(&self) -> Held {
+        Ok(())
+    }
+
+    fn check_step(&self, next: &dyn AbstractState) -> Held {
+        let (before, after) = (&self.state, Self::state_in(next));
+        match (self.holds)(&self.system, before, after) {
+            true => Ok(()),
+            false => broken(format!("it is false of the step from {before:?} to {after:?}")),
+        }
+    }
+
+    fn same(&self, other: &dyn AbstractState) -> bool {
+        self.state == *Self::state_in(other)
+    }
+
+    fn digest(&self, mut hasher: &mut dyn Hasher) {
+        self.state.hash(&mut hasher);
+    }
+}
+
+type MapsState<P> = dyn Fn(&P, &<P as Protocol>::State) -> Box<dyn AbstractState> + Send + Sync;
+
+/// A monitor without state, for a property that reads only the state of a transition system.
+#[derive(Clone)]
+pub(super) struct StepMonitor<P: Protocol> {
+    map: Arc<MapsState<P>>,
+    fairness: Option<Arc<dyn LivenessProperty<P>>>,
+}
+
+impl<P: Protocol> StepMonitor<P> {
+    /// Creates the monitor of a refinement. `wrap` turns a mapped state into what the engines check.
+    pub(super) fn of_refinement<S: Transitions>(
+        spec: S,
+        map: fn(&P, &P::State) -> S::State,
+        wrap: fn(Arc<S>, S::State) -> Box<dyn AbstractState>,
+    ) -> StepMonitor<P> {
+        let spec = Arc::new(spec);
+        let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.fairness().is_empty() {
+            true => None,
+            false => Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map })),
+        };
+        let map = move |system: &P, state: &P::State| wrap(Arc::clone(&spec), map(system, state));
+        StepMonitor { map: Arc::new(map), fairness }
+    }
+}
+
+impl<P: Protocol> fmt::Debug for StepMonitor<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("()")
+    }
+}
+
+impl<P: Protocol> Monitor<P> for StepMonitor<P> {
+    fn see(&mut self, _: &Observed<'_, P>) -> Held {
+        Ok(())
+    }
+    fn copied(&self) -> Box<dyn Monitor<P>> {
+        Box::new(self.clone())
+    }
+    fn compare(&self, _: &dyn Monitor<P>) -> Ordering {
+        Ordering::Equal
+    }
+    fn same(&self, _: &dyn Monitor<P>) -> bool {
+        true
+    }
+    fn digest(&self, _: &mut dyn Hasher) {}
+    /// The engines track whether its abstract state ever changes.
+    fn remembers(&self) -> bool {
+        true
+    }
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+    fn refinement(&self) -> Option<RefinementKind> {
+        Some(RefinementKind::State)
+    }
+    fn abstract_state(&self, system: &P, world: &World<P>) -> Option<Box<dyn AbstractState>> {
+        Some((self.map)(system, &world.nodes[0].state))
+    }
+    fn fairness<'a>(&'a self, system: &'a P) -> Option<Box<dyn Claims + 'a>> {
+        Some(self.fairness.as_ref()?.claims(system))
+    }
+}
+
+/// The fairness conditions of a specification, as a liveness property of its implementation.
+struct SpecFairness<P: Protocol, S: Transitions> {
+    spec: Arc<S>,
+    map: fn(&P, &P::State) -> S::State,
+}
+
+impl<P: Protocol, S: Transitions> LivenessProperty<P> for SpecFairness<P, S> {
+    fn claims<'a>(&'a self, system: &'a P) -> Box<dyn Claims + 'a> {
+        let conditions = self.spec.fairness();
+        Box::new(SpecClaims { of: self, system, conditions, mapped: None, fair_steps: Vec::new() })
+    }
+}
+
+/// One claim for each fairness condition of a specification. As in TLA+, whether a fair action is
+/// enabled is decided in the specification, at the mapped state. A step of the implementation takes
+/// the action if it changes the mapped state as the action can.
+struct SpecClaims<'a, P: Protocol, S: Transitions> {
+    of: &'a SpecFairness<P, S>,
+    system: &'a P,
+    conditions: Vec<Fairness<'a, S>>,
+    /// The mapping of the state that was labelled last.
+    mapped: Option<S::State>,
+    /// The steps of fair actions from there: the index of the condition, and the next state.
+    fair_steps: Vec<(usize, S::State)>,
+}
+
+impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
+    fn list_fair_steps(&mut self, mapped: &S::State) {
+        let (spec, conditions) = (&self.of.spec, &self.conditions);
+        self.fair_steps.clear();
+        // Listing the actions is much cheaper than evaluating their effects.
+        let is_fair = |action| conditions.iter().any(|it| (it.includes)(mapped, action));
+        let enabled = spec.enabled(mapped);
+        if !enabled.iter().any(is_fair) {
+            return;
+        }
+        for (action, next) in spec.successors(mapped) {
+            for (at, condition) in conditions.iter().enumerate() {
+                if next != *mapped && (condition.includes)(mapped, &action) {
+                    self.fair_steps.push((at, next.clone()));
+                }
+            }
+        }
+    }
+}
+
+impl<P: Protocol, S: Transitions> Claims for SpecClaims<'_, P, S> {
+    fn list(&self) -> Vec<Claim> {
+        let claim = |Fairness { action, .. }: &Fairness<'_, S>| Claim {
+            form: if action.is_strong { ClaimForm::StronglyFair } else { ClaimForm::WeaklyFair },
+            label: action.to_string(),
+        };
+        self.conditions.iter().map(claim).collect()
+    }
+
+    fn label_state(&mut self, state: &dyn Any, label: &mut dyn FnMut(bool, bool)) {
+        let mapped = (self.of.map)(self.system, state_of::<P>(state));
+        if self.mapped.as_ref() != Some(&mapped) {
+            self.list_fair_steps(&mapped);
+            self.mapped = Some(mapped);
+        }
+        for (at, condition) in self.conditions.iter().enumerate() {
+            let is_enabled = self.fair_steps.iter().any(|(of, _)| *of == at);
+            match condition.action.is_strong {
+                true => label(is_enabled, false),
+                false => label(true, !is_enabled),
+            }
+        }
+    }
+
+    fn label_step(&mut self, next: &dyn Any, responds: &mut dyn FnMut(usize)) {
+        if !self.fair_steps.is_empty() {
+            let next = (self.of.map)(self.system, state_of::<P>(next));
+            self.fair_steps.iter().filter(|(_, to)| *to == next).for_each(|(at, _)| responds(*at));
+        }
+    }
+}
