@@ -16,6 +16,7 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 
 pub use crate::names::choose_among;
+pub use crate::system::untyped::Adapter;
 pub use any::{AnyModel, Catalog, Error, Request};
 pub use listed::{Listed, ModelInfo};
 
@@ -67,6 +68,11 @@ pub trait Model: Send + Sync + 'static {
     /// # Errors
     /// A message that says why these values cannot be combined, and what to change.
     fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Self::Protocol>, String>;
+    /// Returns the code through which the engines call the protocol. Overriding it changes only
+    /// which crate compiles that code; see [`Adapter`].
+    fn adapter(&self) -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 /// A number from which scenarios are built. Each parameter is a flag on the command line.
