@@ -1,4 +1,4 @@
-//! The boundaries ARCHITECTURE.md draws, as far as reading the sources shows them.
+//! Checks the boundaries that ARCHITECTURE.md describes, by searching the sources.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,8 @@ use super::REPOSITORY;
 
 const ARCHITECTURE: &str = include_str!("../ARCHITECTURE.md");
 
-/// The Rust files under a folder in order, each with its code: no comments, no unit tests.
+/// Returns the path and code of each Rust file under `folder`, sorted by path, without comments and
+/// unit tests.
 fn sources(folder: &str) -> Vec<(String, String)> {
     let mut folders = vec![Path::new(REPOSITORY).join(folder)];
     let mut files = Vec::new();
@@ -34,7 +35,7 @@ fn sources(folder: &str) -> Vec<(String, String)> {
     found
 }
 
-/// The files whose code has one of these words.
+/// Returns the files whose code contains one of these identifiers.
 fn with_words(sources: &[(String, String)], words: &[&str]) -> Vec<String> {
     let has = |code: &str| {
         let mut own = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
@@ -43,13 +44,13 @@ fn with_words(sources: &[(String, String)], words: &[&str]) -> Vec<String> {
     sources.iter().filter(|(_, code)| has(code)).map(|(path, _)| path.clone()).collect()
 }
 
-/// The files whose code has one of these parts.
+/// Returns the files whose code contains one of these substrings.
 fn with_parts(sources: &[(String, String)], parts: &[&str]) -> Vec<String> {
     let has = |code: &str| parts.iter().any(|part| code.contains(part));
     sources.iter().filter(|(_, code)| has(code)).map(|(path, _)| path.clone()).collect()
 }
 
-/// The folders of the engine, in the order in which data goes through them.
+/// The engine's folders, in dependency order.
 const FOLDERS: [&str; 13] = [
     "protocol",
     "scenario",
@@ -67,7 +68,7 @@ const FOLDERS: [&str; 13] = [
 ];
 
 #[test]
-fn the_folders_of_the_engine_are_on_the_map_in_their_order() {
+fn architecture_md_lists_the_engine_folders_in_order() {
     let row = |folder: &&str| ARCHITECTURE.find(&format!("| `{folder}/` |"));
     let places: Vec<Option<usize>> = FOLDERS.iter().map(row).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{places:?}");
@@ -88,7 +89,7 @@ fn no_folder_of_the_engine_uses_a_later_one() {
     }
 }
 
-/// The name that a line defines for a type, if it does.
+/// Returns the name of the type that `line` defines, if any.
 fn type_named(line: &str) -> Option<&str> {
     let line = match line.strip_prefix("pub") {
         Some(rest) if rest.starts_with('(') => rest.split_once(") ")?.1,
@@ -106,7 +107,7 @@ fn no_two_types_and_no_two_files_of_the_engine_share_a_name() {
     let (mut names, mut twice) = (BTreeSet::new(), Vec::new());
     for (path, code) in sources("src") {
         let file = path.rsplit('/').next().expect("a name").to_string();
-        // The file that a folder is read from.
+        // Every folder may have a `mod.rs`.
         let file = Some(file).filter(|file| file != "mod.rs");
         for name in code.lines().filter_map(type_named).map(str::to_string).chain(file) {
             if !names.insert(name.clone()) {
@@ -152,7 +153,7 @@ fn only_one_function_derives_verdicts() {
 }
 
 #[test]
-fn no_engine_has_a_word_of_a_protocol() {
+fn the_engine_names_no_protocol() {
     let words = [
         "raft",
         "Raft",
@@ -170,14 +171,14 @@ fn no_engine_has_a_word_of_a_protocol() {
         "gossip",
         "Gossip",
     ];
-    // What diagrams are tested on is a protocol, compiled for the tests only.
+    // The diagram tests use a toy protocol, which is compiled only for tests.
     assert_eq!(with_words(&sources("src"), &words), ["src/explain/toy.rs"]);
     let models = with_words(&sources("models/src"), &words);
     assert!(models.contains(&"models/src/raft/mod.rs".to_string()), "the search finds words");
 }
 
 #[test]
-fn no_engine_knows_what_differs_from_run_to_run() {
+fn the_engine_uses_no_source_of_nondeterminism() {
     let unsteady = ["HashMap", "HashSet", "Instant", "SystemTime", "thread_rng", "OsRng"];
     for folder in ["invariants/src", "crates/histories/src", "models/src", "models/databases/src"] {
         assert_eq!(with_words(&sources(folder), &unsteady), [""; 0], "{folder}");
@@ -190,7 +191,7 @@ fn no_engine_knows_what_differs_from_run_to_run() {
 #[test]
 fn dependencies_point_one_way() {
     let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
-    // Each with how many of them it may depend on.
+    // Each manifest, with the number of leading `names` that it may depend on.
     let manifests = [
         ("crates/macros/Cargo.toml", 0),
         ("invariants/Cargo.toml", 0),

@@ -1,4 +1,4 @@
-//! A protocol checked in a test, and what a failing assertion leaves its reader with.
+//! Checks a protocol from a test, and checks what a failing assertion prints and saves.
 
 #[path = "../examples/election.rs"]
 mod election;
@@ -33,7 +33,7 @@ fn two_votes_of_four_elect_two() {
     assert_eq!(simulated.assert_violates("one-leader").steps.len(), 6, "shrunk to as few");
 }
 
-/// A folder of its own for each test.
+/// Returns a separate folder for each test.
 fn folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     if folder.exists() {
@@ -43,14 +43,14 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// What a panic says.
+/// Returns the message with which `work` panics.
 fn said(work: impl FnOnce()) -> String {
     let panic = catch_unwind(AssertUnwindSafe(work)).expect_err("it should panic");
     *panic.downcast::<String>().expect("a panic with a sentence")
 }
 
 #[test]
-fn a_failing_assertion_tells_the_whole_story_and_leaves_its_file() {
+fn a_failing_assertion_prints_the_trace_and_saves_it() {
     let told = said(|| scenario(2).explore().assert_holds());
     for part in [
         "`one-leader` is violated: term 1 has two leaders: n0, then n2",
@@ -74,7 +74,7 @@ fn a_failing_assertion_tells_the_whole_story_and_leaves_its_file() {
 }
 
 #[test]
-fn an_assertion_of_another_invariant_names_the_one_that_breaks() {
+fn asserting_the_wrong_invariant_names_the_violated_one() {
     let told = said(|| {
         scenario(2).explore().assert_violates("no-panic");
     });
@@ -86,7 +86,7 @@ fn an_assertion_of_another_invariant_names_the_one_that_breaks() {
 }
 
 #[test]
-fn a_name_that_nothing_has_is_no_invariant_that_holds() {
+fn an_unknown_invariant_name_does_not_pass() {
     let told = said(|| {
         scenario(2).explore().assert_violates("one-leeder");
     });
@@ -101,7 +101,7 @@ fn a_name_that_nothing_has_is_no_invariant_that_holds() {
     assert_eq!(refused.expect_err("no name"), expected);
 }
 
-/// A protocol that sets a timer, and says nothing of what it is for.
+/// A protocol that sets a timer but has no timeout handler.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Forgetful;
 
@@ -122,7 +122,7 @@ impl Protocol for Forgetful {
 }
 
 #[test]
-fn a_handler_that_nobody_wrote_is_asked_for() {
+fn a_missing_handler_is_reported() {
     let told = said(|| Scenario::new("forgetful", Forgetful, 1).explore().assert_holds());
     for part in [
         "the timer 7 fired at n0, which has no handler: write `fn on_timeout(&self, state: &mut ",
@@ -139,7 +139,7 @@ fn a_folder_of_counterexamples_reproduces_until_it_is_fixed() {
     let (_, file) = checked.counterexample.as_ref().expect("it is violated");
     file.save(&folder.join("two-leaders.json")).expect("saved");
 
-    // It runs with the configuration it was saved with, or with the scenario's own.
+    // The file replays with its saved configuration, and with the scenario's.
     assert_reproduces(&folder, &[scenario(3)]);
     assert_fixed(&folder, &[scenario(3)]);
     let told = said(|| assert_fixed(&folder, &[scenario(2)]));
@@ -147,7 +147,7 @@ fn a_folder_of_counterexamples_reproduces_until_it_is_fixed() {
 }
 
 #[test]
-fn a_file_whose_steps_no_longer_fit_is_no_proof_that_it_is_fixed() {
+fn a_file_whose_steps_no_longer_replay_does_not_prove_a_fix() {
     let checked = scenario(2).explore();
     let (_, sound) = checked.counterexample.as_ref().expect("it is violated");
     let mut without_cause = sound.clone();
@@ -168,7 +168,7 @@ fn a_file_whose_steps_no_longer_fit_is_no_proof_that_it_is_fixed() {
 }
 
 #[test]
-fn a_folder_that_shows_nothing_is_no_success() {
+fn a_folder_without_a_matching_counterexample_fails() {
     let folder = folder("empty");
     let told = said(|| assert_reproduces(&folder, &[scenario(2)]));
     assert!(told.contains("no counterexamples (*.json)"), "{told}");
@@ -178,7 +178,7 @@ fn a_folder_that_shows_nothing_is_no_success() {
 }
 
 #[test]
-fn failing_checks_of_one_name_keep_their_own_files() {
+fn failing_checks_with_the_same_name_save_separate_files() {
     let saved = |elections| {
         let message = said(|| scenario(elections).explore().assert_holds());
         message.lines().find_map(|line| line.strip_prefix("saved as ")).expect("a path").to_string()

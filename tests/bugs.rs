@@ -1,13 +1,13 @@
-//! Both engines catch every bug, or exploration alone where docs/bugs.md says why; the page says what
-//! it took.
+//! Checks that both engines find every known bug, with the figures that docs/bugs.md lists. Where
+//! only exploration finds a bug, the page says why.
 //!
-//! The page is written by `splitbrain bugs --markdown docs/bugs.md --save counterexamples`. Every
-//! figure of it is held to the engines here, but for the seconds. Finding a bug anew takes all the
-//! runs up to the failing one; here the failing run itself is made again, and where it is among the
-//! first few, also those before it. Large searches and long runs are left to `.ci/run`, and so are some of the runs that
-//! are shrunk. The longest are not shrunk again there either: `DEEP=1 cargo test --release bugs` holds every row.
+//! `splitbrain bugs --markdown docs/bugs.md --save counterexamples` writes the page. All its
+//! figures except the times are checked here. Instead of repeating a whole campaign, the tests
+//! repeat the failing run, and the runs before it only if there are few. The quick suite skips
+//! large searches and long runs, and the thorough suite does not shrink the longest runs. `DEEP=1
+//! cargo test --release bugs` checks every row in full.
 //!
-//! That the protocols hold where their bugs show is tested beside each model.
+//! Each model's own tests check that the correct protocol passes in the same scenarios.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +20,12 @@ use splitbrain::{Undisturbed, Verdict};
 use super::each::with_each;
 use super::{BUGS as PAGE, catalog, deep, thorough};
 
-/// Failing runs up to this one are made again with all those before them.
+/// If a bug is found within this many runs, the earlier runs are repeated too.
 fn first_few() -> u64 {
     if deep() { 100 } else { 20 }
 }
 
-/// Failing runs of more steps are not shrunk again.
+/// Failing runs with more steps are not shrunk.
 fn long() -> usize {
     match (deep(), thorough()) {
         (true, _) => usize::MAX,
@@ -34,13 +34,13 @@ fn long() -> usize {
     }
 }
 
-/// Searches of more states are made only where the tests are thorough.
+/// Larger searches run only in the thorough suite.
 const LARGE: usize = 150_000;
 
-/// Failing runs of more steps are made again only there.
+/// Longer failing runs are repeated only in the thorough suite.
 const LONGEST: usize = 1_000;
 
-/// The figures of one bug, as the page has them.
+/// The figures that the page lists for one bug.
 #[derive(Debug)]
 struct Row {
     invariant: String,
@@ -50,7 +50,7 @@ struct Row {
     simulated: Option<Simulated>,
 }
 
-/// What simulation takes, where it is asked.
+/// The figures for simulation.
 #[derive(Debug)]
 struct Simulated {
     runs: u64,
@@ -59,7 +59,7 @@ struct Simulated {
     shrunk: usize,
 }
 
-/// The rows of the page, by model and bug.
+/// Parses the page into rows, by model and bug.
 fn page() -> BTreeMap<(String, String), Row> {
     let mut rows = BTreeMap::new();
     let mut model = String::new();
@@ -98,7 +98,7 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario, bug, ..Request::default() }
 }
 
-/// Does something with each bug of the catalog and its row.
+/// Calls `check` with each bug in the catalog and its row.
 fn with_each_bug(check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
     let catalog = catalog();
     let rows = page();
@@ -110,7 +110,7 @@ fn with_each_bug(check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
     });
 }
 
-/// Exploration finds the bug by a trace as short as the page says, and its line ran.
+/// Asserts that exploration executes the buggy line and finds a trace of the listed length.
 fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     if row.states > LARGE && !thorough() {
         return;
@@ -127,8 +127,8 @@ fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     assert!(report.marks.contains_key(bug.name), "{}: its line is marked", bug.name);
 }
 
-/// The run that the page names fails, and those before it do not, as far as they are made again; it is
-/// replayed, and shrinks to what the page says.
+/// Asserts that the listed run is the first to fail, and that it replays and shrinks to the listed
+/// length.
 fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let Some(row) = &row.simulated else {
         let why = model.why_only_explored(bug.name);
@@ -165,7 +165,7 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     assert!(effort.is_none() || replayed.steps == row.shrunk, "{}: {}", bug.name, replayed.steps);
 }
 
-/// What is listed as equivalent holds, in as many states and transitions as the protocol.
+/// A deviation that is listed as equivalent passes with the protocol's state and transition counts.
 #[test]
 fn equivalent_deviations_make_no_difference() {
     for model in catalog().models() {
@@ -189,7 +189,7 @@ fn equivalent_deviations_make_no_difference() {
 }
 
 #[test]
-fn the_page_has_a_row_for_each_bug_and_none_beside() {
+fn the_page_has_exactly_one_row_for_each_bug() {
     let catalog = catalog();
     let of = |model: &dyn AnyModel| {
         let named = |bug: &BugInfo| (model.name().to_string(), bug.name.to_string());
@@ -206,6 +206,6 @@ fn exploration_finds_every_bug() {
 }
 
 #[test]
-fn simulation_finds_every_bug_it_is_asked_for_and_shrinks_it() {
+fn simulation_finds_and_shrinks_every_bug_listed_for_it() {
     with_each_bug(simulation_finds);
 }

@@ -54,7 +54,7 @@ fn a_monitor_without_request_numbers_misjudges_retries() {
         scenario.invariants = vec![invariant];
         scenario.explore()
     };
-    // It rejects the correct protocol: a response to the first attempt does not fit the second.
+    // It rejects the correct protocol: a response to the first attempt does not match the second.
     explore(None, observe_attempts).assert_violates("by-attempt");
     // If the client listens only to its last attempt, the monitor accepts the bug.
     let last_attempt_only: fn(&mut _, &Observed<'_, _>) -> _ = |monitor, observed| match observed {

@@ -1,5 +1,5 @@
-//! Every saved counterexample: it breaks its invariant as recorded, and no longer does without its bug. That their files
-//! are as the schema says is tested in `tests/schema/schema.rs`.
+//! Checks that every saved counterexample violates its invariant as recorded, and no longer does
+//! without its bug. `tests/schema/schema.rs` checks the files against the schema.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -29,14 +29,14 @@ fn names(catalog: &Catalog) -> BTreeSet<String> {
 }
 
 #[test]
-fn there_is_one_for_each_bug_and_none_beside() {
+fn there_is_exactly_one_for_each_bug() {
     let file_name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
     let there: BTreeSet<String> = files().iter().filter_map(|(path, _)| file_name(path)).collect();
     assert_eq!(there, names(&catalog()));
 }
 
 #[test]
-fn each_breaks_its_invariant_as_recorded_and_not_without_its_bug() {
+fn each_reproduces_with_its_bug_and_not_without_it() {
     let catalog = catalog();
     for (path, text) in files() {
         let place = path.display().to_string();

@@ -1,4 +1,4 @@
-//! The same seed gives the same bytes: whatever the number of threads, the build or the day.
+//! The same seed gives the same bytes, on any number of threads and in any build or version.
 
 use splitbrain::Undisturbed;
 use splitbrain::catalog::{AnyModel, Request};
@@ -11,7 +11,7 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario, bug, ..Request::default() }
 }
 
-/// Everything a simulation reports, as text.
+/// Returns the full report of a simulation as JSON.
 fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> serde_json::Value {
     let effort = Effort { tries: 100, states: 500, runs: 0 };
     let report = model.simulate(request, campaign, Some(effort), &mut Undisturbed);
@@ -41,11 +41,11 @@ fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
     }
 }
 
-/// Debug and release builds, today's and tomorrow's, must equal these: virtual moments, places and
-/// kinds of all that happens in twenty runs, and how many steps that is. Where one changes, every
-/// saved seed of that model means another run: the change says why.
+/// Every build and version must produce these digests, which cover the time, node and kind of every
+/// step in twenty runs, and these step counts. If one changes, every saved seed of that model means
+/// a different run, and the commit must explain why.
 #[test]
-fn storms_have_the_fingerprints_they_have_always_had() {
+fn simulation_digests_never_change() {
     let catalog = splitbrain_models::catalog();
     let mut found = Vec::new();
     for (name, scenario, ..) in GOLDEN {

@@ -1,9 +1,9 @@
-//! Work that two threads share, so that both cores are busy until all of it is done.
+//! Shares the work of one test between two threads.
 
 use std::sync::Mutex;
 use std::thread;
 
-/// Does something with each of these.
+/// Calls `check` on every item.
 pub fn with_each<T>(all: impl IntoIterator<Item = T, IntoIter: Send>, check: impl Fn(T) + Sync) {
     let rest = Mutex::new(all.into_iter());
     let work = || {

@@ -8,7 +8,7 @@ use std::process::Command;
 use super::REPOSITORY;
 use super::golden::golden;
 
-/// The examples' sources.
+/// Returns the source files of the examples.
 fn sources() -> Vec<PathBuf> {
     let folder = Path::new(REPOSITORY).join("models/examples");
     let entries = std::fs::read_dir(&folder).expect("models/examples");
@@ -19,7 +19,7 @@ fn sources() -> Vec<PathBuf> {
     sources
 }
 
-/// The program that cargo made of an example: beside the folder of this test.
+/// Returns the path of an example's binary, which is next to the folder of this test's binary.
 fn program(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("this test");
     let profile = test.ancestors().nth(2).expect("target/PROFILE/deps/THIS");

@@ -1,8 +1,8 @@
-//! Files that tests compare with what they find. `GOLDENS=write cargo test` writes them anew.
+//! Golden files. `GOLDENS=write cargo test` rewrites them.
 
 use std::path::Path;
 
-/// What is found is what a file of the repository holds, or becomes it where goldens are written.
+/// Asserts that a file in the repository contains `found`. With `GOLDENS=write`, writes it first.
 #[track_caller]
 pub fn golden(file: &str, found: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);

@@ -1,4 +1,4 @@
-//! A search says the same on disk, from its checkpoints, and with any number of workers.
+//! A search gives the same result on disk, from checkpoints, and with any number of workers.
 
 mod records;
 
@@ -22,7 +22,7 @@ use splitbrain::{
 use super::each::with_each;
 use super::{most_states, thorough};
 
-/// Threads that channels join.
+/// Threads connected by channels.
 #[derive(Debug)]
 struct Threads {
     me: usize,
@@ -48,10 +48,11 @@ impl Peers for Threads {
     }
 }
 
-/// A search, and what is compared of its result.
+/// A search that returns the part of its result that is compared.
 type Search<'s, T> = &'s (dyn Fn(&Limits, &mut dyn Observer) -> T + Sync);
 
-/// What the leader of so many workers finds; without workers, what a search finds alone.
+/// Returns the leader's result in a search by `workers` workers, or that of a plain search if there
+/// are none.
 fn by_workers<T>(
     workers: usize,
     search: Search<'_, T>,
@@ -74,7 +75,7 @@ fn by_workers<T>(
     })
 }
 
-/// Ends a search at its n-th look, and records its use of checkpoints.
+/// Ends a search at its n-th check, and records its use of checkpoints.
 struct Impatient {
     looks: usize,
     /// The number of states in each checkpoint from which it resumed.
@@ -105,7 +106,7 @@ impl Observer for Impatient {
     }
 }
 
-/// Leaves the files as a kill or a full disk does: without their last bytes.
+/// Truncates the files, as a kill or a full disk does.
 fn cut_short(folder: &Path, bytes: u64) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -117,8 +118,8 @@ fn cut_short(folder: &Path, bytes: u64) {
     }
 }
 
-/// Holds a search of about so many states to its result in memory: on disk, with 1 to 4 workers, and
-/// after ten kills, behind each of which it goes on in another of these ways.
+/// Asserts that a search of about `states` states gives its in-memory result on disk, with 1 to 4
+/// workers, and across ten kills, after each of which it resumes in another of these modes.
 pub fn assert_alike_in_every_way(
     name: &str,
     states: usize,
@@ -163,8 +164,8 @@ pub fn assert_alike_in_every_way(
     }
 }
 
-/// All that a report says; but with symmetry, another state may stand for the same ones, and a search
-/// may come to a violation by other steps.
+/// Returns the comparable part of a report. With symmetry, another state may represent the same
+/// class, and another trace may lead to the same violation.
 fn compared(report: ExploreReport, limits: &Limits) -> String {
     if limits.by_name == Some(0) && !report.counterexamples.is_empty() {
         let sought =
@@ -174,7 +175,7 @@ fn compared(report: ExploreReport, limits: &Limits) -> String {
     format!("{:?}", ExploreReport { searched: Searched::default(), ..report })
 }
 
-/// False if it is too large to be compared.
+/// Returns false if the scenario is too large to compare.
 fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         model.explore(request, limits, observer).expect("it is listed")
@@ -198,7 +199,7 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
 }
 
 #[test]
-fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
+fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         let compare_to_depth = |scenario: &str, depth| {
@@ -221,7 +222,7 @@ fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
     });
 }
 
-/// Nodes that count up to three, each on its own; by ones, or by `STRIDE`.
+/// Nodes that count to three independently, in steps of one or of `STRIDE`.
 #[data(Saved)]
 struct Counting {
     reads_stride: bool,
@@ -292,7 +293,7 @@ fn every_damaged_byte_is_refused_and_changes_nothing() {
     search().expect("sound");
     let file = folder.path().join("by-name.states");
     let sound = fs::read(&file).expect("the archive");
-    // An archive that the search would open later, or not at all, is checked first, too.
+    // An archive that the search would open later, or never, is also verified first.
     let later = folder.path().join("symmetric-0.states");
     for (file, at) in (0..sound.len()).map(|at| (&file, at)).chain([(&later, 30)]) {
         let mut bytes = sound.clone();
@@ -354,7 +355,7 @@ fn the_checkpoint_of_another_search_is_refused() {
     let limits = kept_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
     explore(&scenario, &limits, &mut Undisturbed).expect("sound");
-    // What a kill leaves after the last checkpoint stays, too.
+    // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
     archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
     let refused = |scenario: &Scenario<Counting>, limits: &Limits, said: &str| {
@@ -383,7 +384,7 @@ fn the_checkpoint_of_another_search_is_refused() {
 }
 
 #[test]
-fn workers_that_make_different_searches_are_refused() {
+fn workers_with_different_searches_are_refused() {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         let me = limits.peers.as_ref().expect("workers").me();
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
@@ -405,7 +406,7 @@ fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     }
     let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
     let mut command = std::process::Command::new("sh");
-    // Far more than the program itself takes, so that the search's own count of bytes ends it.
+    // The limit is far above the program's own size, so the search's byte count is what ends it.
     command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
     let ran = command.output().expect("it runs");

@@ -1,5 +1,5 @@
-//! Every model of the catalog, as it should be: it holds in every small scenario, where our search
-//! and stateright's count the same, and in simulated runs.
+//! Every model in the catalog passes its simulations and its small scenarios, in which our search
+//! and Stateright's count the same.
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::explore::Limits;
@@ -15,8 +15,8 @@ fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     scenarios.map(|info| request(info.name)).collect()
 }
 
-/// Both searches visit the same states by the same number of steps, and agree on the verdict.
-/// The exact counts are asserted beside each model.
+/// Both searches count the same states and transitions, and agree on the verdict. Each model's own
+/// tests assert the exact counts.
 #[test]
 fn every_model_has_the_same_states_in_both_searches() {
     with_each(catalog().models(), |model| {
@@ -27,7 +27,7 @@ fn every_model_has_the_same_states_in_both_searches() {
     });
 }
 
-/// Whether a scenario is small enough to compare; then the searches agree on it.
+/// Asserts that the searches agree on a scenario. Returns false if it is too large to compare.
 fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
     let limits = Limits {
         all_invariants: true,
@@ -42,7 +42,8 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
         eprintln!("{} {} is too large to compare", model.name(), request.scenario);
         return false;
     }
-    // The limit also counts the states of the recovery search, which Stateright does not have to visit.
+    // The limit also counts the states of the recovery search, which Stateright does not have to
+    // visit.
     if !ours.exhausted {
         ours = explore(&Limits { states: None, ..limits });
     }
@@ -62,8 +63,8 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
         let requests = requests(model, Engine::Simulate);
         assert!(!requests.is_empty(), "{} has something to simulate", model.name());
         for request in requests {
-            // Few will do, or some more where a goal is rare. Ten thousand runs each:
-            // `splitbrain check --all --runs 10000`.
+            // A few runs suffice unless a goal is rare. For 10,000 runs each, use `splitbrain check
+            // --all --runs 10000`.
             let few = if thorough() { 40 } else { 10 };
             let mut missing = goals_missing(model, &request, few);
             for more in [40, 200] {
@@ -76,7 +77,7 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
     });
 }
 
-/// The goals that so many runs, none of which may fail, do not reach.
+/// Simulates `runs` runs, none of which may fail, and returns the goals that they do not reach.
 fn goals_missing(model: &dyn AnyModel, request: &Request, runs: u64) -> Vec<String> {
     let campaign = Campaign::new(runs, 7);
     let report = model.simulate(request, &campaign, None, &mut Undisturbed).expect("it is listed");

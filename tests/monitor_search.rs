@@ -1,4 +1,5 @@
-//! The search of a linearizability monitor runs in `splitbrain`, not in the crate of its specification.
+//! The search of a linearizability monitor runs in `splitbrain`, not in the crate of its
+//! specification.
 
 use std::cell::Cell;
 

@@ -1,5 +1,5 @@
-//! The packed search says what the plain search says, on every scenario and bug of the catalog;
-//! and mail is forgotten only where it is proved dead.
+//! The packed search agrees with the plain search on every scenario and bug in the catalog, and
+//! discards a message only if it is proved obsolete.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::catalog::{AnyModel, Engine, Request};
@@ -18,7 +18,8 @@ fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreRe
     ExploreReport { searched: Searched::default(), ..report }
 }
 
-/// What no way of searching may change: the verdict, each length, each goal's least depth.
+/// Returns what every search must agree on: the verdict, the trace lengths, and the depth of each
+/// goal.
 fn essence(report: &ExploreReport) -> String {
     let found = report.counterexamples.iter();
     let found: Vec<_> = found.map(|one| (&one.invariant, one.steps)).collect();
@@ -26,7 +27,7 @@ fn essence(report: &ExploreReport) -> String {
 }
 
 #[test]
-fn every_scenario_is_searched_alike_and_holds_without_dead_mail() {
+fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         let mut compared = 0;
@@ -54,7 +55,7 @@ fn every_scenario_is_searched_alike_and_holds_without_dead_mail() {
 }
 
 #[test]
-fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
+fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
             let request = Request {
@@ -70,7 +71,7 @@ fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
                 let sought = report.counterexamples.iter();
                 sought.filter(|one| one.invariant == bug.invariant).map(|one| one.steps).next()
             };
-            // Others may have broken on the way to where it was left.
+            // Other invariants may have been violated before the search stopped.
             let is_too_large = found(&packed).is_none() && !packed.exhausted;
             if is_too_large {
                 continue;
@@ -83,7 +84,7 @@ fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
     });
 }
 
-/// Nodes count what they are told; a claim says which messages they no longer heed.
+/// Nodes keep the highest number received, and claim that some messages are obsolete.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Counter {
     claim: Claim,
@@ -91,11 +92,11 @@ struct Counter {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 enum Claim {
-    /// No more than the highest number is heeded, and it is durable.
+    /// Claims that numbers up to the highest are obsolete. The highest is durable.
     True,
-    /// Numbers below the highest *by two* are claimed dead, but one above is not heeded either.
+    /// Also claims that some numbers above the highest are obsolete.
     TooMuch,
-    /// True until a restart, which forgets the highest number.
+    /// Like `True`, but a restart forgets the highest number.
     NotOverRestarts,
 }
 
@@ -169,7 +170,7 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
 }
 
 #[test]
-fn a_false_claim_is_refuted_by_name_and_state() {
+fn a_false_claim_is_refuted_with_its_message_and_state() {
     for (claim, why) in [
         (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, though its model says so"),
         (Claim::NotOverRestarts, "but after `n1: restart` no longer, in 0"),
@@ -185,7 +186,7 @@ fn a_false_claim_is_refuted_by_name_and_state() {
 }
 
 #[test]
-fn a_claim_that_a_bug_makes_false_is_given_up_and_the_full_space_searched() {
+fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
     let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
     let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("sound");
     let full = Limits { full: true, ..Limits::default() };
@@ -195,7 +196,7 @@ fn a_claim_that_a_bug_makes_false_is_given_up_and_the_full_space_searched() {
 }
 
 #[test]
-fn mail_stays_where_something_else_looks_at_it() {
+fn obsolete_messages_are_kept_if_something_else_reads_them() {
     let quiet = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
     for scenario in [
         counters(Claim::True).links(splitbrain::Links::Fifo),
@@ -208,7 +209,7 @@ fn mail_stays_where_something_else_looks_at_it() {
     }
 }
 
-/// Nodes that count, each on its own, up to three; a message to itself goes with each number.
+/// Nodes that count to three independently, optionally sending themselves each number.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Alone {
     sends: bool,
@@ -239,13 +240,13 @@ impl Protocol for Alone {
     }
 }
 
-/// All that an exploration says of a scenario, but for how it searched.
+/// Describes an exploration, without the details of how it searched.
 fn told(explored: &Exploration<Alone>) -> String {
     let (searched, evidence) = Default::default();
     format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
 
-/// Nodes that count on their own; one must not count to two once another has counted.
+/// Nodes that count independently. One must not reach two once another has counted.
 fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
     Scenario::new("many", Alone { sends }, nodes).invariant(Invariant::nodes(
         "slow",
@@ -261,7 +262,7 @@ fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
 }
 
 #[test]
-fn a_wide_world_is_packed_into_a_wide_key_and_searched_alike() {
+fn a_wide_state_gets_a_wide_key_and_the_same_result() {
     for (nodes, sends, states, bits) in [
         (40, false, 6_000, 65..=128),
         (80, false, 6_000, 129..=256),
@@ -282,7 +283,7 @@ fn a_wide_world_is_packed_into_a_wide_key_and_searched_alike() {
     }
 }
 
-/// Nodes that draw a number, each on its own: ten local states each, which take four bits.
+/// Nodes that each choose a number: ten local states each, which take four bits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Drawing;
 
@@ -306,7 +307,7 @@ impl Protocol for Drawing {
 }
 
 #[test]
-fn a_world_too_wide_for_any_key_is_searched_plainly_and_says_so() {
+fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() {
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
@@ -318,7 +319,7 @@ fn a_world_too_wide_for_any_key_is_searched_plainly_and_says_so() {
 }
 
 #[test]
-fn fingerprints_find_what_exact_keys_find_and_the_odds_are_said() {
+fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
     let limits = Limits { states: Some(6_000), all_invariants: true, ..Limits::default() };
     let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("sound");
     for fingerprint in [Fingerprint::BITS_64, Fingerprint::BITS_128] {
@@ -338,7 +339,7 @@ fn fingerprints_find_what_exact_keys_find_and_the_odds_are_said() {
 }
 
 #[test]
-fn narrow_fingerprints_lose_states_and_say_so() {
+fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
     assert_eq!(exact.states, 4_usize.pow(5));
@@ -355,7 +356,7 @@ fn narrow_fingerprints_lose_states_and_say_so() {
 }
 
 #[test]
-fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_takes_none() {
+fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
@@ -366,9 +367,9 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_takes_none() 
     assert!(refused.contains("ask for one of --reference and --fingerprint"), "{refused}");
 }
 
-/// As far as so many states go, unless everything is tried.
+/// Searches stop at `most_states()`.
 #[test]
-fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
+fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         for info in explored {
@@ -380,7 +381,7 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
             assert_eq!(report(model, &request, &wide), exact, "{name}");
             let printed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let printed = report(model, &request, &printed);
-            // Whether a run recovers is told by exact states alone.
+            // Recovery can only be checked with exact states.
             if !exact.recovers.is_empty() {
                 assert_eq!((printed.verdict.exit_code(), &printed.goals), (3, &exact.goals));
             } else {
@@ -396,7 +397,7 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
 }
 
 #[test]
-fn a_single_node_is_looked_at_again_once_it_is_quiet() {
+fn a_single_node_is_checked_again_once_it_is_quiescent() {
     let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(
         Invariant::quiescent("two", "No quiet node has counted to two.", |_, nodes| {
             if nodes[0].state == 2 { broken("it has") } else { Ok(()) }
@@ -410,7 +411,7 @@ fn a_single_node_is_looked_at_again_once_it_is_quiet() {
 }
 
 #[test]
-fn a_search_ends_at_its_limit_of_memory() {
+fn a_search_ends_at_its_memory_limit() {
     let scenario = Scenario::new("some", Alone { sends: true }, 8);
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");

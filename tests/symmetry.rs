@@ -1,5 +1,6 @@
-//! States that differ only in the names of nodes are stored once, and counted as often as there are: a search says the
-//! same as one that stores them all. Where names matter, it finds that out, and says the same, too.
+//! Symmetry reduction stores one of the states that differ only in node names, but counts them all,
+//! so it gives the same result as a search without it. If names matter, the search detects that and
+//! still gives the same result.
 
 mod declared;
 
@@ -14,7 +15,7 @@ use splitbrain::{
 use super::each::with_each;
 use super::{deep, thorough};
 
-/// Larger scenarios are left out. A search by name takes about a minute for twenty million states.
+/// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn most_states() -> usize {
     match (deep(), thorough()) {
         (true, _) => 20_000_000,
@@ -23,7 +24,7 @@ fn most_states() -> usize {
     }
 }
 
-/// Looks for symmetry in a search of any size.
+/// Enables symmetry reduction for searches of any size.
 fn by_all_names() -> Limits {
     Limits { by_name: Some(0), ..Limits::default() }
 }
@@ -32,7 +33,7 @@ fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreRe
     model.explore(request, limits, &mut Undisturbed).expect("it is listed")
 }
 
-/// All that is counted.
+/// Returns all counts of a report.
 fn counts(report: &ExploreReport) -> String {
     let ExploreReport {
         states,
@@ -52,7 +53,7 @@ fn counts(report: &ExploreReport) -> String {
     )
 }
 
-/// Ends a search at so many states. [`Limits::states`] would turn symmetry off.
+/// Ends a search at the given number of states. [`Limits::states`] would turn symmetry off.
 struct UpTo(usize);
 
 impl Observer for UpTo {
@@ -62,7 +63,7 @@ impl Observer for UpTo {
     }
 }
 
-/// A search by all names and one by name, or why the scenario is left out.
+/// Searches with and without symmetry reduction, or returns why the scenario is skipped.
 fn both_searches(
     model: &dyn AnyModel,
     request: &Request,
@@ -73,7 +74,8 @@ fn both_searches(
     let up_to = |states| model.explore(request, &limits, &mut UpTo(states)).expect("it is listed");
     let most = Limits { states: Some(most_states()), full, ..Limits::default() };
     let by_name = || ended(report(model, request, &most));
-    // Of small searches the one by name gives up sooner, of large ones the other.
+    // Run first the search that reaches its limit sooner: the one without symmetry if the limit is
+    // small.
     if !deep() {
         return by_name().map(|by_name| [up_to(usize::MAX), by_name]);
     }
@@ -84,7 +86,7 @@ fn both_searches(
 }
 
 #[test]
-fn a_search_by_all_names_counts_all_states_of_every_model() {
+fn symmetry_reduction_counts_all_states_of_every_model() {
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
     with_each(splitbrain_models::catalog().models(), |model| {
@@ -103,7 +105,8 @@ fn a_search_by_all_names_counts_all_states_of_every_model() {
                     found.searched.symmetry
                 );
                 if let Symmetry::Found { states, .. } = found.searched.symmetry {
-                    // To exchange clients that have asked everything in a prefix changes no state.
+                    // Swapping clients that have finished their scripts in a prefix changes no
+                    // state.
                     assert!(states <= by_name.states, "{name}");
                     let gains = (states < by_name.states).then_some(name);
                     symmetric.lock().expect("no panic").extend(gains);
@@ -117,7 +120,7 @@ fn a_search_by_all_names_counts_all_states_of_every_model() {
 }
 
 #[test]
-fn every_bug_is_found_by_all_names_and_as_short() {
+fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
             let (scenario, name) = (bug.explored.0.to_string(), Some(bug.name.to_string()));
@@ -137,8 +140,9 @@ fn every_bug_is_found_by_all_names_and_as_short() {
     });
 }
 
-/// Bugs whose own scenarios say who acts, each with a scenario in which any server may: model, scenario,
-/// settings and bugs. The clusters are equally large, for a larger quorum takes more steps.
+/// Bugs whose scenarios fix which server acts, each with a scenario in which any server may: model,
+/// scenario, settings and bugs. The clusters have the same size, since a larger quorum takes more
+/// steps.
 type Anywhere =
     (&'static str, &'static str, &'static [(&'static str, u64)], &'static [&'static str]);
 const ANYWHERE: &[Anywhere] = &[
@@ -173,7 +177,7 @@ const ANYWHERE: &[Anywhere] = &[
 ];
 
 #[test]
-fn bugs_are_found_as_short_where_any_server_may_act() {
+fn bugs_have_equally_short_traces_if_any_server_may_act() {
     if !deep() {
         return;
     }
@@ -197,25 +201,25 @@ fn bugs_are_found_as_short_where_any_server_may_act() {
     });
 }
 
-/// Nodes call all others, and each follows whom it hears first; or whom its flaw makes it follow.
+/// Each node calls all others and follows the first that it hears, unless its flaw says otherwise.
 #[data]
 struct Calls(Flaw);
 
 #[data(Copy)]
 enum Flaw {
     None,
-    /// Of two that call, the lower is followed.
+    /// Of two callers, the lower one is followed.
     LowestWins,
     /// The same, but only from the fourth call on.
     LowestWinsLate,
-    /// Everybody calls n0 alone.
+    /// Every node calls only n0.
     CallFirst,
-    /// Only n0 lets calls wait until it has heard a yes.
+    /// Only n0 defers calls until it has received a yes.
     FirstDefers,
-    /// Everybody makes noise, too, and only n0 is said to ignore it.
+    /// Every node also sends noise, and only n0 claims to ignore it.
     FirstIgnores,
-    /// A node lists its callers as they come, and follows the first. The lists that a search meets first look
-    /// sorted, but names do not matter.
+    /// A node lists its callers in order of arrival, and follows the first. The first lists that a
+    /// search sees look sorted, but names do not matter.
     ListLooksSorted,
     /// The same with a list that is sorted, so names matter.
     ListIsSorted,
@@ -323,13 +327,13 @@ fn all_three() -> Vec<String> {
     ["n0", "n1", "n2"].map(str::to_string).to_vec()
 }
 
-/// The same with fewer calls.
+/// Reduces the number of calls.
 fn few(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
     scenario.timers[0].firing = Firing::Times(2);
     scenario
 }
 
-/// The same by all names and by each, and what became of the symmetry.
+/// Asserts that symmetry reduction does not change the result, and returns the reduced search.
 fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
     let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("it makes sense");
     let by_name = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
@@ -348,7 +352,7 @@ fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Cal
 }
 
 #[test]
-fn it_is_noticed_where_names_matter() {
+fn asymmetry_is_detected() {
     let plain = calls(Flaw::None);
     let found = explored_both_ways("all alike", &plain);
     let Symmetry::Found { interchangeable: nodes, states } = &found.searched.symmetry else {
@@ -453,7 +457,7 @@ fn it_is_noticed_where_names_matter() {
         }
         match explored.searched.symmetry {
             Symmetry::None { why: told } => assert!(told.contains(why), "{name}: {told}"),
-            // Two of the three may still be interchangeable.
+            // Two of the three may still be symmetric.
             Symmetry::Found { interchangeable: nodes, .. } => {
                 assert_eq!(nodes[0].len(), 2, "{name}: {nodes:?}")
             }
@@ -462,7 +466,7 @@ fn it_is_noticed_where_names_matter() {
     }
 }
 
-/// Ends the second search that it looks at.
+/// Ends the second search that it observes.
 #[derive(Default)]
 struct OnlyOne {
     begun: usize,
@@ -476,7 +480,7 @@ impl Observer for OnlyOne {
 }
 
 #[test]
-fn what_was_found_by_all_names_stays_found_where_no_time_is_left_to_go_by_name() {
+fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without_it() {
     let all_follow =
         |_: &Calls, nodes: &Nodes<Calls>| match nodes.iter().all(|it| it.state.follows.is_some()) {
             true => broken("nobody is left"),

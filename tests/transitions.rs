@@ -1,5 +1,5 @@
-//! Transition systems written as their TLA+ specifications are. The small ones are held to the counts that
-//! are published with those (`distinctStates` in the manifests of github.com/tlaplus/Examples).
+//! Transition systems written like their TLA+ specifications. The small ones are checked against
+//! the published counts (`distinctStates` in the manifests of github.com/tlaplus/Examples).
 
 #[path = "../examples/commit_by_messages.rs"]
 #[expect(dead_code, reason = "its main explores more than a test should")]
@@ -34,7 +34,7 @@ use splitbrain::{
 const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
 
-/// All of it, whatever breaks.
+/// Explores the whole space, even after a violation.
 fn whole<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, ..Limits::default() };
     explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
@@ -55,7 +55,7 @@ fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
 }
 
 #[test]
-fn a_system_is_introduced_and_drawn_as_what_it_is() {
+fn a_transition_system_is_described_and_drawn_without_nodes() {
     let scenario = die_hard::scenario();
     assert_eq!(scenario.in_words(), ["a transition system"]);
     let picture = scenario.explore().story().expect("it can be done").to_svg();
@@ -63,7 +63,7 @@ fn a_system_is_introduced_and_drawn_as_what_it_is() {
     assert!(picture.contains(step), "{picture}");
 }
 
-/// Three ways to four, and one that goes by two of them.
+/// Three paths to four, and one that combines two of them.
 #[data(Saved)]
 struct Ways;
 
@@ -96,7 +96,7 @@ fn an_invariant_of_states_may_say_why_it_does_not_hold() {
 }
 
 #[test]
-fn ways_that_differ_in_kind_are_told_on_request() {
+fn distinct_counterexamples_are_reported_on_request() {
     let scenario = Scenario::of("ways", Ways).always("not-four", "Not four.", |_, at| *at != 4);
     assert_eq!(whole(&scenario).found.len(), 1, "a search ends with the first");
     for (most, expected) in [(9, &["by 1", "by 2", "by 3"][..]), (2, &["by 1", "by 2"])] {
@@ -149,7 +149,7 @@ fn smaller_rings_and_commits_hold_and_stateright_counts_the_same() {
     assert_eq!(oracle::count(commit).expect("it makes sense").states, explored.states);
 }
 
-/// Counts down from one of its first numbers, by one or by two. At 9 it stays.
+/// Counts down by one or two from one of its initial numbers. It stays at 9.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Countdown(Vec<u8>);
 
@@ -175,7 +175,7 @@ impl Transitions for Countdown {
 }
 
 #[test]
-fn a_deadlock_can_be_asked_about_and_an_action_may_lead_to_several_states() {
+fn deadlocks_can_be_checked_and_an_action_may_have_several_successors() {
     let scenario = Scenario::of("countdown", Countdown(vec![3, 5, 3])).never_deadlocks();
     let explored = whole(&scenario);
     assert_eq!((explored.levels.clone(), explored.states), (vec![2, 3, 1], 6));
@@ -191,7 +191,7 @@ fn a_deadlock_can_be_asked_about_and_an_action_may_lead_to_several_states() {
 }
 
 #[test]
-fn a_page_finds_a_way_on_from_the_first_state_that_it_shows() {
+fn play_searches_on_from_the_initial_state_that_it_shows() {
     let scenario = Scenario::of("countdown", Countdown(vec![5, 3])).never_deadlocks();
     let page = Play::new(&scenario, &[]);
     let find = |way: &str| {
@@ -210,7 +210,7 @@ fn a_state_whose_actions_all_lead_back_is_one_state() {
     assert_eq!((explored.states, explored.transitions, explored.found.len()), (1, 1, 0));
 }
 
-/// Counts down without a look at where it ends.
+/// Counts down without checking for zero.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Careless {
     looks: bool,
@@ -230,7 +230,8 @@ impl Transitions for Careless {
     }
 }
 
-/// Its own search, the packed one, which alone knows what was covered, and the plain one.
+/// Compares the dedicated search, the packed search (the only one with coverage), and the plain
+/// search.
 fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let all = Limits { all_invariants: true, ..Limits::default() };
     let searches = [
@@ -252,7 +253,7 @@ fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 }
 
 #[test]
-fn a_transition_system_has_a_search_of_its_own_that_tells_what_others_do() {
+fn the_search_for_transition_systems_agrees_with_the_others() {
     let countdown = || Scenario::of("countdown", Countdown(vec![3, 8, 3])).never_deadlocks();
     let explored = [
         all_tell_the_same(&die_hard::scenario()).searched,
@@ -269,8 +270,8 @@ fn a_transition_system_has_a_search_of_its_own_that_tells_what_others_do() {
 }
 
 #[test]
-fn an_action_that_panics_is_told_with_its_trace() {
-    // A number that overflows is found in both profiles.
+fn an_action_that_panics_is_reported_with_its_trace() {
+    // An overflow is found in both profiles.
     for (looks, steps, why) in [(true, 2, "nothing is left"), (false, 3, "subtract with overflow")]
     {
         let explored = all_tell_the_same(&Scenario::of("careless", Careless { looks }));
@@ -287,7 +288,7 @@ fn a_commit_has_the_same_states_whichever_way_it_is_written() {
     assert_eq!(whole(&commit_by_messages::scenario(1)).states, states);
 }
 
-/// Whatever a table says: where it may begin, and from each state its actions and where they lead.
+/// A system given by a table of initial states, and of each state's actions and successors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Drawn<const COMPACT: bool> {
     first: Vec<u8>,
@@ -331,7 +332,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn searches_tell_the_same_of_random_transition_systems(
+    fn searches_agree_on_random_transition_systems(
         first in vec(0_u8..12, 1..4),
         next in vec(vec((0_u8..3, 0_u8..12), 0..4), 12),
         (bad, last) in (0_u8..12, 0_u8..12),
@@ -351,7 +352,7 @@ proptest! {
     }
 
     #[test]
-    fn a_small_set_does_what_a_tree_does(changes in vec((0..2_usize, 0..3, 0..6_u8), 0..20)) {
+    fn a_small_set_behaves_like_a_btree_set(changes in vec((0..2_usize, 0..3, 0..6_u8), 0..20)) {
         let (mut small, mut tree) = <([SmallSet<u8>; 2], [BTreeSet<u8>; 2])>::default();
         for (at, change, item) in changes {
             match change {
@@ -366,7 +367,7 @@ proptest! {
     }
 }
 
-/// Goes from each of these states to each. It panics where it is shown another state than it should.
+/// Moves from each of these states to every other. Panics if it is given an unknown state.
 #[data]
 struct Jumps<S>(BTreeSet<S>);
 
@@ -469,11 +470,11 @@ impl Transitions for Colliding {
 }
 
 #[test]
-fn states_with_the_same_hash_are_told_apart() {
+fn states_with_the_same_hash_are_distinguished() {
     assert_eq!(whole(&Scenario::of("colliding", Colliding(0))).states, 256);
 }
 
-/// A binary tree of numbers without an end. From some number on, `next` is not pure.
+/// An infinite binary tree of numbers. From some number on, `next` is impure.
 #[data]
 struct Doubling {
     impure_from: u32,
@@ -497,7 +498,7 @@ impl Transitions for Doubling {
 }
 
 #[test]
-fn a_system_that_is_not_pure_is_found_out_early_and_late() {
+fn an_impure_system_is_detected_early_and_late() {
     for impure_from in [3, 10_010] {
         let scenario = Scenario::of("doubling", Doubling { impure_from }).depth(14);
         let explored = explore(&scenario, &Limits::default(), &mut Undisturbed);
@@ -506,7 +507,7 @@ fn a_system_that_is_not_pure_is_found_out_early_and_late() {
 }
 
 #[test]
-fn a_limit_of_memory_or_an_observer_ends_a_search_without_an_end() {
+fn a_memory_limit_or_an_observer_ends_an_infinite_search() {
     struct Impatient;
     impl Observer for Impatient {
         fn look(&mut self, progress: &Progress<'_>) -> Option<String> {

@@ -60,7 +60,7 @@ fn an_honest_node_logs_a_byzantine_node_like_any_other() {
 }
 
 #[test]
-fn the_log_that_the_model_writes_fits_too() {
+fn the_log_that_the_model_writes_conforms_too() {
     for seed in 0..5 {
         let log = log_of(&relays(), &walk(&relays(), (seed, 0), 30)).expect("a run");
         relays().follow(&Log::new("log", log).always("all")).assert_fits();

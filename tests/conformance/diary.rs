@@ -1,4 +1,4 @@
-//! Logs of a node that has a clock, counts its lives, and passes on the texts that it is given.
+//! Logs of a node that has a clock, counts its restarts, and forwards the texts that it receives.
 
 use splitbrain::conformance::{Followed, Log};
 use splitbrain::simulate::Storm;
@@ -70,7 +70,7 @@ fn a_crash_may_undo_a_restart() {
 }
 
 #[test]
-fn what_looks_like_a_copy_may_be_a_message_that_is_sent_later() {
+fn an_apparent_duplicate_may_be_a_message_that_is_sent_later() {
     let lines = ["a", "a", "b"].map(|text| format!(r#"{{"node":0,"input":"{text}","clock":0}}"#));
     let heard = ["a", "a", "b"]
         .map(|text| format!(r#"{{"node":1,"receive":"{text}","from":0,"clock":0}}"#));
@@ -91,7 +91,7 @@ fn a_client_may_have_asked_another_node_first() {
 }
 
 #[test]
-fn a_storms_client_may_ask_unlogged_only_behind_its_first_request() {
+fn a_simulated_client_has_unlogged_requests_only_after_its_first_one() {
     let storm = Storm::default().clients(1, |_, _, asked| {
         let (node, text) = *[(0, "a"), (0, "b"), (1, "cc")].get(asked as usize)?;
         Some((To::Node(NodeId(node)), text.to_string()))

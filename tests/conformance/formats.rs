@@ -69,7 +69,7 @@ fn a_clock_that_steps_back_does_not_reorder_a_file() {
 }
 
 #[test]
-fn files_in_a_doubtful_order_are_an_error_and_not_a_violation() {
+fn files_in_an_ambiguous_order_are_an_error_and_not_a_violation() {
     let (plain, lines) = (lines_of(ELECTION), timed(|at| json!(at)));
     assert_error(files(&[&plain[5..], &plain[..5]]), "list the oldest file first");
     assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]), "older than the first line");

@@ -1,4 +1,4 @@
-//! How lines are read, and what is said of those that do not fit.
+//! Parsing of log lines, and the report for a line that does not conform.
 
 use splitbrain::Verdict;
 use splitbrain::conformance::{Followed, Log, follow};
@@ -21,7 +21,7 @@ fn followed(log: Log) -> Result<Followed, String> {
     follow(&raft("storm", None), &log, &mut |_, _| None)
 }
 
-/// The log with one text in place of another.
+/// Returns the log with `old` replaced by `new`.
 fn with(old: &str, new: &str) -> Log {
     assert!(ELECTED.contains(old), "{old}");
     Log::new("log", ELECTED.replace(old, new))
@@ -48,7 +48,7 @@ fn loggers_may_write_a_line_in_many_ways() {
 }
 
 #[test]
-fn a_report_calls_nodes_as_the_log_does() {
+fn a_report_uses_the_node_names_of_the_log() {
     let wrong = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
     let renamed = wrong.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
     let log = Log::new("log", renamed).names(["n1", "n2", "n3"]).always("all");
@@ -75,7 +75,7 @@ fn a_field_of_the_state_can_be_left_out() {
 }
 
 #[test]
-fn what_cannot_be_read_is_refused_with_its_line() {
+fn an_unreadable_line_is_refused_with_its_line_number() {
     let start = r#"{"node":"n2","life":"start"}"#;
     for (log, why) in [
         (with(start, "started"), "log, line 1: it is no JSON (expected value, at column 1)"),
@@ -115,7 +115,7 @@ fn what_cannot_be_read_is_refused_with_its_line() {
 }
 
 #[test]
-fn what_is_left_out_is_said() {
+fn ignored_content_is_reported() {
     let text = format!("{{\"msg\":\"hello\"}}\n{ELECTED}{{\"node\":\"n0\",\"se");
     let found = followed(
         Log::new("log", text.replace("\"life\":\"start\"", "\"up\":1")).sometimes("send:vot"),
@@ -137,7 +137,7 @@ fn what_is_left_out_is_said() {
 }
 
 #[test]
-fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
+fn a_nonconforming_line_is_shown_next_to_what_the_model_does() {
     let second = "{\"node\":\"n0\",\"send\":\"request_vote\",\"to\":\"n2\",\"term\":1}\n";
     for (log, line, said) in [
         (
@@ -172,7 +172,7 @@ fn a_line_that_does_not_fit_is_told_beside_what_the_model_does() {
 }
 
 #[test]
-fn a_short_log_is_told_what_follows_if_every_cause_has_a_line() {
+fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
     let found = followed(Log::new("log", include_str!("second-vote.jsonl")).effort(3_000));
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
@@ -184,7 +184,7 @@ fn a_short_log_is_told_what_follows_if_every_cause_has_a_line() {
 }
 
 #[test]
-fn a_search_that_is_ended_says_where_it_was_stuck() {
+fn an_interrupted_search_reports_where_it_was_stuck() {
     let (log, mut looks) = (with("\"elected\",\"term\":1", "\"elected\",\"term\":0"), 0..500);
     let log = log.sometimes("receive,timeout,send,event");
     let found = follow(&raft("storm", None), &log, &mut |_, _| {
@@ -199,7 +199,7 @@ fn a_search_that_is_ended_says_where_it_was_stuck() {
 }
 
 #[test]
-fn a_kind_without_lines_is_compared_only_where_that_is_asked() {
+fn a_kind_without_lines_is_compared_only_on_request() {
     let goes_on = format!("{ELECTED}{{\"node\":\"n0\",\"timeout\":\"heartbeat\"}}\n");
     followed(Log::new("log", &goes_on)).expect("a log").assert_fits();
     let found = followed(Log::new("log", goes_on).always("all")).expect("a log");
@@ -207,7 +207,7 @@ fn a_kind_without_lines_is_compared_only_where_that_is_asked() {
 }
 
 #[test]
-fn a_crash_may_undo_the_step_before_it_unless_another_node_has_heard_of_that() {
+fn a_crash_may_undo_the_last_step_unless_another_node_has_seen_its_effect() {
     let restart = "{\"node\":\"n1\",\"life\":\"restart\",\"state\":{\"voted_for\":null}}\n";
     let unheard: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
     let found = followed(Log::new("log", unheard + restart)).expect("a log");
@@ -229,7 +229,7 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
 }
 
 #[test]
-fn a_message_without_its_line_has_not_left_a_node_that_dies() {
+fn an_unlogged_message_of_a_crashing_node_was_not_sent() {
     let vote = r#"{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}"#;
     let dies = ELECTED.replace(vote, r#"{"node":"n1","life":"restart"}"#);
     let heard = followed(Log::new("log", &dies).always("receive,timeout,input,send:vote"));
@@ -242,7 +242,7 @@ fn a_message_without_its_line_has_not_left_a_node_that_dies() {
 }
 
 #[test]
-fn a_line_of_a_node_that_dies_may_tell_of_any_message_that_it_fits() {
+fn a_line_of_a_crashing_node_may_describe_any_matching_message() {
     let heard_by = |nodes: &[u8]| {
         let dies = r#"{"node":0,"timeout":"election"}
 {"node":0,"send":"request_vote"}
@@ -257,7 +257,7 @@ fn a_line_of_a_node_that_dies_may_tell_of_any_message_that_it_fits() {
 }
 
 #[test]
-fn a_vague_line_tells_first_of_what_must_have_a_line() {
+fn a_vague_line_is_first_matched_with_what_must_be_logged() {
     let asks = r#"{"node":"n0","input":{"command":{"client":"c0","serial":0,"command":{"add":1}}}}
 {"node":"n0","event":true}
 {"node":"n0","timeout":"heartbeat"}"#;
@@ -271,7 +271,7 @@ fn a_vague_line_tells_first_of_what_must_have_a_line() {
 }
 
 #[test]
-fn lines_of_what_the_model_does_not_do_can_be_left_out() {
+fn lines_that_the_model_does_not_cover_can_be_ignored() {
     let refusal = r#"{"node":"n1","send":{"vote":{"term":1,"granted":false}},"to":"n2"}"#;
     let log = Log::new("log", format!("{ELECTED}{refusal}\n")).always("receive,timeout,input");
     followed(log.clone()).expect("a log").assert_does_not_fit();

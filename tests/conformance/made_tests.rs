@@ -1,4 +1,4 @@
-//! Tests that are made from Raft: what they cover, their files, and what they say of a system.
+//! Tests generated from Raft: their coverage, their files, and their verdicts on a system.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -29,7 +29,7 @@ fn nodes(bug: Option<&str>) -> impl System + use<> {
 }
 
 #[test]
-fn they_have_every_arm_that_a_whole_search_counts_and_every_goal() {
+fn generated_tests_cover_every_arm_and_goal_of_an_exhaustive_search() {
     let plain = |name: &str| name.to_lowercase().replace('_', "");
     let arms = RAFT
         .arms
@@ -64,7 +64,7 @@ fn they_have_every_arm_that_a_whole_search_counts_and_every_goal() {
 }
 
 #[test]
-fn the_model_passes_them_and_a_bug_is_named_by_its_step_and_field() {
+fn the_model_passes_and_a_bug_is_reported_with_its_step_and_field() {
     RAFT.suite.assert_passes(|_| nodes(None));
     let found = RAFT.suite.replay(|_| nodes(Some("forgot-vote")));
     assert!(!found.is_empty());
@@ -80,7 +80,7 @@ fn the_model_passes_them_and_a_bug_is_named_by_its_step_and_field() {
 }
 
 #[test]
-fn a_system_that_says_less_is_compared_in_what_it_says() {
+fn only_the_fields_that_a_system_reports_are_compared() {
     let terms = |bug| {
         let mut nodes = nodes(bug);
         move |step: &TestStep| {
@@ -101,7 +101,7 @@ fn a_system_that_says_less_is_compared_in_what_it_says() {
 
 #[test]
 #[should_panic(expected = "nothing was compared")]
-fn a_system_that_says_nothing_passes_nothing() {
+fn a_system_that_reports_nothing_passes_nothing() {
     RAFT.suite.assert_passes(|_| |_: &TestStep| Ok(Response::default()));
 }
 
@@ -135,8 +135,8 @@ fn textbook(scenario: &str, nodes: u64) -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, scenario, None, &nodes).expect("it is listed")
 }
 
-/// Returns whether some step delivers a message that is `wanted`, given the message, the node's state before
-/// it, and the node's earlier steps.
+/// Returns whether some step delivers a message that is `wanted`, given the message, the node's
+/// state before it, and the node's earlier steps.
 fn delivers(suite: &Suite, wanted: fn(&TestStep, &Value, &Value, &[&TestStep]) -> bool) -> bool {
     suite.tests.iter().any(|test| {
         test.steps.iter().enumerate().any(|(at, step)| {
@@ -204,7 +204,7 @@ fn a_test_of_format_1_loads_and_passes() {
 }
 
 #[test]
-fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alone() {
+fn saved_tests_replay_and_replace_only_earlier_tests() {
     let folder = tempfile::tempdir().expect("a folder");
     RAFT.suite.save(&folder).expect("it can be written");
     let mut loaded = Suite::load(&folder).expect("they were saved");
@@ -250,7 +250,7 @@ fn they_are_saved_with_runs_that_replay_and_take_the_place_of_earlier_tests_alon
 }
 
 #[test]
-fn a_field_of_a_message_is_not_taken_for_its_kind() {
+fn a_field_of_a_message_is_not_mistaken_for_its_kind() {
     let found = RAFT.suite.replay(|_| {
         let mut nodes = nodes(None);
         move |step: &TestStep| {

@@ -1,4 +1,4 @@
-//! Logs that are held to models, and tests that are made from them.
+//! Trace validation and generated tests.
 
 mod byzantine;
 mod diary;
@@ -21,7 +21,7 @@ fn raft(scenario: &str, bug: Option<&str>) -> Scenario<Raft<Total>> {
     build(&RaftModel, scenario, bug, &BTreeMap::new()).expect("it is listed")
 }
 
-/// The lines of a log.
+/// Parses the lines of a log.
 fn lines_of(log: &str) -> Vec<Value> {
     log.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
 }
@@ -30,7 +30,7 @@ fn text_of(lines: &[Value]) -> String {
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
-/// A log that says only this of what a whole one says: verbs, `state` and `clock`. Restarts stay.
+/// Reduces a complete log to the `kept` verbs, `state` and `clock`. Restarts are always kept.
 fn thinned(whole: &str, kept: &[&str]) -> Vec<Value> {
     let verbs = ["receive", "timeout", "input", "send", "event"];
     let thin = |mut line: Value| {
@@ -47,7 +47,7 @@ fn thinned(whole: &str, kept: &[&str]) -> Vec<Value> {
     lines_of(whole).into_iter().filter_map(thin).collect()
 }
 
-/// The same lines, one node behind the other.
+/// Groups the lines by node.
 fn by_node(mut lines: Vec<Value>) -> Vec<Value> {
     lines.sort_by_key(|line| std::cmp::Reverse(line["node"].to_string()));
     lines

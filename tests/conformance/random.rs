@@ -1,5 +1,6 @@
-//! Compares `follow` with `World` on random protocols. It never refutes the log of a run, it reports a violation
-//! only if that run has it, and the run that it finds writes the log and satisfies the invariants.
+//! Compares `follow` with `World` on random protocols. It never refutes the log of a run, it
+//! reports a violation only if that run has it, and the run that it finds writes the log and
+//! satisfies the invariants.
 
 use std::cell::Cell;
 
@@ -45,7 +46,7 @@ fn any_walks() -> impl Strategy<Value = Walked> {
     walks(prop_oneof![5 => Just(SHORT), 1 => Just(LONG)])
 }
 
-/// The lines without those of messages that nobody receives, where their node dies right behind them.
+/// Removes the lines of messages that are never received and whose sender crashes right after them.
 fn with_sudden_deaths(mut lines: Vec<Value>) -> Vec<Value> {
     for at in (0..lines.len()).rev() {
         let (line, later) = (&lines[at], &lines[at + 1..]);
@@ -77,7 +78,8 @@ fn followed(scenario: &Scenario<Table>, lines: &[Value]) -> Followed {
     scenario.follow(&Log::new("log", text_of(lines)).effort(5_000))
 }
 
-/// The walk explains its log. So the log is not refuted, and an invariant that every run breaks is broken by it.
+/// The walk explains its log, so the log must not be refuted, and any reported violation must occur
+/// in the walk.
 fn is_true_of(walked: &Walked, followed: &Followed) -> TestCaseResult {
     let Verdict::Violated { invariant, .. } = &followed.verdict else { return Ok(()) };
     let replayed = replay(&walked.scenario, &walked.run, Some(invariant));
@@ -85,8 +87,8 @@ fn is_true_of(walked: &Walked, followed: &Followed) -> TestCaseResult {
     Ok(())
 }
 
-/// The run is one of `World`, and each node writes these lines in it. A line that tells only the state stands
-/// for no step, and a crash may undo one.
+/// Checks that the run replays on `World` and that each node writes these lines in it. A line with
+/// only a state is not a step, and a crash may undo a step.
 fn its_run_writes(
     scenario: &Scenario<Table>,
     followed: &Followed,
@@ -110,7 +112,7 @@ fn its_run_writes(
     let is_step = |line: &&Value| ALL[..5].iter().any(|verb| line.get(verb).is_some());
     for line in lines.iter().filter(is_step) {
         let place = written.iter().position(|own| own == line);
-        // A node passes over an input that it does not take.
+        // A node skips an input that it does not accept.
         prop_assert!(
             place.is_some() || line.get("input").is_some(),
             "{line} is not written\n{followed}"
@@ -134,7 +136,7 @@ fn change(lines: &mut [Value], place: Index) -> TestCaseResult {
     Ok(())
 }
 
-/// Follows a complete log, and checks the run of a pass.
+/// Validates a complete log and, if it conforms, checks the run that was found.
 fn followed_whole(walked: &Walked, lines: &[Value]) -> Result<Followed, TestCaseError> {
     let log = Log::new("log", text_of(lines)).always("all").effort(20_000);
     let followed = walked.scenario.follow(&log);
@@ -144,7 +146,8 @@ fn followed_whole(walked: &Walked, lines: &[Value]) -> Result<Followed, TestCase
     Ok(followed)
 }
 
-/// Asserts that nine in ten random cases are decided, and that they end with each of the exit codes `expected`.
+/// Asserts that nine in ten random cases are decided, and that they end with each of the exit codes
+/// `expected`.
 fn assert_decided<T: std::fmt::Debug>(
     cases: impl Strategy<Value = T>,
     expected: &[u8],
@@ -153,7 +156,7 @@ fn assert_decided<T: std::fmt::Debug>(
     let by_code: [Cell<u32>; 5] = Default::default();
     let counted = TestRunner::new(config(300)).run(&cases, |case| {
         let followed = follow(case)?;
-        // No search can decide a log that both a violating and a harmless run explain.
+        // A log that both a violating and a harmless run explain cannot be decided.
         let is_open = followed.to_string().contains("another run explains the log and does not");
         let count = &by_code[usize::from(followed.verdict.exit_code())];
         count.set(count.get() + u32::from(!is_open));
@@ -175,7 +178,8 @@ fn complete_logs_are_decided(walks: impl Strategy<Value = Walked>) {
         if followed.verdict.exit_code() != 3 {
             return Ok(followed);
         }
-        // Even a complete log does not say when a message was lost, which two of the invariants can see.
+        // Even a complete log does not say when a message was lost, which two of the invariants can
+        // see.
         walked.scenario.invariants.retain(|it| !["world", "quiet"].contains(&it.name));
         let followed = followed_whole(&walked, &lines)?;
         is_true_of(&walked, &followed)?;
@@ -184,12 +188,12 @@ fn complete_logs_are_decided(walks: impl Strategy<Value = Walked>) {
 }
 
 #[test]
-fn the_whole_log_of_a_run_fits_in_any_order() {
+fn the_complete_log_of_a_run_conforms_in_any_order() {
     complete_logs_are_decided(walks(Just(SHORT)));
 }
 
 #[test]
-fn the_whole_log_of_a_long_run_fits_in_any_order() {
+fn the_complete_log_of_a_long_run_conforms_in_any_order() {
     let is_long = |walked: &Walked| walked.run.len() >= LONG;
     complete_logs_are_decided(walks(Just(LONG)).prop_filter("a walk that lasts", is_long));
 }
@@ -211,7 +215,7 @@ proptest! {
     #![proptest_config(config(600))]
 
     #[test]
-    fn a_part_of_it_is_never_refuted(
+    fn a_partial_log_is_never_refuted(
         walked in any_walks(), kept in subsequence(&ALL[..], 1..7), apart: bool,
     ) {
         let lines = thinned(&walked.log, &kept);
@@ -246,7 +250,7 @@ proptest! {
     }
 
     #[test]
-    fn a_changed_log_fits_only_a_run_that_writes_it(
+    fn a_changed_log_conforms_only_to_a_run_that_writes_it(
         walked in any_walks(), kept in subsequence(&ALL[..], 3..=7), place: Index,
     ) {
         let mut lines = thinned(&walked.log, &kept);
@@ -262,7 +266,7 @@ proptest! {
     #![proptest_config(config(60))]
 
     #[test]
-    fn a_protocol_passes_the_tests_that_are_made_from_it(scenario in scenarios()) {
+    fn a_protocol_passes_the_tests_generated_from_it(scenario in scenarios()) {
         let covering = cover(std::slice::from_ref(&scenario), 200, &mut |_, _| None);
         let suite = covering.expect("a scenario that makes sense").suite;
         prop_assume!(!suite.tests.is_empty());

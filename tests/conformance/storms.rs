@@ -1,4 +1,4 @@
-//! Logs of runs under faults: of Raft, which say much or little; and of every model.
+//! Logs of simulated runs: complete and partial logs of Raft, and one log of every model.
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{Engine, Request};
@@ -11,7 +11,7 @@ use super::{by_node, lines_of, raft, text_of, thinned};
 use crate::catalog;
 use crate::each::with_each;
 
-/// The log of a storm, up to the moment at which its nodes have told or been asked so many things.
+/// Returns the log of a simulated run, up to the first `things` events and inputs.
 fn stormy(seed: u64, things: u32) -> String {
     let mut scenario = raft("storm", None);
     scenario.invariants = vec![Invariant::history("ends", "It goes on.", things, |left, _| {
@@ -28,7 +28,7 @@ fn followed(lines: &[Value]) -> Followed {
 }
 
 #[test]
-fn a_whole_log_fits_whatever_the_clocks_of_its_machines_say() {
+fn a_complete_log_conforms_regardless_of_its_timestamps() {
     for seed in 1..=3 {
         let mut lines = lines_of(&stormy(seed, 200));
         let found = followed(&by_node(lines.clone()));
@@ -45,7 +45,7 @@ fn a_whole_log_fits_whatever_the_clocks_of_its_machines_say() {
 }
 
 #[test]
-fn a_log_that_says_less_fits_too() {
+fn a_partial_log_conforms_too() {
     let whole = stormy(1, 100);
     for kept in [
         &["receive", "timeout", "input"][..],
@@ -70,15 +70,16 @@ fn a_leader_hears_from_a_follower_though_no_line_needs_that() {
     }
     let found = followed(&lines);
     found.assert_fits();
-    // One answer a command would explain the log; but then the other follower gets all entries each time.
+    // One response per command would explain the log, but the other follower would then be sent all
+    // entries each time.
     let answers = found.guessed.iter().find(|(what, _)| what == "receive appended");
     assert!(answers.is_some_and(|(_, times)| *times > 101), "{found}");
 }
 
 #[test]
-fn one_wrong_field_in_a_long_log_is_named_with_its_line() {
+fn one_wrong_field_in_a_long_log_is_reported_with_its_line() {
     let mut lines = lines_of(&stormy(2, 200));
-    // Of its messages it says no more than how many entries they have.
+    // The log shows only the number of entries in each message.
     for line in &mut lines {
         for verb in ["send", "receive"] {
             let entries = line.pointer_mut(&format!("/{verb}/append/entries"));
@@ -100,7 +101,7 @@ fn one_wrong_field_in_a_long_log_is_named_with_its_line() {
 }
 
 #[test]
-fn a_log_that_says_too_little_is_told_what_would_help() {
+fn a_log_with_too_little_detail_gets_a_hint() {
     let lines = [
         json!({"node": "n0", "event": "elected", "term": 1}),
         json!({"node": "n1", "event": "elected", "term": 1}),
@@ -111,13 +112,13 @@ fn a_log_that_says_too_little_is_told_what_would_help() {
     assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (2, Some(2)));
     assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
 
-    // Whoever knows that it takes few steps gets an answer.
+    // A bound on unlogged steps makes the search finish.
     let bounded = Log::new("log", text_of(&lines)).always("input").unlogged(3);
     raft("storm", None).follow(&bounded).assert_does_not_fit();
 }
 
 #[test]
-fn the_log_of_each_models_runs_fits_that_model() {
+fn the_log_of_a_simulated_run_conforms_to_its_model() {
     with_each(catalog().models(), |model| {
         let scenario = model.first_for(Engine::Explore).expect("it has one").name.to_string();
         let request = Request { scenario, ..Request::default() };
@@ -138,7 +139,7 @@ fn the_log_of_each_models_runs_fits_that_model() {
 }
 
 #[test]
-fn a_log_with_a_bug_fits_only_the_model_with_that_bug_and_breaks_its_invariant() {
+fn a_log_with_a_bug_conforms_only_to_the_buggy_model_and_violates_its_invariant() {
     let buggy = raft("election", Some("forgot-vote"));
     let explored = buggy.explore();
     let run = &explored.assert_violates("election-safety").steps;

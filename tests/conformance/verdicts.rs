@@ -19,7 +19,7 @@ fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
 }
 
-/// Two candidates stand in each of `terms` terms. A wiped disk then lets both win the last one.
+/// Two candidates run in each of `terms` terms. A wiped disk then lets both win the last one.
 fn late_wipe(terms: u32) -> Vec<Value> {
     let mut lines = Vec::from([0, 1, 2].map(|node| json!({"node": node, "life": "start"})));
     for (term, node) in (1..=terms).flat_map(|term| [(term, 0), (term, 2)]) {
@@ -76,7 +76,8 @@ fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
     assert_inconclusive(&follow(&textbook(), &log, &mut stop).expect("a log"), "time is up");
 }
 
-/// A node that enters and leaves a critical section when asked. It tells the next node when it leaves.
+/// A node that enters and leaves a critical section on request, and notifies the next node when it
+/// leaves.
 #[data(Copy, Saved)]
 struct Door;
 
@@ -141,7 +142,8 @@ fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
     let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
     assert_inconclusive(&doors().follow(&complete(&overlap)), "another run explains the log");
 
-    // Each node hears of the other's leaving after it has entered, and one hears it before it leaves.
+    // Each node learns that the other has left only after it has entered itself, and one learns it
+    // before leaving.
     let hears = |node: u8| json!({"node": node, "receive": true, "from": 1 - node});
     let ordered =
         [asks(1, "Enter"), asks(0, "Leave"), asks(0, "Enter"), asks(1, "Leave"), asks(1, "Enter")];
@@ -167,7 +169,7 @@ fn entered_once() -> Invariant<Door> {
 }
 
 #[test]
-fn a_certain_violation_is_reported_even_after_a_doubtful_one() {
+fn a_certain_violation_is_reported_even_after_an_uncertain_one() {
     let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
     let found = doors().invariant(entered_once()).follow(&complete(&overlap));
     assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");

@@ -1,4 +1,4 @@
-//! Bracha's broadcast: it stands as many liars as it claims and no more, to the last state.
+//! Bracha's broadcast tolerates exactly as many Byzantine nodes as it claims.
 
 use super::common;
 use splitbrain::catalog::Model;
@@ -19,16 +19,16 @@ fn byzantine_broadcast_holds_in_every_small_scenario() {
     common::hold_as_large(&Bracha, &table, &Limits::default());
 }
 
-/// What the shortest trace breaks, how long it is, and why.
+/// Returns the invariant, length and reason of the shortest counterexample.
 fn first_found(name: &str, bug: Option<&str>, settings: common::Settings<'_>) -> (usize, String) {
     let scenario = common::scenario(&Bracha, name, bug, settings);
     let found = common::explored(&scenario, &common::up_to(100_000)).found.remove(0);
     (found.trace.len(), format!("{}: {}", found.invariant, found.reason))
 }
 
-/// Two readies make a node ready, and with its own it has three.
+/// Two `Ready` messages make a node ready, and its own is the third.
 #[test]
-fn one_liar_too_many_breaks_agreement_and_integrity() {
+fn one_byzantine_node_too_many_breaks_agreement_and_integrity() {
     for (name, steps, reason) in [
         ("lying-sender", 4, "agreement: n1 has delivered A, and n2 B"),
         ("lying-other", 2, "integrity: n0 delivers A, which was not broadcast"),
@@ -38,7 +38,7 @@ fn one_liar_too_many_breaks_agreement_and_integrity() {
 }
 
 #[test]
-fn a_lying_sender_among_three_nodes_breaks_totality() {
+fn a_byzantine_sender_among_three_nodes_breaks_totality() {
     let (steps, reason) = first_found("withholding", Some("too-many-liars"), &[("nodes", 3)]);
     assert!(
         reason
@@ -48,7 +48,7 @@ fn a_lying_sender_among_three_nodes_breaks_totality() {
     assert_eq!(steps, 6);
 }
 
-/// Where n = 3f + 1 the two quorums are the same, which hides the mistake from tests of four nodes.
+/// If n = 3f + 1 the two quorums are equal, which hides the bug from tests with four nodes.
 #[test]
 fn the_small_echo_quorum_makes_no_difference_among_four_nodes() {
     let scenario = common::scenario(&Bracha, "withholding", Some("small-echo-quorum"), &[]);
@@ -56,18 +56,18 @@ fn the_small_echo_quorum_makes_no_difference_among_four_nodes() {
 }
 
 #[test]
-fn byzantine_broadcast_holds_where_its_mistakes_show() {
+fn byzantine_broadcast_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&Bracha, 100_000, |_| true);
     common::protocol_holds_in_storms_where_bugs_show(&Bracha, 1_000);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     common::bugs_are_found_by_their_names(Bracha.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn byzantine_broadcast_holds_in_storms_with_two_liars() {
+fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
     for sender_lies in [0, 1] {
         let settings = [("sender-lies", sender_lies)];
         let found = common::storm_breaks_nothing(&Bracha, "two-liars", &settings, 300);
@@ -77,7 +77,7 @@ fn byzantine_broadcast_holds_in_storms_with_two_liars() {
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     common::are_refused(
         &Bracha,
         &[

@@ -1,5 +1,4 @@
-//! EPaxos: all replicas commit the same and execute it in one order, to the last state, and where its
-//! mistakes show.
+//! EPaxos: all replicas commit the same commands and execute them in the same order.
 
 use super::{common, thorough};
 use splitbrain::catalog::Model;
@@ -30,7 +29,8 @@ fn five_replicas_recover_what_the_fast_path_has_committed() {
     common::holds(&scenario, &common::up_to(MOST));
 }
 
-/// One recovery commits, and a second one finds the leader's old vote under the ballot of the first.
+/// One recovery commits, and a second one finds the leader's old vote under the ballot of the
+/// first.
 #[test]
 fn one_ballot_fails_at_the_second_recovery() {
     let found = |turns| {
@@ -46,26 +46,26 @@ fn one_ballot_fails_at_the_second_recovery() {
 }
 
 #[test]
-fn epaxos_holds_where_its_mistakes_show() {
+fn epaxos_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&EPaxosModel, MOST, |_| true);
     let runs = if thorough() { 500 } else { 100 };
     common::protocol_holds_in_storms_where_bugs_show(&EPaxosModel, runs);
 }
 
 #[test]
-fn five_replicas_hold_in_a_storm() {
+fn five_replicas_hold_in_simulation() {
     let found = common::storm_breaks_nothing(&EPaxosModel, "storm-5", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     common::bugs_are_found_by_their_names(EPaxosModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     common::are_refused(
         &EPaxosModel,
         &[

@@ -1,11 +1,10 @@
-//! Kafka's replication: what is committed stays, to the last state, and where each earlier rule of
-//! truncation fails.
+//! Kafka's replication: committed records are never lost, and each earlier truncation rule fails.
 
 use super::{common, thorough};
 use splitbrain::catalog::Model;
 use splitbrain_databases::kafka::{Bug, Epoch, KafkaModel, Log};
 
-/// The most states of a search. Those behind the check of recovery count, too.
+/// The state limit, which includes the states of the recovery search.
 const ROOM: usize = 2_000_000;
 
 #[test]
@@ -25,10 +24,9 @@ fn kafka_holds_in_every_small_scenario() {
     common::hold_as_large(&KafkaModel, &table, &common::up_to(ROOM));
 }
 
-/// The scenarios name their leaders. Up to the names of the followers, these are all orders of
-/// three.
+/// The scenarios fix their leaders. Up to renaming the followers, these are all sequences of three.
 #[test]
-fn kafka_holds_whomever_the_controller_elects() {
+fn kafka_holds_for_any_sequence_of_leaders() {
     let orders = [111, 112, 121, 122, 123, 211, 212, 213, 221, 222, 223, 231, 232, 233];
     for leaders in orders {
         let scenario = common::scenario(&KafkaModel, "stale", None, &[("leaders", leaders)]);
@@ -36,9 +34,9 @@ fn kafka_holds_whomever_the_controller_elects() {
     }
 }
 
-/// The model's page sets these lengths beside those of the specification.
+/// The model's page compares these lengths with those of the specification.
 #[test]
-fn each_earlier_rule_of_truncation_breaks_the_strong_isr_in_so_many_steps() {
+fn each_earlier_truncation_rule_breaks_the_strong_isr_in_the_listed_number_of_steps() {
     let table = [
         (Bug::TruncatesToHighWatermark, "failover", 5),
         (Bug::EndOffsetAlone, "flip", 10),
@@ -55,7 +53,7 @@ fn each_earlier_rule_of_truncation_breaks_the_strong_isr_in_so_many_steps() {
 #[test]
 fn a_log_says_where_an_epoch_ends() {
     let log = Log([2, 2, 4].map(Epoch).into());
-    // The epoch asked about, where it ends, and the epoch of the record before that.
+    // The requested epoch, its end offset, and the epoch of the record before that offset.
     for (asked, end, found) in [(1, 0, 0), (2, 2, 2), (3, 2, 2), (4, 3, 4), (5, 3, 4)] {
         assert_eq!((log.end_of(Epoch(asked)), log.epoch_before(end)), (end, Epoch(found)));
     }
@@ -69,21 +67,21 @@ fn only_brokers_are_elected() {
 }
 
 #[test]
-fn kafka_holds_where_its_mistakes_show() {
+fn kafka_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&KafkaModel, ROOM, |_| true);
     common::protocol_holds_in_storms_where_bugs_show(&KafkaModel, 200);
 }
 
-/// The rarest mistakes take some thousand runs to show.
+/// The rarest bugs take a few thousand runs to show.
 #[test]
-fn kafka_holds_in_many_storms() {
+fn kafka_holds_in_many_simulated_runs() {
     let runs = if thorough() { 4_000 } else { 400 };
     let found = common::storm_breaks_nothing(&KafkaModel, "storm", &[("recovery", 0)], runs);
     assert_eq!(common::unreached(&found), [""; 0]);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = KafkaModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

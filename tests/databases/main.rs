@@ -1,5 +1,6 @@
-//! The models of `models/databases/`, held to what all models are held to. They are a program of their own, so
-//! that `cargo test` does not build them: `cargo test --features databases --test databases`.
+//! Runs the checks that all models share on the models in `models/databases/`. This is a separate
+//! program so that `cargo test` does not build them: `cargo test --features databases --test
+//! databases`.
 
 #[path = "../bugs.rs"]
 mod bugs;
@@ -26,6 +27,6 @@ mod viewstamped;
 use effort::{deep, most_states, thorough};
 use splitbrain_databases::catalog;
 
-/// The page of the bugs of the catalog, and the folder of their files.
+/// The page that lists the catalog's bugs, and the folder with their counterexamples.
 const BUGS: &str = include_str!("../../docs/databases/bugs.md");
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/databases");

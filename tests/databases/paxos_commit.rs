@@ -1,11 +1,10 @@
-//! Paxos Commit: a majority of acceptors decides without the coordinator, and where its mistakes
-//! show.
+//! Paxos Commit: a majority of acceptors decides without the coordinator.
 
 use super::common;
 use splitbrain::catalog::Model;
 use splitbrain_databases::paxos_commit::{Bug, PaxosCommitModel};
 
-/// The most states of a search. Those behind the check of recovery count, too.
+/// The state limit, which includes the states of the recovery search.
 const ROOM: usize = 2_000_000;
 
 #[test]
@@ -43,13 +42,13 @@ fn acceptors_need_sites() {
 }
 
 #[test]
-fn paxos_commit_holds_where_its_mistakes_show() {
+fn paxos_commit_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&PaxosCommitModel, ROOM, |_| true);
     common::protocol_holds_in_storms_where_bugs_show(&PaxosCommitModel, 4_000);
 }
 
 #[test]
-fn paxos_commit_holds_in_a_storm_in_which_not_every_site_is_an_acceptor() {
+fn paxos_commit_holds_in_simulation_if_not_every_site_is_an_acceptor() {
     let found =
         common::storm_breaks_nothing(&PaxosCommitModel, "storm", &[("participants", 4)], 1_000);
     assert_eq!(common::unreached(&found), [""; 0]);
@@ -57,7 +56,7 @@ fn paxos_commit_holds_in_a_storm_in_which_not_every_site_is_an_acceptor() {
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = PaxosCommitModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -1,4 +1,4 @@
-//! Percolator: its transactions have snapshot isolation, to the last state, and where its mistakes show.
+//! Percolator: transactions have snapshot isolation.
 
 use super::common;
 use splitbrain::catalog::Model;
@@ -23,7 +23,7 @@ fn percolator_holds_in_every_small_scenario() {
     common::hold_as_large(&PercolatorModel, &table, &common::up_to(STATES));
 }
 
-/// The lesson: snapshot isolation is not serializable, with no bug at all.
+/// Snapshot isolation is not serializable, even without a bug.
 #[test]
 fn without_reads_for_update_there_are_write_skew_and_the_read_only_anomaly() {
     for (name, transactions) in [("on-call", 2), ("bank", 3)] {
@@ -37,7 +37,7 @@ fn without_reads_for_update_there_are_write_skew_and_the_read_only_anomaly() {
 }
 
 #[test]
-fn each_mistake_shows_as_the_anomaly_that_it_is_known_for() {
+fn each_bug_shows_as_the_anomaly_that_it_is_known_for() {
     for (bug, anomaly) in [
         (Bug::LostUpdate, "lost update"),
         (Bug::WriteSkew, "G2-item"),
@@ -54,23 +54,23 @@ fn each_mistake_shows_as_the_anomaly_that_it_is_known_for() {
     }
 }
 
-/// It is the report that breaks serializability: the mistake lets no two writers do so.
+/// Only the read-only transaction breaks serializability: the two writers alone cannot.
 #[test]
-fn the_read_only_anomaly_takes_a_reader() {
+fn the_read_only_anomaly_needs_a_reader() {
     let writers = common::scenario(&PercolatorModel, "on-call", Some("read-only-anomaly"), &[]);
     let report = common::explored(&writers, &common::up_to(STATES));
     assert!(report.exhausted && report.found.is_empty(), "{}", report.verdict);
 }
 
 #[test]
-fn percolator_holds_where_its_mistakes_show() {
+fn percolator_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&PercolatorModel, STATES, |_| true);
     let runs = if crate::thorough() { 1_000 } else { 200 };
     common::protocol_holds_in_storms_where_bugs_show(&PercolatorModel, runs);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = PercolatorModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -1,10 +1,10 @@
-//! Three-phase commit: a majority decides without the coordinator, and where its mistakes show.
+//! Three-phase commit: a majority decides without the coordinator.
 
 use super::common;
 use splitbrain::catalog::Model;
 use splitbrain_databases::three_phase_commit::{Bug, ThreePhaseCommitModel};
 
-/// The most states of a search. Those behind the check of recovery count, too.
+/// The state limit, which includes the states of the recovery search.
 const ROOM: usize = 2_000_000;
 
 #[test]
@@ -24,7 +24,7 @@ fn three_phase_commit_holds_in_every_small_scenario() {
 
 /// Both are safe: the search goes to the end, and only the invariant of recovery breaks.
 #[test]
-fn a_minority_blocks_and_so_does_a_majority_that_cannot_tell_which_attempt_is_the_later() {
+fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
     let table = [
         (
             "down",
@@ -57,13 +57,13 @@ fn the_rule_of_1982_does_not_block_where_every_site_comes_back() {
 }
 
 #[test]
-fn three_phase_commit_holds_where_its_mistakes_show() {
+fn three_phase_commit_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&ThreePhaseCommitModel, ROOM, |_| true);
     common::protocol_holds_in_storms_where_bugs_show(&ThreePhaseCommitModel, 4_000);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ThreePhaseCommitModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -1,5 +1,4 @@
-//! Viewstamped Replication: nothing that was acknowledged is lost, to the last state, and where its
-//! mistakes show.
+//! Viewstamped Replication: no acknowledged write is lost.
 
 use super::{common, deep};
 use splitbrain::Act;
@@ -23,7 +22,7 @@ fn viewstamped_holds_in_every_small_scenario() {
     common::hold_as_large(&ViewstampedModel, &table, &common::up_to(MOST));
 }
 
-/// With three replicas one other makes a majority, so only five show that answers are counted right.
+/// With three replicas, one response completes a majority, so it takes five to test the counting.
 #[test]
 fn five_replicas_recover_and_change_the_view() {
     let holds = |name, setting| {
@@ -37,7 +36,7 @@ fn five_replicas_recover_and_change_the_view() {
     }
 }
 
-/// The published trace ends so, too: the write is lost before any state was transferred.
+/// The published trace ends the same way: the write is lost before any state is transferred.
 #[test]
 fn a_truncated_log_wins_the_next_view_change() {
     let faulty = common::scenario(&ViewstampedModel, "transfer", Some("transfer-truncates"), &[]);
@@ -51,7 +50,7 @@ fn a_truncated_log_wins_the_next_view_change() {
     assert!(!found.trace.iter().any(|step| transfers(&step.act)));
 }
 
-/// The paper's recovery is safe with one crash. The fault needs a second one.
+/// The paper's recovery is safe with one crash. The bug needs a second one.
 #[test]
 fn a_forgotten_view_loses_a_write_after_two_crashes() {
     let steps = |crashes| {
@@ -63,26 +62,26 @@ fn a_forgotten_view_loses_a_write_after_two_crashes() {
 }
 
 #[test]
-fn each_mistake_breaks_its_own_invariant_first() {
+fn each_bug_breaks_its_own_invariant_first() {
     common::bugs_break_their_own_invariant_first(&ViewstampedModel, MOST);
 }
 
 #[test]
-fn viewstamped_holds_where_its_mistakes_show() {
+fn viewstamped_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&ViewstampedModel, MOST, |_| true);
-    // The rarest of them shows within as many runs.
+    // The rarest bug shows within this many runs.
     common::protocol_holds_in_storms_where_bugs_show(&ViewstampedModel, 600);
 }
 
 #[test]
-fn five_replicas_hold_in_a_storm() {
+fn five_replicas_hold_in_simulation() {
     let found = common::storm_breaks_nothing(&ViewstampedModel, "storm-5", &[], 200);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ViewstampedModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

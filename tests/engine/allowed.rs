@@ -1,5 +1,5 @@
-//! What simulated runs do where their scenario names no kinds of fault: what it allows, with inputs
-//! that are asked again and again.
+//! Defaults for scenarios that list no fault kinds: runs use the faults that the scenario allows,
+//! and clients repeat their inputs.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{
@@ -68,7 +68,7 @@ fn without_faults_nothing_is_lost_and_nobody_crashes() {
     assert!(refused.contains("allows no fault of the preset `crashes`"), "{refused}");
 }
 
-/// Keeps the last books.
+/// Keeps the last campaign state.
 #[derive(Default)]
 struct Keeps(Option<Books>);
 
@@ -82,7 +82,7 @@ impl Observer for Keeps {
 }
 
 #[test]
-fn a_campaign_that_drew_every_kind_is_told_and_not_gone_on_with() {
+fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
     let mut observer = Keeps::default();
     let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("sound");
@@ -99,7 +99,7 @@ fn a_campaign_that_drew_every_kind_is_told_and_not_gone_on_with() {
     assert!(refused.starts_with(why), "{refused}");
 }
 
-/// A till takes coins; one that was told of coins only adds them up.
+/// A till that adds up the coins that it is given or notified of.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Till;
 
@@ -138,14 +138,14 @@ fn till() -> Scenario<Till> {
 }
 
 #[test]
-fn clients_ask_their_lanes_again_and_again_unless_each_input_may_come_but_once() {
+fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
     let free = Scenario { invariants: Vec::new(), ..till() };
     assert!(made(&free, 10).tally.requests > 300, "{:?}", made(&free, 10).tally);
     let once = till().storm(Storm::default().repeats(false));
     let named = till().storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false));
     for (scenario, how) in [(once, "as it says"), (named, "as it did")] {
         let requests = scenario.simulate(20, 1).covered.requests;
-        // Some runs are over before all is asked.
+        // Some runs end before all requests are made.
         assert!((50..=60).contains(&requests), "{how}: {requests}");
     }
 
@@ -162,7 +162,7 @@ fn clients_ask_their_lanes_again_and_again_unless_each_input_may_come_but_once()
 }
 
 #[test]
-fn a_plan_says_whether_lanes_repeat() {
+fn a_plan_sets_whether_client_scripts_repeat() {
     let plan = splitbrain::simulate::plan_of(&till(), 1, 0);
     assert!(plan.workload.repeats && plan.to_toml().contains("repeats = true"), "{plan}");
     assert!(plan.to_string().contains(", over and over"), "{plan}");

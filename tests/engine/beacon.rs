@@ -1,32 +1,32 @@
-//! Beacons: nodes that count aloud at a steady beat, and remember the numbers they hear. What a
-//! network, a fault or a clock does to a run shows in those numbers.
+//! Beacons: nodes that broadcast a counter at a fixed interval and record the numbers they receive.
+//! Those numbers show the effect of networks, faults and clocks on a run.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{Latency, Plan, Workload};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units};
 
-/// The beat of a beacon, in milliseconds.
+/// The interval between beats, in milliseconds.
 pub const BEAT: u32 = 10;
 
-/// The protocol of beacons.
+/// The beacon protocol.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Beacon {
-    /// How often each beats before it falls silent.
+    /// The number of beats that each node sends.
     pub beats: u32,
     /// Whether each reads its clock at each beat.
     pub reads_clock: bool,
 }
 
-/// What a beacon remembers.
+/// The state of a beacon.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Memory {
-    /// How often it beat; its last number. Survives a crash.
+    /// The number of beats so far, which is the last number sent. Survives a crash.
     pub beats: u32,
-    /// How often it came back. Survives a crash.
+    /// The number of restarts. Survives a crash.
     pub lives: u32,
-    /// What it heard, in order.
+    /// The numbers received, in order.
     pub heard: Vec<(NodeId, u32)>,
-    /// What its clock read, in order.
+    /// The clock readings, in order.
     pub readings: Vec<u64>,
 }
 
@@ -34,16 +34,16 @@ pub struct Memory {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Beat;
 
-/// A number was heard.
+/// A number was received.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Heard(pub u32);
 
-/// That many beacons, which beat for a second.
+/// Returns a scenario in which `nodes` beacons beat for one second.
 pub fn beacons(nodes: usize) -> Scenario<Beacon> {
     Scenario::new("beacons", Beacon { beats: 100, reads_clock: false }, nodes)
 }
 
-/// Two seconds in which nothing goes wrong, and each message takes a millisecond.
+/// Returns a two-second plan without faults, in which each message takes one millisecond.
 pub fn calm() -> Plan {
     Plan {
         stormy: 2.s(),

@@ -1,4 +1,4 @@
-//! Campaigns that end by time, keep several failures, and are put away and gone on with.
+//! Campaigns that end after a given time, keep several failures, and are saved and resumed.
 
 use std::cell::Cell;
 
@@ -33,7 +33,7 @@ fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {
     assert_eq!((same.digest, &same.measures), (whole.digest, &whole.measures));
 }
 
-/// Has enough after so many looks, or breaks off with a reason; keeps the books it is shown.
+/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state.
 #[derive(Default)]
 struct Sated {
     looks: u32,
@@ -63,7 +63,7 @@ impl Observer for Sated {
 }
 
 #[test]
-fn an_open_campaign_goes_on_until_its_observer_has_enough_and_then_holds() {
+fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let scenario = shop();
     let open = Campaign { until: Until::Enough, ..Campaign::new(1, 5) };
     let mut observer = Sated { enough_after: 3, ..Sated::default() };
@@ -78,7 +78,7 @@ fn an_open_campaign_goes_on_until_its_observer_has_enough_and_then_holds() {
     assert_eq!(made(&scenario, &open).runs, 32, "who does not know has enough at once");
 }
 
-/// Beacons that break one of two invariants, each for reasons of several kinds.
+/// Beacons that violate one of two invariants, each for several kinds of reason.
 fn fragile() -> Scenario<Beacon> {
     let early =
         Invariant::history("early", "Nothing is heard.", (), |(), observed| match observed {
@@ -126,7 +126,7 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 }
 
 #[test]
-fn books_of_a_model_that_has_changed_since_are_refused() {
+fn the_campaign_file_of_a_changed_model_is_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
         scenario.storm =
@@ -143,7 +143,7 @@ fn books_of_a_model_that_has_changed_since_are_refused() {
     assert!(refused.contains("its run 0 went otherwise"), "{refused}");
 }
 
-/// Everything of a simulation that books are made of, and its verdict.
+/// Returns the verdict and everything else that a campaign file records.
 fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> String {
     let runs: Vec<(u64, u64)> = simulation
         .failure
@@ -154,8 +154,8 @@ fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> 
     format!("{} {runs:?} {}", simulation.verdict, serde_json::to_string(last).expect("plain data"))
 }
 
-/// The whole of a campaign, and the same broken off after each batch and gone on with from its books
-/// as text.
+/// Runs a campaign in one piece, and again by stopping after each batch and resuming from its
+/// serialized state.
 fn in_parts<P: splitbrain::Protocol>(
     scenario: &Scenario<P>,
     campaign: &Campaign,
@@ -178,7 +178,7 @@ fn in_parts<P: splitbrain::Protocol>(
 }
 
 #[test]
-fn a_campaign_in_parts_comes_to_what_it_comes_to_in_one() {
+fn a_resumed_campaign_gives_the_same_result_as_an_uninterrupted_one() {
     let (whole, parts) = in_parts(&shop(), &Campaign { first: 7, ..Campaign::new(150, 3) });
     assert_eq!(parts, whole);
     let by_time = Campaign { until: Until::Lasted(800.s()), ..Campaign::new(1, 3) };
@@ -194,7 +194,7 @@ fn a_campaign_in_parts_comes_to_what_it_comes_to_in_one() {
 }
 
 #[test]
-fn books_that_do_not_belong_to_the_campaign_are_refused() {
+fn the_file_of_another_campaign_is_refused() {
     let campaign = Campaign { keep_going: true, ..Campaign::new(40, 1) };
     let mut observer = Sated::default();
     simulate(&shop(), &campaign, &mut observer).expect("it makes sense");
@@ -217,7 +217,7 @@ fn books_that_do_not_belong_to_the_campaign_are_refused() {
     assert!(error.expect_err("another goal").contains("`served, other`"));
 }
 
-/// Counts how often it is shown books.
+/// Counts how often it is given the campaign state.
 #[derive(Default)]
 struct Listens {
     books: u32,
@@ -233,7 +233,7 @@ impl Observer for Listens {
 }
 
 #[test]
-fn runs_made_to_shrink_a_failure_have_no_books() {
+fn runs_for_shrinking_do_not_update_the_campaign_state() {
     let mut scenario = beacons(5).invariant(Invariant::nodes("few", "Few beats.", |_, nodes| {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
         if beats < 40 { Ok(()) } else { broken(format!("{beats} beats")) }
@@ -245,7 +245,8 @@ fn runs_made_to_shrink_a_failure_have_no_books() {
     let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("it makes sense");
     let trace = found.failure.expect("they beat").trace;
     assert_eq!(std::mem::take(&mut listens.books), 2, "after its batch, and at its end");
-    // No part of the trace will do, so that the failure is sought in new runs of fewer nodes.
+    // No subsequence of the trace fails, so the shrinker looks for the failure in new runs with
+    // fewer nodes.
     let effort = Effort { tries: 5_000, states: 100, runs: 40 };
     let shrunk = shrink(&scenario, &trace, "few", None, effort, &mut listens).expect("it fails");
     assert!(shrunk.scenario.nodes < 5, "{} nodes", shrunk.scenario.nodes);
@@ -253,7 +254,7 @@ fn runs_made_to_shrink_a_failure_have_no_books() {
 }
 
 #[test]
-fn a_run_of_too_many_steps_is_cut_short_and_says_nothing() {
+fn a_run_with_too_many_steps_is_cut_short_and_proves_nothing() {
     let mut scenario = beacons(2);
     scenario.storm.steps = 50;
     for (runs, expected) in

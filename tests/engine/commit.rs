@@ -1,10 +1,10 @@
-//! Two-phase commit, twice: by messages each consumed once, and as Gray and Lamport specify it,
-//! by messages that stay in a set. Both state spaces are published, and counted by others.
+//! Two versions of two-phase commit: one in which each message is consumed once, and Gray and
+//! Lamport's, in which messages stay in a set. The sizes of both state spaces are published.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units};
 
-/// How far a participant, or the coordinator, has come.
+/// The progress of a participant or the coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Stage {
     /// Nothing is decided.
@@ -17,29 +17,29 @@ pub enum Stage {
     Aborted,
 }
 
-/// What a node remembers.
+/// The state of a node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Memory {
-    /// How far it has come.
+    /// Its progress.
     pub stage: Stage,
-    /// Whose votes the coordinator has, in order.
+    /// The participants whose votes the coordinator has, in order.
     pub votes: Vec<NodeId>,
 }
 
-/// What the nodes say.
+/// The messages between nodes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// Asks for a vote.
     Prepare,
     /// Votes yes.
     Yes,
-    /// It is decided: commit.
+    /// The decision to commit.
     Commit,
-    /// It is decided: abort.
+    /// The decision to abort.
     Abort,
 }
 
-/// What a node does by itself.
+/// The actions that a node takes spontaneously.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Timer {
     /// A participant votes yes.
@@ -52,17 +52,18 @@ pub enum Timer {
 
 const COORDINATOR: NodeId = NodeId(0);
 
-/// Which of the two it is.
+/// The version of the protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum TwoPhase {
     /// The coordinator asks for votes, commits at the last of them, and aborts at a timeout.
     Asked,
-    /// Participants vote or abort unasked, and the coordinator decides whenever it likes
+    /// Participants vote or abort spontaneously, and the coordinator may decide at any time
     /// ("Consensus on Transaction Commit", ACM TODS 2006, section 3; `TwoPhase.tla`).
     Unasked,
 }
 
-/// The system with so many participants, on the links it is specified for.
+/// Returns a scenario with `participants` participants, on the links that `protocol` is specified
+/// for.
 pub fn with_participants(protocol: TwoPhase, participants: usize) -> Scenario<TwoPhase> {
     let links = match protocol {
         TwoPhase::Asked => Links::Unordered,

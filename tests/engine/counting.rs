@@ -1,4 +1,4 @@
-//! A node that counts, moved on by its timer alone: what is part of its states, and how far it is followed.
+//! A counter driven only by its timer: what its states include, and where runs end.
 
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::report::CounterexampleReport;
@@ -7,7 +7,8 @@ use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Undisturbed, Units, broken, data,
 };
 
-/// Counts to three and begins anew. Its first timer runs at least so long, and each later one 2 ms.
+/// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
+/// take 2 ms.
 #[data(Saved)]
 struct Counter {
     first: Span,
@@ -42,7 +43,7 @@ fn counter(first: Span) -> Scenario<Counter> {
 }
 
 #[test]
-fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
+fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
     let comes_back = Invariant::converges("back", "It comes back to zero.", 1.s(), |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });
@@ -63,7 +64,7 @@ fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
 }
 
 #[test]
-fn a_run_ends_at_the_boundary_and_says_so() {
+fn a_run_ends_at_the_state_constraint_and_reports_it() {
     let below = |scenario: Scenario<Counter>, by_world| match by_world {
         true => scenario.constraint("below two", |_, world| world.nodes[0].state < 2),
         false => scenario.node_constraint("below two", |_, _, node| node.state < 2),
@@ -82,7 +83,7 @@ fn a_run_ends_at_the_boundary_and_says_so() {
 }
 
 #[test]
-fn what_looks_at_messages_alone_says_so_where_a_timer_is_set() {
+fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     let zero = Invariant::quiescent("ends-at-zero", "It ends at zero.", |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });

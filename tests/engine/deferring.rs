@@ -1,4 +1,4 @@
-//! Messages that a node leaves waiting (`Protocol::defers`): a receiver that takes numbers in their order.
+//! Deferred messages (`Protocol::defers`), tested on a receiver that accepts numbers in order.
 
 use super::beacon::calm;
 use splitbrain::explore::{DeadMail, Exploration, Limits, explore, oracle};
@@ -12,8 +12,8 @@ use splitbrain::{
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);
 
-/// n0 sends these numbers when it is asked to, and again every second if it says so. n1 takes them in
-/// order, from 1 on, and leaves a number waiting while one before it is missing.
+/// n0 sends these numbers on request, and optionally again every second. n1 accepts them in order,
+/// starting at 1, and defers a number while an earlier one is missing.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct InOrder {
     numbers: Vec<u8>,
@@ -33,7 +33,7 @@ impl InOrder {
 }
 
 impl Protocol for InOrder {
-    /// The highest number that was taken, or how many n0 has sent.
+    /// The highest number accepted, or the number of messages that n0 has sent.
     type State = u8;
     type Message = Number;
     type Timer = ();
@@ -73,7 +73,7 @@ fn scenario(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
         .goal(Goal::event("taken", "Some number is taken.", |_| true))
 }
 
-/// With the invariant that finds a receiver that waits for ever.
+/// Adds the invariant that detects a receiver that waits forever.
 fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
     scenario(links, numbers).invariant(Invariant::quiescent(
         "all-taken",
@@ -85,7 +85,7 @@ fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
     ))
 }
 
-/// What both searches say; stateright counts the same.
+/// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
     let search = |plain| {
         let limits = Limits { plain, full: true, all_invariants: true, ..Limits::default() };
@@ -102,8 +102,8 @@ fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
     packed
 }
 
-/// The beginning; all sent; 1 taken; 2 taken. On set links each that was taken comes again, and changes
-/// nothing: 1 where it was taken, and both where both were.
+/// The states are: initial, all sent, 1 accepted, 2 accepted. On set links an accepted message can
+/// be delivered again without effect, which adds one transition after 1 and two after both.
 #[test]
 fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
     for (links, numbers, counted) in [
@@ -112,7 +112,7 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
         (Links::Fifo, [1, 2], (4, 3, 2)),
         (Links::Set, [2, 1], (4, 6, 1)),
     ] {
-        // On set links nothing ever comes to rest.
+        // Set links are never quiescent.
         let scenario = if links == Links::Set { scenario } else { watched };
         let explored = explored(&scenario(links, &numbers));
         let found = (explored.states, explored.transitions, explored.quiet);
@@ -122,7 +122,7 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
 }
 
 #[test]
-fn who_steps_through_it_sees_why_a_message_does_not_arrive() {
+fn play_shows_why_a_message_is_not_delivered() {
     for (links, numbers, held) in [
         (Links::Unordered, [2, 1], vec![("Number(2)", "n1 defers for now")]),
         (Links::Fifo, [1, 2], vec![("Number(2)", "behind others")]),
@@ -141,8 +141,8 @@ fn who_steps_through_it_sees_why_a_message_does_not_arrive() {
 }
 
 #[test]
-fn a_world_in_which_all_mail_is_deferred_is_quiet_and_shows_a_deadlock() {
-    // 1 was never sent, or it is behind 2 on a link that keeps the order.
+fn a_state_in_which_all_messages_are_deferred_is_quiescent_and_shows_a_deadlock() {
+    // 1 was never sent, or it comes after 2 on a FIFO link.
     for (links, numbers) in [(Links::Unordered, vec![2]), (Links::Fifo, vec![2, 1])] {
         let scenario = watched(links, &numbers);
         let explored = explored(&scenario);
@@ -157,7 +157,7 @@ fn a_world_in_which_all_mail_is_deferred_is_quiet_and_shows_a_deadlock() {
 }
 
 #[test]
-fn a_deferred_message_cannot_be_delivered_but_lost() {
+fn a_deferred_message_can_be_lost_but_not_delivered() {
     let asked = Step::new(SENDER, Act::Input { client: ClientId(0), input: () });
     let (from, message) = (SENDER, Number(2));
     let early = Step::new(RECEIVER, Act::Deliver { from, message });
@@ -172,10 +172,11 @@ fn a_deferred_message_cannot_be_delivered_but_lost() {
     assert_eq!((explored.states, explored.transitions, explored.quiet), (3, 2, 3));
 }
 
-/// In full: the beginning; all three sent; then 1 taken, 1 and 2 in any order, and both: 6 states. A
-/// second 1 is dead once the first was taken, and 2 is not though it waits.
+/// With obsolete messages there are 6 states: initial, all three sent, 1 accepted, then 1 and 2 in
+/// either order, and both. The second 1 is obsolete once the first is accepted; the deferred 2 is
+/// not.
 #[test]
-fn a_deferred_message_is_not_dead() {
+fn a_deferred_message_is_not_obsolete() {
     let scenario = scenario(Links::Unordered, &[2, 1, 1]);
     assert_eq!(explored(&scenario).states, 6);
     let smaller = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sense");
@@ -194,7 +195,7 @@ fn coverage_names_messages_that_always_waited() {
     assert_eq!(number.why, "sent, and never delivered");
 }
 
-/// The messages of a run, in the order in which they were delivered and lost.
+/// Returns the messages of a run in the order in which they were delivered or lost.
 fn delivered(scenario: &Scenario<InOrder>, plan: &Plan) -> Vec<(u8, bool)> {
     let (outcome, steps) = record(scenario, plan, (1, 0), None);
     assert_eq!(outcome.violation, None);
@@ -208,7 +209,7 @@ fn delivered(scenario: &Scenario<InOrder>, plan: &Plan) -> Vec<(u8, bool)> {
 }
 
 #[test]
-fn a_run_delivers_what_waits_as_soon_as_the_state_lets_it_and_a_crash_takes_it() {
+fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it() {
     let crash = Fault::Crash(RECEIVER);
     let crashes = Plan {
         faults: vec![TimedFault { at: 1_900.ms(), lasts: 50.ms(), fault: crash }],
@@ -251,7 +252,7 @@ fn numbers_are_taken_in_order_in_every_run() {
 }
 
 #[test]
-fn a_continuation_leaves_messages_waiting_too() {
+fn a_continuation_defers_messages_too() {
     for (links, settles) in [(Links::Unordered, true), (Links::Fifo, false)] {
         let mut scenario = scenario(links, &[2, 1])
             .timer("again", |()| true, Firing::Times(1))
@@ -270,8 +271,8 @@ fn a_continuation_leaves_messages_waiting_too() {
     }
 }
 
-/// n0 sends five numbers while the network loses half of them, and 9 when it loses none. n1 opens its gate
-/// later still.
+/// n0 sends five numbers while the network loses half of all messages, and 9 after the loss ends.
+/// n1 opens its gate after that.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Gate;
 
@@ -315,7 +316,7 @@ impl Protocol for Gate {
 }
 
 #[test]
-fn a_run_is_not_quiet_while_a_deferred_message_can_be_delivered() {
+fn a_run_is_not_quiescent_while_a_deferred_message_can_be_delivered() {
     let last = |_: &Gate, nodes: &Nodes<Gate>| nodes[1].state == (true, 9);
     let all_through = Invariant::quiescent(
         "all-through",

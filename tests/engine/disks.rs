@@ -11,18 +11,18 @@ use splitbrain::{
 
 const A: NodeId = NodeId(0);
 
-/// Where a journal parts from the right way.
+/// The bugs that a journal can have.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Mistake {
     /// It answers before it has synced.
     AnswersFirst,
-    /// A sync answers what was written after it had begun.
+    /// A sync also acknowledges records that were written after it began.
     AnswersAll,
-    /// A torn record stays where it is, and new ones are written behind it.
+    /// A torn record is left in place, and new records are written after it.
     WritesBehindTorn,
 }
 
-/// One node writes numbers into a journal, syncs it now and then, and answers what is synced.
+/// One node appends numbers to a journal, syncs it periodically, and acknowledges what is synced.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Journal {
     mistake: Option<Mistake>,
@@ -31,9 +31,9 @@ struct Journal {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Page {
     disk: Disk<u8>,
-    /// What it answered: the world's memory, and not the node's.
+    /// The acknowledged numbers. This is ghost state, which a crash does not affect.
     answered: Vec<u8>,
-    /// Up to where the sync goes that is under way.
+    /// The end of the sync in progress.
     syncing: Option<usize>,
     crashes: u8,
 }
@@ -122,7 +122,7 @@ fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
         }))
 }
 
-/// Both searches, which must say the same.
+/// Explores with both searches, which must agree.
 fn explored(mistake: Option<Mistake>) -> Exploration<Journal> {
     let scenario = scenario(mistake);
     let search = |plain: bool| {
@@ -141,10 +141,10 @@ fn simulated(mistake: Option<Mistake>, plans: Plans) -> Simulation<Journal> {
 }
 
 #[test]
-fn a_journal_that_answers_what_is_synced_loses_nothing_and_others_do() {
+fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
     let held = explored(None);
     assert!(held.verdict.holds(), "{}", held.verdict);
-    // Written, crashed, restarted without it; a second crash, where the torn record has to be read.
+    // A write, a crash and a restart without the record; the torn record takes a second crash.
     for (mistake, steps) in
         [(Mistake::AnswersFirst, 3), (Mistake::AnswersAll, 5), (Mistake::WritesBehindTorn, 5)]
     {
@@ -155,7 +155,7 @@ fn a_journal_that_answers_what_is_synced_loses_nothing_and_others_do() {
 }
 
 #[test]
-fn every_way_in_which_a_crash_leaves_a_disk_is_explored() {
+fn every_disk_state_after_a_crash_is_explored() {
     let scenario = scenario(None).faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE });
     let way = |taken| {
         let input = |input| Act::Input { client: ClientId(0), input };
@@ -178,10 +178,10 @@ fn every_way_in_which_a_crash_leaves_a_disk_is_explored() {
     assert!(none.is_err(), "there is no sixth way");
 }
 
-/// Where nothing is lost perhaps only the process died: what was not synced before is not synced
-/// after, and a failure of the power may still take it.
+/// A crash that loses nothing may be a process crash: unsynced data stays unsynced, and a later
+/// power failure can still lose it.
 #[test]
-fn what_a_crash_left_unsynced_the_next_one_may_take() {
+fn data_left_unsynced_by_one_crash_can_be_lost_in_the_next() {
     let restart = |choices| Step { node: A, act: Act::Restart, choices };
     let input = Act::Input { client: ClientId(0), input: 1 };
     let twice = |first, then: Vec<u32>| -> Result<usize, String> {
@@ -200,10 +200,9 @@ fn what_a_crash_left_unsynced_the_next_one_may_take() {
     assert_eq!(twice(1, vec![]), Ok(0), "it is lost, and there is nothing to choose");
 }
 
-/// Two faults at the same moments: what was not synced survives a crash of the process, and not a
-/// failure of the power.
+/// With the same timing, unsynced data survives a process crash but not a power failure.
 #[test]
-fn a_power_cut_takes_what_was_not_synced_and_a_crash_does_not() {
+fn a_power_cut_loses_unsynced_data_and_a_crash_does_not() {
     let plan = |fault: Fault| {
         (0..20).fold(Plan::calm(5.s()), |plan, time| {
             plan.fault(200.ms() + 200.ms() * time, 20.ms(), fault.clone())
@@ -219,7 +218,7 @@ fn a_power_cut_takes_what_was_not_synced_and_a_crash_does_not() {
 }
 
 #[test]
-fn a_storm_with_power_cuts_finds_every_mistake_and_one_without_them_none() {
+fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
     for mistake in [Mistake::AnswersFirst, Mistake::AnswersAll, Mistake::WritesBehindTorn] {
         let found = simulated(Some(mistake), Plans::Drawn);
         assert!(
@@ -237,7 +236,7 @@ fn a_storm_with_power_cuts_finds_every_mistake_and_one_without_them_none() {
 }
 
 #[test]
-fn what_a_crash_left_is_recorded_and_replayed() {
+fn the_disk_state_after_a_crash_is_recorded_and_replayed() {
     let plan = (0..20).fold(Plan::calm(5.s()), |plan, time| {
         plan.fault(200.ms() + 200.ms() * time, 20.ms(), Fault::PowerCut(A))
     });

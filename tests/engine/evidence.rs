@@ -1,5 +1,5 @@
-//! No verdict without evidence: checks that panic are findings, and checks that had nothing to look at
-//! are named.
+//! Verdicts need evidence: a check that panics is a violation, and a check that was never evaluated
+//! is reported.
 
 use super::puppet::{Note, Order, Puppet};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
@@ -26,13 +26,13 @@ fn is_heard(observed: &Observed<'_, Puppet>) -> bool {
     matches!(observed, Observed::Event { event: Note::Heard(..), .. })
 }
 
-/// What holds always.
+/// An invariant that always holds.
 fn calm() -> Invariant<Puppet> {
     Invariant::node("calm", "Nobody minds.", |_, _, _| Ok(()))
 }
 
 #[test]
-fn a_check_that_panics_is_a_finding_with_a_trace_that_replays() {
+fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
     for (scenario, invariant, reason) in [
         (
             puppets().invariant(Invariant::node("deaf", "None hears.", |_, _, node| {
@@ -100,7 +100,7 @@ fn a_check_that_panics_is_a_finding_with_a_trace_that_replays() {
 }
 
 #[test]
-fn where_nothing_could_fail_nothing_holds() {
+fn a_check_that_cannot_fail_does_not_pass() {
     let bare = puppets();
     for verdict in [bare.explore().verdict, bare.simulate(2, 1).verdict] {
         assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
@@ -118,7 +118,7 @@ fn begins<P: Protocol>() -> Goal<P> {
 }
 
 #[test]
-fn a_check_without_a_goal_says_what_it_may_have_missed() {
+fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
     let scenario = puppets().invariant(calm());
     let hint = "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
     assert_eq!(explored(&scenario, false).untested, [hint]);
@@ -128,7 +128,7 @@ fn a_check_without_a_goal_says_what_it_may_have_missed() {
 }
 
 #[test]
-fn a_monitor_that_noted_nothing_is_named() {
+fn a_monitor_that_recorded_nothing_is_reported() {
     let fired = |fired: &mut u8, observed: &Observed<'_, Puppet>| {
         *fired += u8::from(matches!(observed, Observed::Event { event: Note::Fired(_), .. }));
         Ok(())
@@ -148,7 +148,7 @@ fn a_monitor_that_noted_nothing_is_named() {
     assert_eq!(simulated.untested, [""; 0]);
 }
 
-/// Two nodes that hand each other a ball, for ever or once.
+/// Two nodes that pass a ball, forever or once.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Catch {
     for_ever: bool,
@@ -183,9 +183,9 @@ impl Protocol for Catch {
 }
 
 #[test]
-fn a_protocol_at_rest_only_in_the_beginning_is_not_tested_at_rest() {
+fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
     for (for_ever, named) in [(true, 1), (false, 0)] {
-        // A ball that is lost brings rest, too.
+        // Losing the ball also leads to quiescence.
         let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
         let scenario = Scenario::new("catch", Catch { for_ever }, 2)
             .goal(begins())
@@ -204,7 +204,7 @@ fn a_protocol_at_rest_only_in_the_beginning_is_not_tested_at_rest() {
     }
 }
 
-/// Counts how often its timer fired, without end.
+/// Counts its timeouts without bound.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Terms;
 
@@ -236,7 +236,7 @@ impl Protocol for Terms {
     }
 }
 
-/// Ends a search once it has so many states.
+/// Ends a search at the given number of states.
 struct Full(usize);
 
 impl Observer for Full {
@@ -247,7 +247,7 @@ impl Observer for Full {
 }
 
 #[test]
-fn a_search_without_end_says_what_grows_and_what_to_bound() {
+fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
     let scenario = Scenario::new("terms", Terms, 2).invariant(Invariant::node(
         "calm",
         "Nobody minds.",
@@ -262,7 +262,7 @@ fn a_search_without_end_says_what_grows_and_what_to_bound() {
 }
 
 #[test]
-fn stateright_looks_at_the_deepest_states_too() {
+fn stateright_checks_the_deepest_states_too() {
     let heard = |_: &Puppet, me: NodeId, node: &splitbrain::Node<Puppet>| {
         if node.state.notes.is_empty() { Ok(()) } else { broken(format!("{me} heard")) }
     };

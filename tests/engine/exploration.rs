@@ -1,5 +1,5 @@
-//! What exploration counts, finds and says, on systems small enough to count by hand or counted by
-//! others.
+//! Counts, counterexamples and verdicts of exploration, on systems whose state counts are published
+//! or easy to derive.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -31,7 +31,7 @@ fn puppets(nodes: usize, lanes: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
 }
 
 #[test]
-fn two_phase_commit_with_a_timer_has_the_states_that_others_count() {
+fn two_phase_commit_with_a_timer_has_the_published_state_count() {
     for (participants, lossless, lossy) in
         [(1, (10, 12), (18, 30)), (2, (72, 148), (220, 680)), (3, (538, 1_616), (2_868, 13_360))]
     {
@@ -47,7 +47,7 @@ fn two_phase_commit_with_a_timer_has_the_states_that_others_count() {
 }
 
 #[test]
-fn a_budget_that_is_counted_is_part_of_the_state_and_cuts() {
+fn a_counted_budget_is_part_of_the_state_and_bounds_the_search() {
     let lossy = |drops| {
         let faults = Faults { drops, ..Faults::NONE };
         all(&with_participants(TwoPhase::Asked, 1).faults(faults))
@@ -67,8 +67,8 @@ fn two_phase_commit_as_specified_by_gray_and_lamport_has_its_published_states() 
     }
 }
 
-/// One message there; each arrival lets the receiver's own client answer. Counted by hand: sent,
-/// arrived, asked, answered, arrived back, and the beginning: six in a row.
+/// One message is sent, and its arrival lets the receiver's client reply. The six states form a
+/// chain: initial, sent, arrived, asked, answered, and arrived back.
 #[test]
 fn one_message_there_and_one_back_are_six_states_in_a_row() {
     let scenario =
@@ -84,14 +84,14 @@ fn independent_clients_multiply_and_dependent_messages_do_not() {
     let orders = |node| [(node, Order::Keep(1)), (node, Order::Keep(2))];
     let explored = all(&puppets(2, &[&orders(A), &orders(B)]));
     assert_eq!((explored.states, explored.transitions, explored.depth()), (9, 12, 4));
-    // Two numbers from one node to another: which comes first is open, or is not.
+    // Two numbers from one node to another, which may or may not be reordered.
     let sent = [(A, Order::Send(B, 1)), (A, Order::Send(B, 2))];
     for (links, states) in [(Links::Unordered, 8), (Links::Fifo, 6)] {
         assert_eq!(all(&puppets(2, &[&sent]).links(links)).states, states, "{links:?}");
     }
 }
 
-/// That no node keeps so much: 1, or 2.
+/// An invariant that no node stores `most` or more.
 fn keeps_below(most: u8) -> Invariant<Puppet> {
     match most {
         1 => Invariant::node("below-1", "No node keeps 1.", |_, me, node| match node.state.kept {
@@ -106,13 +106,13 @@ fn keeps_below(most: u8) -> Invariant<Puppet> {
 }
 
 fn keepers() -> Scenario<Puppet> {
-    // By way of the first client alone, 2 is kept behind three steps; the second does it at once.
+    // The first client takes three steps to store 2; the second takes one.
     let slow = [(A, Order::Keep(0)), (A, Order::Keep(1)), (A, Order::Keep(2))];
     puppets(2, &[&slow, &[(B, Order::Keep(2))]])
 }
 
 #[test]
-fn every_invariant_that_can_break_is_found_by_its_own_shortest_trace() {
+fn every_violated_invariant_gets_its_own_shortest_trace() {
     let scenario = keepers().invariant(keeps_below(1)).invariant(keeps_below(2));
     let explored = all(&scenario);
     let found: Vec<(&str, Vec<String>)> =
@@ -126,7 +126,7 @@ fn every_invariant_that_can_break_is_found_by_its_own_shortest_trace() {
 }
 
 #[test]
-fn a_search_for_one_invariant_passes_the_others_and_a_plain_one_ends_at_the_first() {
+fn a_search_for_one_invariant_skips_the_others_and_a_default_search_stops_at_the_first() {
     let slow = [(A, Order::Keep(1)), (A, Order::Keep(2))];
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(1)).invariant(keeps_below(2));
     for (only, violated, steps) in [(None, "below-1", 1), (Some("below-2"), "below-2", 2)] {
@@ -143,7 +143,7 @@ fn a_search_for_one_invariant_passes_the_others_and_a_plain_one_ends_at_the_firs
 }
 
 #[test]
-fn what_breaks_at_the_very_start_has_the_empty_trace() {
+fn a_violation_in_the_initial_state_has_an_empty_trace() {
     let never = Invariant::nodes("nowhere", "There are no nodes.", |_: &Puppet, nodes| {
         broken(format!("there are {} nodes", nodes.len()))
     });
@@ -165,7 +165,7 @@ fn reaches(kept: u8) -> Goal<Puppet> {
     }
 }
 
-/// Ends the work at its first look.
+/// Ends the work at its first check.
 struct Impatient;
 
 impl Observer for Impatient {
@@ -209,7 +209,7 @@ fn a_verdict_says_no_more_than_what_was_covered() {
 }
 
 #[test]
-fn an_invariant_of_quiet_worlds_is_vacuous_where_no_world_is_quiet() {
+fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
     let calm = || {
         Invariant::quiescent(
             "calm",
@@ -227,7 +227,7 @@ fn an_invariant_of_quiet_worlds_is_vacuous_where_no_world_is_quiet() {
     assert!(why.contains("never is on set links"), "{why}");
 }
 
-/// Two nodes that pass one message to and fro without end.
+/// Two nodes that pass one message back and forth forever.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Chatter;
 
@@ -249,13 +249,13 @@ impl Protocol for Chatter {
 }
 
 #[test]
-fn a_message_passed_to_and_fro_is_two_states_and_two_transitions() {
+fn a_message_passed_back_and_forth_is_two_states_and_two_transitions() {
     let explored = all(&Scenario::new("chatter", Chatter, 2));
     assert_eq!((explored.states, explored.transitions), (2, 2));
 }
 
 #[test]
-fn bounds_that_cut_are_named_and_those_that_did_not_are_not() {
+fn only_bounds_that_were_reached_are_reported() {
     let periodic = |firing| {
         puppets(1, &[&[(A, Order::Set(AGAIN))]]).timer("beats", |timer| *timer >= AGAIN, firing)
     };
@@ -279,7 +279,7 @@ fn bounds_that_cut_are_named_and_those_that_did_not_are_not() {
 }
 
 #[test]
-fn worlds_past_a_boundary_are_checked_and_not_followed() {
+fn states_beyond_the_constraint_are_checked_but_not_expanded() {
     let below_two = |_: &Puppet, world: &splitbrain::World<Puppet>| {
         world.nodes.iter().all(|node| node.state.kept < 2)
     };
@@ -293,7 +293,7 @@ fn worlds_past_a_boundary_are_checked_and_not_followed() {
 }
 
 #[test]
-fn a_goal_is_reached_though_its_nodes_were_first_met_past_the_boundary() {
+fn a_goal_is_reached_even_if_its_local_states_were_first_seen_beyond_the_constraint() {
     let scenario = puppets(2, &[&[(A, Order::Send(B, 1)), (A, Order::Keep(1))]])
         .faults(Faults { drops: 1, ..Faults::NONE })
         .constraint("n0 keeps nothing while its message is on its way", |_, world| {
@@ -312,7 +312,7 @@ fn keep(number: u8) -> Step<Puppet> {
 }
 
 #[test]
-fn a_search_behind_a_prefix_tells_the_whole_trace_and_refuses_a_prefix_that_cannot_be() {
+fn a_search_after_a_prefix_reports_the_whole_trace_and_refuses_an_impossible_prefix() {
     let slow = [1, 2, 3].map(|number| (A, Order::Keep(number)));
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(2));
     let explored = all(&scenario.clone().after("1 is kept", vec![keep(1)]));
@@ -338,7 +338,7 @@ fn a_search_behind_a_prefix_tells_the_whole_trace_and_refuses_a_prefix_that_cann
 }
 
 #[test]
-fn a_search_goes_by_its_waypoints_and_claims_only_what_lies_behind_them() {
+fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     let slow = [1, 2, 3].map(|number| (A, Order::Keep(number)));
     let by = |scenario: Scenario<Puppet>| {
         scenario.waypoint("1 is kept", |_, nodes| nodes[0].state.kept == 1)
@@ -361,7 +361,7 @@ fn a_search_goes_by_its_waypoints_and_claims_only_what_lies_behind_them() {
 }
 
 #[test]
-fn a_goal_is_reached_by_a_shortest_run_whatever_it_shows_in() {
+fn every_kind_of_goal_is_reached_by_a_shortest_run() {
     let orders = [(A, Order::Keep(1)), (A, Order::Send(B, 7)), (A, Order::Keep(2))];
     let scenario = puppets(2, &[&orders])
         .invariant(Invariant::nodes("nothing-is-kept", "No node keeps anything.", |_, nodes| {
@@ -393,7 +393,7 @@ fn a_goal_is_reached_by_a_shortest_run_whatever_it_shows_in() {
 }
 
 #[test]
-fn a_panicking_handler_is_reported_with_its_trace_and_nothing_happens_behind_it() {
+fn a_panicking_handler_is_reported_with_its_trace_and_has_no_successors() {
     let orders = [(A, Order::Keep(1)), (A, Order::Panic), (A, Order::Keep(2))];
     let scenario = puppets(2, &[&orders]);
     let explored = all(&scenario);
@@ -430,7 +430,7 @@ impl Protocol for Stillborn {
 }
 
 #[test]
-fn a_node_that_panics_as_it_starts_is_reported_and_nothing_is_asked_of_its_world() {
+fn a_node_that_panics_at_start_is_reported_and_its_state_is_not_checked() {
     let scenario = Scenario::new("stillborn", Stillborn, 2)
         .constraint("n0 is up", |_, world| world.nodes[0].up)
         .goal(Goal::nodes("up", "n0 is up.", |_, nodes| nodes[0].up))
@@ -446,10 +446,10 @@ fn a_node_that_panics_as_it_starts_is_reported_and_nothing_is_asked_of_its_world
     assert!(matches!(replayed, Replay::WentAnotherWay(_)), "{replayed:?}");
 }
 
-/// How many calls the impure handler has had.
+/// The number of calls to the impure handler.
 static CALLS: AtomicU32 = AtomicU32::new(0);
 
-/// A node whose state depends on something beside its handler's arguments.
+/// A node whose state depends on more than its handler's arguments.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Impure;
 
@@ -470,7 +470,7 @@ impl Protocol for Impure {
 }
 
 #[test]
-fn a_handler_that_answers_differently_the_second_time_is_reported_with_both_answers() {
+fn a_nondeterministic_handler_is_reported_with_both_results() {
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
         let explored = explore(&Scenario::new("impure", Impure, 2), &limits, &mut Undisturbed);
@@ -488,7 +488,7 @@ fn a_handler_that_answers_differently_the_second_time_is_reported_with_both_answ
 }
 
 #[test]
-fn a_scenario_that_makes_no_sense_is_refused_with_what_to_do() {
+fn an_invalid_scenario_is_refused_with_advice() {
     let twice = || Invariant::node("same", "It holds.", |_: &Puppet, _, _| Ok(()));
     let clocks = |of: Vec<NodeId>, apart| splitbrain::Clocks {
         of,
@@ -515,7 +515,7 @@ fn a_scenario_that_makes_no_sense_is_refused_with_what_to_do() {
 }
 
 #[test]
-fn a_goal_may_show_in_what_is_seen() {
+fn a_goal_may_depend_on_observations() {
     let fired = Goal::seen("fired", "A timer fires.", |_: &Puppet, observed| {
         matches!(observed, splitbrain::Observed::Event { event: Note::Fired(_), .. })
     });

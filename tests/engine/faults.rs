@@ -1,5 +1,5 @@
-//! Faults beyond the plainest, each seen to happen: circles, links that flap, what is slow, crashes
-//! in patterns, clocks that are stuck or corrected. Each ends at its own end.
+//! The less common faults: ring partitions, flapping links, slow nodes, crash patterns, and stuck
+//! or corrected clocks. Each must take effect and end on time.
 
 use super::beacon::{beacons, calm};
 use super::simulation::{Made, made, with_clocks, with_faults};
@@ -14,7 +14,7 @@ fn circle(nodes: u8) -> Fault {
     Fault::ring_of_majorities((0..nodes).map(NodeId).collect())
 }
 
-/// Beats come every ten milliseconds, so a cut from 95 to 305 takes the beats 10 to 30.
+/// Beats are 10 ms apart, so a cut from 95 to 305 ms drops beats 10 to 30.
 #[test]
 fn a_minority_and_a_ring_of_majorities_cut_their_links_and_no_others() {
     let far = [(0, 2), (0, 3), (1, 3), (1, 4), (2, 4)];
@@ -33,7 +33,7 @@ fn a_minority_and_a_ring_of_majorities_cut_their_links_and_no_others() {
 }
 
 #[test]
-fn a_link_that_flaps_is_cut_again_and_again_and_overlaps_with_other_cuts() {
+fn a_flapping_link_is_cut_repeatedly_and_overlaps_with_other_cuts() {
     let flapping = || calm().flapping(95.ms(), Fault::Isolate(B), [50.ms(), 50.ms()], 3);
     let flaps = [(10, 14), (20, 24), (30, 34)];
     for (plan, gaps) in [
@@ -58,7 +58,7 @@ fn late(made: &Made, from: NodeId, to: NodeId, numbers: [u32; 2]) -> Vec<u32> {
 }
 
 #[test]
-fn slow_nodes_and_links_make_messages_late_and_together_later_still() {
+fn slow_nodes_and_links_delay_messages_and_their_factors_multiply() {
     let plan = with_faults(&[
         (95, 210, Fault::SlowNode { node: B, times: 15 }),
         (195, 210, Fault::SlowLink { from: A, to: B, times: 3 }),
@@ -75,7 +75,7 @@ fn slow_nodes_and_links_make_messages_late_and_together_later_still() {
 }
 
 #[test]
-fn what_is_slow_takes_five_seconds_at_most_or_as_long_as_it_would_anyway() {
+fn a_slowdown_delays_a_message_to_at_most_five_seconds_or_its_normal_latency() {
     let slow = Fault::SlowLink { from: A, to: B, times: 1_000_000 };
     for (latency, seconds) in [(1.ms(), 5), (7.s(), 7)] {
         let mut scenario = beacons(2);
@@ -83,12 +83,12 @@ fn what_is_slow_takes_five_seconds_at_most_or_as_long_as_it_would_anyway() {
         let latency = Latency::Constant(latency);
         let plan = Plan { latency, stormy: 10.s(), ..with_faults(&[(0, 10_000, slow.clone())]) };
         let made = made(&scenario, &plan, 1);
-        // It arrives at the moment of a beat, and before it.
+        // It arrives at the same time as a beat, and is handled first.
         assert_eq!(late(&made, A, B, [1, 200]), [seconds * 100 - 1], "{plan}");
     }
 }
 
-/// The most nodes that were down at a time, and at the end.
+/// Returns the largest number of nodes that were down at once, and the number down at the end.
 fn down(made: &Made) -> (usize, usize) {
     let (mut down, mut most) = (0, 0);
     for step in &made.steps {
@@ -103,7 +103,7 @@ fn down(made: &Made) -> (usize, usize) {
 }
 
 #[test]
-fn nodes_crash_all_at_once_one_after_another_and_again_and_again() {
+fn nodes_crash_together_in_turn_and_repeatedly() {
     let all = [A, B, C];
     let loops = || calm().crash_loop(95.ms(), B, [50.ms(), 50.ms()], 3);
     for (plan, most_down, lives) in [
@@ -124,7 +124,7 @@ fn nodes_crash_all_at_once_one_after_another_and_again_and_again() {
     }
 }
 
-/// What n0's clock reads at its beats, from the first.
+/// Returns n0's clock reading at each beat.
 fn readings(apart: u64, plan: &Plan) -> Vec<u64> {
     let made = made(&with_clocks(apart), plan, 1);
     assert_eq!(made.outcome.tally.jumps, plan.faults.len() as u64, "{plan}");
@@ -136,14 +136,14 @@ fn readings(apart: u64, plan: &Plan) -> Vec<u64> {
 }
 
 #[test]
-fn a_stuck_clock_stands_still_until_its_end_and_its_timers_run_on() {
+fn a_stuck_clock_stands_still_while_its_timers_keep_running() {
     let stuck = Fault::Stuck(A);
     for (faults, apart, expected) in [
         (vec![(95, 210, stuck.clone())], 1_000, [90, 95, 95, 310, 420]),
         (vec![(95, 210, stuck.clone())], 10, [90, 95, 295, 310, 420]),
         (vec![(95, 210, stuck.clone()), (195, 210, stuck.clone())], 1_000, [90, 95, 95, 95, 420]),
         (vec![(95, 310, stuck.clone()), (195, 10, stuck.clone())], 1_000, [90, 95, 95, 95, 420]),
-        // A jump meanwhile shows where it ends later.
+        // A jump while the clock is stuck takes effect if it outlasts that fault.
         (
             vec![(95, 210, stuck), (200, 210, Fault::Jump { node: A, by: 7_000 })],
             1_000,
@@ -158,7 +158,7 @@ fn a_stuck_clock_stands_still_until_its_end_and_its_timers_run_on() {
 }
 
 #[test]
-fn a_step_sets_a_clock_for_good_and_composes_with_jumps() {
+fn a_step_sets_a_clock_permanently_and_composes_with_jumps() {
     let step = |by| calm().clock_step(95.ms(), A, by);
     let jump = Fault::Jump { node: A, by: 4_000 };
     for (plan, expected) in [
@@ -186,7 +186,8 @@ fn a_smeared_correction_makes_a_clock_and_its_timers_faster_while_it_lasts() {
         let expected = 500_i64 + by / 1_000;
         assert!((expected - last as i64).abs() <= 10, "it stays {by} off: {last}");
     }
-    // Two at a time add up, and one that the end of the storm cuts short is over by then.
+    // Two corrections add up, and one that the end of the fault phase cuts short is complete by
+    // then.
     let both =
         smear(20_000).fault(395.ms(), Span::seconds(9), Fault::Smear { node: A, by: 21_000 });
     let made = made(&with_clocks(1_000), &both, 1);

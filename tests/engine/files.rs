@@ -1,4 +1,4 @@
-//! What is written goes where it was sent: links, pipes and modes stay what they were.
+//! Saving a file preserves symbolic links, pipes and file modes.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -7,7 +7,7 @@ use std::process::Command;
 use splitbrain::counterexample::write_whole;
 
 #[test]
-fn a_file_behind_a_link_is_written_and_keeps_its_mode() {
+fn the_target_of_a_link_is_written_and_keeps_its_mode() {
     let folder = tempfile::tempdir().expect("a folder");
     let (file, link) = (folder.path().join("kept/file.json"), folder.path().join("link.json"));
     write_whole(&file, "first").expect("a new file in a new folder");
@@ -34,13 +34,13 @@ fn a_pipe_is_written_into() {
 }
 
 #[test]
-fn a_file_whose_folder_takes_no_new_ones_is_written_and_a_new_one_is_refused() {
+fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let (file, other) = (folder.path().join("file.json"), folder.path().join("other.json"));
     write_whole(&file, "first").expect("a new file");
     let mode = |mode| fs::set_permissions(folder.path(), fs::Permissions::from_mode(mode));
     mode(0o500).expect("a mode");
-    // Root may do anything.
+    // Root ignores permissions.
     let takes_none = fs::File::create(folder.path().join("probe")).is_err();
     write_whole(&file, "second").expect("a file that may be written");
     assert_eq!(fs::read_to_string(&file).expect("the file"), "second");
@@ -49,7 +49,7 @@ fn a_file_whose_folder_takes_no_new_ones_is_written_and_a_new_one_is_refused() {
 }
 
 #[test]
-fn what_cannot_be_written_leaves_nothing_behind() {
+fn a_failed_write_leaves_no_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let taken = folder.path().join("taken");
     fs::create_dir(&taken).expect("a folder in its place");

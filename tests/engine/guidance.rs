@@ -1,4 +1,4 @@
-//! Guided campaigns, on a ladder which only quick crashes one after another climb.
+//! Guided campaigns, tested on a ladder that only a quick series of crashes can climb.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +11,12 @@ use splitbrain::{
     Clocks, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Undisturbed, Units, broken,
 };
 
-/// A node that climbs a rung with each restart and tells which, and falls to the ground where it runs
-/// for long.
+/// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
+/// runs for long.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Ladder;
 
-/// How high it stands.
+/// The height of a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 enum Rung {
     Ground,
@@ -63,7 +63,7 @@ impl Protocol for Ladder {
     }
 }
 
-/// Five nodes under crashes and pauses; `below` is what none of them may reach.
+/// Five nodes with crashes and pauses, none of which may reach `below`.
 fn ladders(below: Rung) -> Scenario<Ladder> {
     let kinds = FaultKinds { crashes: true, pauses: true, ..FaultKinds::NONE };
     let check: fn(&Ladder, NodeId, &splitbrain::Node<Ladder>) -> splitbrain::Held = match below {
@@ -104,14 +104,14 @@ fn a_guided_campaign_is_the_same_for_any_number_of_threads() {
 }
 
 #[test]
-fn it_says_what_it_made_of_what() {
+fn the_report_says_where_each_plan_came_from() {
     let scenario = ladders(Rung::Ground);
     let simulation = made(&scenario, &guided(300, 1));
     assert_eq!(simulation.runs, 300);
     let digest = simulation.digest;
     let all = told(simulation);
     assert_eq!((all.blind + all.mutated, all.known), (300, 0));
-    // A fifth of them, and those before which nothing rare was seen.
+    // A fifth of the runs are unguided, as are those before anything rare was seen.
     assert!((60..270).contains(&all.blind), "{} are blind", all.blind);
     assert!(all.grew.is_sorted() && all.grew.last() == Some(&(300, all.features)), "{all:?}");
     assert!(all.features > all.grew[0].1, "it grew: {:?}", all.grew);
@@ -130,7 +130,7 @@ fn it_says_what_it_made_of_what() {
 }
 
 #[test]
-fn a_failing_run_is_made_again_from_its_plan() {
+fn a_failing_run_can_be_repeated_from_its_plan() {
     let scenario = ladders(Rung::Top);
     let simulation = made(&scenario, &guided(5_000, 1));
     let failure = simulation.failure.expect("somebody climbs");
@@ -147,7 +147,7 @@ fn a_failing_run_is_made_again_from_its_plan() {
 }
 
 #[test]
-fn a_campaign_goes_on_from_what_an_earlier_one_kept() {
+fn a_campaign_continues_from_an_earlier_corpus() {
     let scenario = ladders(Rung::Ground);
     let first = told(made(&scenario, &guided(100, 1)));
     let known = first.corpus.len() as u64;
@@ -165,7 +165,7 @@ fn a_campaign_goes_on_from_what_an_earlier_one_kept() {
 }
 
 #[test]
-fn every_plan_that_is_kept_fits_under_every_preset() {
+fn every_kept_plan_is_valid_under_every_preset() {
     let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 0, apart: 10, tick: 1.ms() };
     let mut scenario = ladders(Rung::Ground).clocks(clocks);
     scenario.storm.kinds = FaultKinds { power: true, wipes: true, ..FaultKinds::ALL };
@@ -181,14 +181,14 @@ fn every_plan_that_is_kept_fits_under_every_preset() {
     }
 }
 
-/// The scenario with every kind of fault that the preset may draw.
+/// Enables every kind of fault that the preset may sample.
 fn preset_of(mut scenario: Scenario<Ladder>, preset: Preset) -> Scenario<Ladder> {
     scenario.storm.kinds = preset.kinds(scenario.storm.kinds);
     scenario
 }
 
 #[test]
-fn an_entry_is_read_as_it_is_written_and_refused_where_it_is_none() {
+fn a_corpus_entry_round_trips_and_an_invalid_one_is_refused() {
     let scenario = ladders(Rung::Ground);
     let entry = told(made(&scenario, &guided(10, 7))).corpus.remove(0);
     let text = entry.to_toml();

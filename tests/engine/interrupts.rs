@@ -1,5 +1,5 @@
-//! Limits inside runs, monitors and shrinking. Interrupts fire after a number of checks, and the work that
-//! they end is endless, so nothing here depends on the speed of the machine.
+//! Limits inside runs, monitors and shrinking. Interrupts fire after a number of checks, and the
+//! work that they end is endless, so nothing here depends on the speed of the machine.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -70,7 +70,7 @@ fn failing() -> Scenario<Counter> {
     }))
 }
 
-/// Fires after a number of checks, and keeps the last campaign state that it is shown.
+/// Fires after a number of checks, and keeps the last campaign state.
 struct Fuse {
     left: Arc<AtomicU64>,
     /// Whether only interrupts that have a grace period fire.
@@ -148,7 +148,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
     for threads in [1, 3] {
         let mut campaign = Campaign { threads, ..Campaign::new(40, 7) };
         let mut interruptions = 0;
-        // The first fuses blow while a resumed campaign is still repeating its first run.
+        // The first interrupts fire while the resumed campaign is still repeating its first run.
         let resumed = (0..).find_map(|round| {
             let mut fuse = Fuse::after(if round % 2 == 0 { 90 } else { 1 });
             let part = simulate(&scenario, &campaign, &mut fuse).expect("valid");

@@ -1,4 +1,5 @@
-//! Nodes that lie (`Scenario::with_liars`): nodes that believe the first number that they hear.
+//! Byzantine nodes (`Scenario::with_liars`), tested on nodes that believe the first number they
+//! receive.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +13,19 @@ use splitbrain::{
     Replay, Scenario, Step, To, Undisturbed, Units, broken, data, follow_all,
 };
 
-/// A node believes the first number that it hears. One that is given a number passes it on.
+/// A node believes the first number that it receives, and forwards a number that it gets as input.
 #[data(Saved)]
 struct Credulous {
-    /// Whether a node that has waited for a second makes up a number.
+    /// Whether a node guesses a number after waiting for a second.
     guesses: bool,
 }
 
 #[data(Copy, Saved)]
 struct Guess;
 
-/// The number that a node makes up.
+/// The number that a node guesses.
 const GUESSED: u8 = 9;
-/// The number that has to wait until its node believes something, and then replaces that.
+/// A number that is deferred until the node believes something, and then replaces that belief.
 const LATE: u8 = 7;
 
 impl Protocol for Credulous {
@@ -67,7 +68,7 @@ fn three(guesses: bool) -> Scenario<Credulous> {
     Scenario::new("credulous", Credulous { guesses }, 3)
 }
 
-/// n0 may say 1 and 2 to n1 and n2.
+/// Makes n0 Byzantine: it may send 1 and 2 to n1 and n2.
 fn lied_to(scenario: Scenario<Credulous>) -> Scenario<System> {
     scenario.with_liars([(LIAR, vec![1, 2])])
 }
@@ -90,7 +91,7 @@ fn all_believe(_: &System, nodes: &Nodes<System>) -> Held {
     }
 }
 
-/// What both searches say; stateright counts the same.
+/// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<System>) -> Exploration<System> {
     let search = |plain| {
         let limits = Limits { plain, full: true, ..Limits::default() };
@@ -111,19 +112,19 @@ fn counts(explored: &Exploration<System>) -> (usize, u64) {
     (explored.states, explored.transitions)
 }
 
-/// Each of two nodes believes nothing, 1 or 2, and can hear two lies.
+/// Each of two nodes believes nothing, 1 or 2, and can receive two forged messages.
 #[test]
-fn a_liar_tells_anybody_anything_or_nothing_on_all_links() {
+fn a_byzantine_node_sends_anything_or_nothing_to_anyone_on_all_links() {
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         let explored = explored(&lied_to(three(false).links(links)));
         assert_eq!(counts(&explored), (3 * 3, 9 * 4), "{links:?}");
     }
 }
 
-/// One lie leads to four states. A second one is wasted on the same node in four, or goes to the other
-/// node in four.
+/// One forged message leads to four states. A second one reaches the same node in four more, or the
+/// other node in four more.
 #[test]
-fn lies_can_be_bounded() {
+fn forged_messages_can_be_bounded() {
     for (lies, counted) in [(0, (1, 0)), (1, (1 + 4, 4)), (2, (1 + 4 + 8, 4 + 4 * 4))] {
         let scenario = lied_to(three(false)).lies_at_most(lies);
         assert_eq!(counts(&explored(&scenario)), counted, "{lies}");
@@ -132,7 +133,7 @@ fn lies_can_be_bounded() {
 
 /// The one honest node believes nothing, or one of three numbers.
 #[test]
-fn a_rule_for_all_timers_does_not_silence_liars() {
+fn a_rule_for_all_timers_does_not_silence_byzantine_nodes() {
     let all = counts(&explored(&lied_to(three(false))));
     let bounded = lied_to(three(true)).timer("guesses", |_| true, Firing::Times(0));
     assert_eq!(counts(&explored(&bounded)), all);
@@ -142,21 +143,21 @@ fn a_rule_for_all_timers_does_not_silence_liars() {
 }
 
 #[test]
-fn an_input_for_a_liar_is_refused() {
+fn an_input_for_a_byzantine_node_is_refused() {
     let scenario = lied_to(three(false).client([(To::Node(LIAR), 5), (To::Any, 6)]));
     let why = explore(&scenario, &Limits::default(), &mut Undisturbed).expect_err("a liar");
     assert!(why.contains("a liar takes none"), "{why}");
 }
 
 #[test]
-fn each_liar_has_its_own_messages() {
+fn each_byzantine_node_has_its_own_messages() {
     let scenario = three(false).with_liars([(LIAR, vec![1, 2]), (NodeId(2), vec![3])]);
     assert_eq!(counts(&explored(&scenario)), (4, 4 * 3));
 }
 
-/// Each node believes nothing, 1 or 7, and 7 only behind 1.
+/// Each node believes nothing, 1 or 7, and 7 only after 1.
 #[test]
-fn a_lie_that_is_deferred_is_not_heard() {
+fn a_deferred_forged_message_is_not_received() {
     let scenario = three(false).with_liars([(LIAR, vec![1, LATE])]);
     assert_eq!(counts(&explored(&scenario)), (3 * 3, 9 * 4));
     for (lies, belief) in [(&[LATE, 1], 1), (&[1, LATE], LATE)] {
@@ -166,7 +167,7 @@ fn a_lie_that_is_deferred_is_not_heard() {
 }
 
 #[test]
-fn a_liar_runs_no_handler_takes_no_input_gets_no_mail_and_does_not_crash() {
+fn a_byzantine_node_has_no_handlers_inputs_mailbox_or_crashes() {
     let silent = |scenario: Scenario<Credulous>| scenario.with_liars([(LIAR, Vec::new())]);
     // Each of two nodes guesses, or has not yet.
     assert_eq!(counts(&explored(&silent(three(true)))), (4, 4));
@@ -178,7 +179,7 @@ fn a_liar_runs_no_handler_takes_no_input_gets_no_mail_and_does_not_crash() {
 }
 
 #[test]
-fn a_node_that_runs_again_hears_lies_again_and_one_that_is_down_does_not() {
+fn forged_messages_reach_a_restarted_node_but_not_a_crashed_one() {
     let scenario = lied_to(three(true));
     for again in [Act::Restart, Act::Wiped] {
         let [crash, again] = [Act::Crash, again].map(|act| Step::new(NodeId(1), act));
@@ -191,7 +192,7 @@ fn a_node_that_runs_again_hears_lies_again_and_one_that_is_down_does_not() {
 }
 
 #[test]
-fn the_bounds_name_the_liars_and_what_they_may_say() {
+fn the_bounds_list_the_byzantine_nodes_and_their_messages() {
     let scenario = lied_to(three(false).names(&["general"])).lies_at_most(3);
     let liar = "general (liar) may tell any node at any time, or not at all: 1, 2";
     assert_eq!(scenario.in_words()[2..4], [liar, "lies fire at most 3 times"]);
@@ -199,7 +200,7 @@ fn the_bounds_name_the_liars_and_what_they_may_say() {
 }
 
 #[test]
-fn both_engines_find_two_lies_and_tell_who_told_them() {
+fn both_engines_find_two_forged_messages_and_name_their_sender() {
     let scenario = lied_to(three(false)).invariant(agreement());
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         assert_eq!(checked.assert_violates("agreement").steps.len(), 2);
@@ -221,7 +222,7 @@ fn the_manual_shows_what_is_printed() {
 }
 
 #[test]
-fn a_file_has_the_liars_and_replays_only_what_they_may_say() {
+fn a_file_records_the_byzantine_nodes_and_replays_only_their_allowed_messages() {
     let scenario = lied_to(three(false)).invariant(agreement());
     let text = scenario.explore().assert_violates("agreement").to_json();
     let packed: String = text.split_whitespace().collect();
@@ -235,7 +236,7 @@ fn a_file_has_the_liars_and_replays_only_what_they_may_say() {
 }
 
 #[test]
-fn who_steps_through_it_is_offered_each_lie_as_a_message() {
+fn play_offers_each_forged_message() {
     let view = Play::new(&lied_to(three(false)), &[]).look("");
     let moments = view.menu.next.iter().map(|next| &next.effect.moment);
     let offered: Vec<_> = moments.map(|it| (it.from, it.node, &it.subject[..])).collect();
@@ -244,9 +245,9 @@ fn who_steps_through_it_is_offered_each_lie_as_a_message() {
     assert!(view.cards.iter().all(|card| card.timers.is_empty()), "{:?}", view.cards);
 }
 
-/// Lies would make everybody believe something.
+/// Forged messages would make every node believe something.
 #[test]
-fn no_recovery_rests_on_liars() {
+fn recovery_does_not_depend_on_byzantine_nodes() {
     let (name, sentence) = ("all-believe", "All honest nodes come to believe something.");
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     for invariant in [
@@ -263,7 +264,7 @@ fn no_recovery_rests_on_liars() {
 }
 
 #[test]
-fn no_progress_rests_on_liars() {
+fn progress_does_not_depend_on_byzantine_nodes() {
     let heard = Goal::event("heard", "Somebody hears a number.", |_| true);
     let storm = Storm::default().lasts(1.s(), 10.s()).progress(heard);
     let scenario = three(false).storm(storm).with_liars([(LIAR, vec![1, LATE])]);
@@ -274,7 +275,7 @@ fn no_progress_rests_on_liars() {
 }
 
 #[test]
-fn honest_nodes_stay_interchangeable() {
+fn honest_nodes_stay_symmetric() {
     let recovers = Invariant::recovers("all-believe", "All do.", Calm::default(), all_believe);
     let scenario = lied_to(three(true)).invariant(recovers);
     let alike = |nodes: [&str; 2]| {
@@ -288,7 +289,7 @@ fn honest_nodes_stay_interchangeable() {
 }
 
 #[test]
-fn runs_draw_silence_a_word_to_one_node_and_repetitions_and_all_replay() {
+fn runs_sample_silence_single_targets_and_repetitions_and_all_replay() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let scenario = lied_to(three(false).faults(faults));
     let mut drawn = BTreeSet::new();
@@ -306,7 +307,7 @@ fn runs_draw_silence_a_word_to_one_node_and_repetitions_and_all_replay() {
 
 /// n1 has guessed, and no other timer fires: n2 believes nothing, 1 or 2.
 #[test]
-fn what_a_scenario_said_before_stays_and_takes_a_liar_for_down() {
+fn earlier_settings_are_kept_and_treat_a_byzantine_node_as_down() {
     fn first_is_down(nodes: &Nodes<Credulous>) -> Held {
         let up: Vec<bool> = nodes.iter().map(|node| node.up).collect();
         if up == [false, true, true] { Ok(()) } else { broken(format!("up are {up:?}")) }
@@ -323,7 +324,7 @@ fn what_a_scenario_said_before_stays_and_takes_a_liar_for_down() {
 }
 
 #[test]
-fn mistakes_in_naming_liars_are_told() {
+fn invalid_byzantine_nodes_are_reported() {
     let table: [(fn(), &str); 5] = [
         (|| drop(three(false).with_liars([(NodeId(3), vec![1])])), "the cluster ends at n2"),
         (|| drop(three(false).with_liars([(LIAR, vec![1]), (LIAR, vec![2])])), "n0 is named twice"),

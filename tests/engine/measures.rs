@@ -1,4 +1,4 @@
-//! What clients see of a run: forced by plans, and measured.
+//! Client-side measurements of runs with explicit plans.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{
@@ -12,11 +12,11 @@ use splitbrain::{
 
 use super::simulation::with_faults;
 
-/// A counter that customers come to, and behind it a store that knows the answers.
+/// A counter that takes requests from clients, and a store that has the answers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Shop;
 
-/// Which request of which client.
+/// A client and its request number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Order(u8, u32);
 
@@ -46,7 +46,7 @@ impl Protocol for Shop {
     }
 }
 
-/// The shop, whose clients wait.
+/// Returns the shop scenario, whose clients wait for answers.
 pub fn shop() -> Scenario<Shop> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { partitions: true, loss: true, ..FaultKinds::NONE })
@@ -62,7 +62,7 @@ pub fn shop() -> Scenario<Shop> {
     ))
 }
 
-/// Ten seconds with messages of ten milliseconds, two clients that ask often, and these faults.
+/// Returns a ten-second plan with 10 ms latency, two busy clients, and these faults.
 fn plan(faults: &[(u64, u64, Fault)]) -> Plan {
     Plan {
         stormy: 10.s(),
@@ -81,7 +81,7 @@ fn served(slices: &[Slice]) -> Vec<(u64, u64)> {
 }
 
 #[test]
-fn a_calm_shop_serves_in_every_second_and_in_the_time_of_two_messages() {
+fn without_faults_a_shop_is_always_available_with_a_latency_of_two_messages() {
     let seen = measured(&plan(&[]));
     assert!(seen.asked > 100, "{}", seen.asked);
     assert!(seen.asked - seen.answered <= 2, "what is open at the end");
@@ -89,26 +89,27 @@ fn a_calm_shop_serves_in_every_second_and_in_the_time_of_two_messages() {
     assert_eq!((most(0), most(50_000), most(100_000)), (20.ms(), 20.ms(), 20.ms()));
     assert_eq!(served(&seen.stormy), [(1, 1); 10]);
     assert!(seen.healed.is_empty(), "there is no such phase");
-    // One to the store and one back, and those of requests that were asked twice.
+    // One message to the store and one back, plus those of retried requests.
     assert!(seen.sent >= 2 * seen.answered, "{} for {}", seen.sent, seen.answered);
     assert_eq!(seen.counts[0], 2, "each client's first");
     assert!(seen.counts[1] >= seen.answered, "{:?}", seen.counts);
 }
 
 #[test]
-fn while_the_store_is_cut_off_service_is_wanted_and_not_there() {
+fn the_shop_is_unavailable_while_the_store_is_cut_off() {
     let seen = measured(&plan(&[(2_000, 4_000, Fault::Isolate(STORE))]));
     let expected = [(1, 1), (1, 1), (1, 0), (1, 0), (1, 0), (1, 0), (1, 1), (1, 1), (1, 1), (1, 1)];
     assert_eq!(served(&seen.stormy), expected);
     assert!(seen.latency.most() > 3_500.ms(), "who waited since: {}", seen.latency.most());
     assert!(seen.latency.at_most(50_000) < Some(21.ms()), "most waited as ever");
-    // Who comes while the counter is closed waits, though nobody takes the request.
+    // A client that arrives while the counter is paused waits, although its request is not
+    // accepted.
     let closed = measured(&plan(&[(2_000, 4_000, Fault::Pause(COUNTER))]));
     assert_eq!(served(&closed.stormy)[2..5], [(1, 0), (1, 0), (1, 0)]);
 }
 
 #[test]
-fn what_is_given_up_is_not_answered() {
+fn an_abandoned_request_is_not_counted_as_answered() {
     let patience = Plan {
         workload: Workload { clients: 2, think: 50.ms(), gives_up: 3, ..Workload::default() },
         ..plan(&[(0, 10_000, Fault::Isolate(STORE))])
@@ -124,7 +125,7 @@ fn what_is_given_up_is_not_answered() {
     assert_eq!(told.counts, [("first orders", 0), ("orders", 0)]);
 }
 
-/// Nothing is broken where clients wait in vain, and the verdict must not be told as a plain success.
+/// Clients that get no answers violate no invariant, but the verdict must not read as a plain pass.
 #[test]
 fn a_verdict_says_that_clients_were_hardly_ever_answered() {
     let told = |closes: u64| {

@@ -1,4 +1,4 @@
-//! More toy protocols with a mistake each: what crashes, empty disks and clocks expose.
+//! More toy protocols with one bug each, exposed by crashes, wiped disks and clocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,15 +9,15 @@ use splitbrain::{
 
 use super::mistakes::{BEAT, Beat, SOURCE, Said, any_fault};
 
-/// A source sends numbers to keepers, one after another, and each says how many it has.
+/// A source sends numbers to keepers in order, and each keeper reports how many it has.
 ///
-/// The mistake: the source never goes back behind what a keeper once had.
+/// The bug: the source never resends what a keeper once acknowledged.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Copies {
     pub never_goes_back: bool,
 }
 
-/// What a node of [`Copies`] knows.
+/// The state of a [`Copies`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Copy {
     /// What a keeper has. It survives a crash.
@@ -90,15 +90,15 @@ pub fn copies(never_goes_back: bool) -> Scenario<Copies> {
         ))
 }
 
-/// A node counts its lives, and the count of each is on its disk before it is told.
+/// A node counts its restarts, and writes the count to disk before announcing it.
 ///
-/// The mistake: the count is on the disk 300 ms later.
+/// The bug: the count reaches the disk 300 ms later.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Lives {
     pub stores_late: bool,
 }
 
-/// What a node of [`Lives`] knows: its life, and the one on its disk.
+/// The state of a [`Lives`] node: its count in memory and on disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Life {
     life: u32,
@@ -149,9 +149,9 @@ fn lives_rise<P: Protocol<Event = u32>>() -> Invariant<P> {
     })
 }
 
-/// A node counts its lives in a journal, and syncs it before it tells the count.
+/// A node counts its restarts in a journal, which it syncs before announcing the count.
 ///
-/// The mistake: it does not sync.
+/// The bug: it does not sync.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Journals {
     pub never_syncs: bool,
@@ -196,17 +196,18 @@ pub fn journals(never_syncs: bool) -> Scenario<Journals> {
 /// Three nodes keep a value on their disks.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Memories {
-    /// The mistake: it is in memory alone, and who restarts asks the others for it after so long.
+    /// The bug: the value is only in memory, and a restarted node asks the others for it after this
+    /// delay.
     pub asks_after: Option<Span>,
 }
 
-/// What a node of [`Memories`] knows: whether it has the value.
+/// The state of a [`Memories`] node: whether it has the value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Memory(bool);
 
 impl Protocol for Memories {
     type State = Memory;
-    /// A question for the value (`false`), or the value.
+    /// A request for the value (`false`), or the value.
     type Message = bool;
     type Timer = Beat;
     type Input = Nothing;
@@ -250,31 +251,31 @@ pub fn memories(asks_after: Option<Span>) -> Scenario<Memories> {
     )
 }
 
-/// The first of three nodes leases something to the others in turns, by its clock, and passes it on
-/// when the lease has ended by any clock.
+/// The first of three nodes grants a lease to the others in turn. It grants the next lease once the
+/// last has expired on every clock.
 ///
-/// The mistake: it passes it on when the lease has ended by its own.
+/// The bug: it waits only until the lease has expired on its own clock.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Leases {
     pub no_margin: bool,
 }
 
-/// What a node of [`Leases`] knows.
+/// The state of a [`Leases`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Lease {
-    /// Until when the lease goes that was given or taken last.
+    /// The expiry of the last lease granted or received.
     until: u64,
-    /// How many were given.
+    /// The number of leases granted.
     given: u32,
     holds: bool,
 }
 
-/// How many ticks clocks may be apart.
+/// The largest clock skew, in ticks.
 const APART: u64 = 200;
 
 impl Protocol for Leases {
     type State = Lease;
-    /// Until when a lease goes.
+    /// The expiry of a lease.
     type Message = u64;
     type Timer = Beat;
     type Input = Nothing;
@@ -289,7 +290,7 @@ impl Protocol for Leases {
         let now = out.now();
         out.set_timer(Beat, BEAT);
         lease.holds &= now < lease.until;
-        // Two beats, of which each may be late by one, and how far clocks may be apart.
+        // Two beats, each of which may be one beat late, plus the clock skew.
         let margin = if self.no_margin { 30 } else { 30 + APART };
         if out.me() == SOURCE && now >= lease.until + margin {
             (lease.until, lease.given) = (now + 500, lease.given + 1);

@@ -1,5 +1,5 @@
-//! Toy protocols, each with a mistake that shows under one kind of fault and no other way: what the
-//! catalog has no bug for. Without its mistake each survives that fault.
+//! Toy protocols for faults that no bug in the catalog needs. Each has a bug that only one kind of
+//! fault exposes, and tolerates that fault without the bug.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,40 +11,40 @@ use splitbrain::{
 
 pub const SOURCE: NodeId = NodeId(0);
 
-/// How often nodes do what they do.
+/// The interval of every node's timer.
 pub const BEAT: Span = Span::millis(10);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Beat;
 
-/// A number, or that one has it.
+/// A number, or its acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Said {
     Number(u32),
     Has(u32),
 }
 
-/// All kinds of fault: what is given or drawn is the row's business.
+/// Allows every kind of fault. Each row chooses the faults that actually occur.
 pub fn any_fault<P: Protocol>() -> Storm<P> {
     let all = FaultKinds { wipes: true, patterns: true, slow: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { waves: true, corrections: true, networks: true, power: true, ..all };
     Storm::default().lasts(10.s(), 0.s()).fault_kinds(kinds).repeats(false)
 }
 
-/// A source sends a number until it is confirmed, and then the next.
+/// A source sends a number until it is acknowledged, and then the next.
 ///
-/// The mistake: after five tries it takes it for confirmed.
+/// The bug: after five tries it treats the number as acknowledged.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Parcels {
     pub tries_five_times: bool,
 }
 
-/// What a node of [`Parcels`] knows.
+/// The state of a [`Parcels`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Parcel {
     number: u32,
     tries: u32,
-    /// The least number that has not come, and those beyond it that have.
+    /// The lowest missing number, and the higher numbers that have arrived.
     awaits: u32,
     beyond: BTreeSet<u32>,
 }
@@ -103,21 +103,20 @@ pub fn parcels(tries_five_times: bool) -> Scenario<Parcels> {
     )
 }
 
-/// A node asks another whether it is there, and suspects it if an answer takes too long.
+/// A node probes another, and suspects it if an answer takes too long.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Probes {
-    /// The mistake: it asks again before it is answered, and so fills the link itself.
+    /// The bug: it probes again before it has an answer, and so saturates the link.
     pub asks_on: bool,
-    /// After how many beats without an answer it suspects. The mistake: so few as if no network ever
-    /// were slow.
+    /// The number of unanswered beats after which it suspects. The bug: too few for a slow network.
     pub suspects_after: u32,
 }
 
-/// What a node of [`Probes`] knows.
+/// The state of a [`Probes`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Probe {
     beats: u32,
-    /// The beats at which it asked what was not answered yet.
+    /// The beats at which the unanswered probes were sent.
     open: BTreeSet<u32>,
     suspects: bool,
 }
@@ -170,20 +169,20 @@ pub fn probes(asks_on: bool, suspects_after: u32) -> Scenario<Probes> {
     )
 }
 
-/// Nodes lead by epochs: at the end of each, every node votes for the lowest that it has heard of
-/// late, and whom a majority votes for leads.
+/// Leader election by epochs: at the end of each, every node votes for the lowest node that it has
+/// heard from recently, and a majority of votes elects a leader.
 ///
-/// The mistake: who hears so many, with itself, and none lower, leads.
+/// The bug: a node leads if it hears this many nodes, including itself, and no lower one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Epochs {
     pub hearing_is_enough: Option<usize>,
 }
 
-/// What a node of [`Epochs`] knows.
+/// The state of an [`Epochs`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Ear {
     beats: u32,
-    /// At which of its beats it last heard each of the others.
+    /// The beat at which it last heard from each other node.
     heard: BTreeMap<NodeId, u32>,
     votes: BTreeMap<u32, BTreeSet<NodeId>>,
 }
@@ -194,7 +193,7 @@ pub enum Word {
     Vote(u32),
 }
 
-/// Who says it leads that epoch.
+/// An epoch, and the node that claims to lead it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Leads(u32, NodeId);
 
@@ -273,15 +272,15 @@ pub fn epochs(hearing_is_enough: Option<usize>) -> Scenario<Epochs> {
     )
 }
 
-/// A counter does one request after another, each after a while, and answers.
+/// A counter serves requests one at a time, each after a delay.
 ///
-/// The mistake: a client's next request stands for its last, as if nobody asked on without an answer.
+/// The bug: a client's next request replaces its last, as if clients always waited for an answer.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Counter {
     pub next_replaces_last: bool,
 }
 
-/// What a counter knows.
+/// The state of a counter.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Till {
     line: Vec<(ClientId, u32)>,
@@ -343,20 +342,20 @@ pub fn counter(next_replaces_last: bool) -> Scenario<Counter> {
     )
 }
 
-/// Of two nodes the first leads while the second confirms that it hears it, and the second takes over
-/// when it has not heard the first for long enough that this one knows.
+/// The first of two nodes leads while the second acknowledges its beats. The second takes over
+/// after a silence long enough for the first to have noticed.
 ///
-/// The mistake: the first leads while it hears the second, heard or not.
+/// The bug: the first leads as long as it hears the second, even without acknowledgements.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Pair {
     pub hearing_is_being_heard: bool,
 }
 
-/// What a node of [`Pair`] knows.
+/// The state of a [`Pair`] node.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Half {
     beats: u32,
-    /// The other's last beat that it heard, and at which of its own.
+    /// The last beat received from the other node, and its own beat at that time.
     heard: (u32, u32),
     /// The last of its own beats that the other has heard.
     confirmed: u32,
@@ -380,7 +379,7 @@ impl Protocol for Pair {
         half.beats += 1;
         let silent = half.beats - half.heard.1;
         half.leads = match out.me() {
-            // Who has once not led for a while leaves it to the other.
+            // A leader that has stepped down does not lead again.
             SOURCE if self.hearing_is_being_heard => half.leads && silent < 5,
             SOURCE => half.leads && half.beats - half.confirmed < 5,
             _ => half.leads || silent > 10,

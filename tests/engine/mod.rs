@@ -1,5 +1,4 @@
-//! The engine on protocols small enough to count by hand. One program, so that each of them is
-//! compiled once.
+//! Tests of the engine on protocols that are small enough to reason about by hand.
 
 mod allowed;
 mod beacon;

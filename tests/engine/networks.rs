@@ -1,4 +1,4 @@
-//! What each kind of network does to a run, seen in what beacons hear and how late.
+//! The effect of each kind of network, measured by what beacons receive and how late.
 
 use super::beacon::{Beacon, beacons, calm};
 use super::simulation::{Made, hears_on, made, with_faults};
@@ -22,7 +22,7 @@ fn through(network: Network, plan: Plan) -> Plan {
     Plan { network: Some(network), ..plan }
 }
 
-/// How late the first forty numbers were heard, if each was as late as the others.
+/// Returns the delay of the first forty numbers, which must all be equally late.
 fn late(made: &Made, from: u8, to: u8) -> u32 {
     let late = made.beats_late(NodeId(from), NodeId(to));
     let first = late.first().expect("something was heard").1;
@@ -30,7 +30,7 @@ fn late(made: &Made, from: u8, to: u8) -> u32 {
     first
 }
 
-/// A link takes twelve milliseconds, a beat ten: so many links are so many beats.
+/// A link takes 12 ms and a beat 10 ms, so the delay in beats equals the number of links.
 #[test]
 fn messages_take_as_many_links_as_there_are_on_a_shortest_path() {
     for (topology, nodes, expected) in [
@@ -68,9 +68,9 @@ fn racks_regions_and_special_links_have_latencies_of_their_own() {
     }
 }
 
-/// A cut from 95 to 305 takes the beats 10 to 30, as on a network without links.
+/// A cut from 95 to 305 ms drops beats 10 to 30, as it does without a topology.
 #[test]
-fn a_cut_on_its_way_cuts_a_message_off_and_a_node_that_is_down_does_not() {
+fn a_cut_on_its_route_drops_a_message_but_a_crashed_node_does_not() {
     let five = |topology| network(topology, link(1));
     let cut = vec![(10, 30)];
     for (topology, fault, expected) in [
@@ -94,7 +94,7 @@ fn a_cut_on_its_way_cuts_a_message_off_and_a_node_that_is_down_does_not() {
         (Topology::Ring, Fault::OneWay { from: A, to: NodeId(2) }, (0, 1)),
         (Topology::Star(B), Fault::Isolate(A), (3, 4)),
         (Topology::Tree(2), Fault::Split(vec![A]), (3, 4)),
-        // The network relays, whatever the node does.
+        // The network routes messages even through a node that is down.
         (Topology::Ring, Fault::Crash(B), (0, 2)),
         (Topology::Ring, Fault::Pause(B), (0, 2)),
     ] {
@@ -105,8 +105,9 @@ fn a_cut_on_its_way_cuts_a_message_off_and_a_node_that_is_down_does_not() {
 }
 
 #[test]
-fn a_link_of_little_bandwidth_queues_what_it_cannot_carry() {
-    // Fifty a second go, a hundred come: each is ten milliseconds later than the one before.
+fn a_link_with_low_bandwidth_queues_what_it_cannot_carry() {
+    // The link carries 50 messages a second and gets 100, so each is 10 ms later than the one
+    // before.
     let narrow = Link { per_second: 50, ..link(1) };
     let made_with = |link| made(&beacons(2), &through(network(Topology::Mesh, link), calm()), 1);
     let made = made_with(narrow);
@@ -140,7 +141,7 @@ fn bursts_lose_many_in_a_row_and_independent_loss_one_by_one() {
 }
 
 #[test]
-fn links_double_messages_and_let_them_overtake_unless_they_are_in_order() {
+fn links_duplicate_and_reorder_messages_unless_they_are_fifo() {
     let latency = Latency::Uniform { least: 0.ms(), most: 60.ms() };
     for topology in [Topology::Mesh, Topology::Ring] {
         for fifo in [false, true] {
@@ -175,7 +176,7 @@ fn a_run_on_each_network_is_the_same_whether_it_is_recorded_or_not() {
 }
 
 #[test]
-fn a_network_that_loses_everything_loses_nothing_once_the_storm_is_over() {
+fn a_network_that_loses_everything_loses_nothing_after_faults_stop() {
     let lossy = Link { loss: Loss::Independent(1_000_000), ..link(1) };
     let mut scenario = beacons(2);
     scenario.storm = scenario.storm.lasts(500.ms(), 400.ms()).progress(hears_on());
@@ -187,13 +188,13 @@ fn a_network_that_loses_everything_loses_nothing_once_the_storm_is_over() {
 }
 
 #[test]
-fn slow_faults_slow_each_link_of_a_way() {
+fn slow_faults_slow_each_link_of_a_route() {
     let slow_node = Fault::SlowNode { node: NodeId(2), times: 16 };
     let slow_link = |from, to| Fault::SlowLink { from: NodeId(from), to: NodeId(to), times: 16 };
     for (fault, expected) in [
         (slow_node, vec![(0, 1, 0), (1, 2, 1), (1, 3, 3), (0, 4, 0), (0, 3, 3)]),
         (slow_link(1, 2), vec![(0, 1, 0), (1, 2, 1), (0, 2, 1), (2, 1, 0), (1, 3, 1)]),
-        // No link goes from the one to the other: it is each link between that is slow for them.
+        // The two nodes have no direct link, so every link between them is slow for their messages.
         (slow_link(0, 3), vec![(0, 3, 4), (0, 1, 0), (0, 2, 0), (1, 3, 0), (3, 0, 0)]),
     ] {
         let faults = vec![TimedFault { at: Span::ZERO, lasts: 2.s(), fault }];

@@ -1,4 +1,4 @@
-//! Invariants that note what they have looked at.
+//! Incremental invariants, which remember what they have already checked.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{Outcome, Plan, run};
@@ -8,7 +8,7 @@ use splitbrain::{
 
 use super::simulation::with_faults;
 
-/// Nodes that lay stone upon stone.
+/// Nodes that append stones to a list.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Masons;
 
@@ -47,7 +47,7 @@ fn low() -> Invariant<Masons> {
     })
 }
 
-/// Looks at the stones laid since it looked last.
+/// Checks only the stones added since the last call.
 fn new_stones(looked: &mut Vec<usize>, _: &Masons, nodes: &Nodes<Masons>, changed: NodeId) -> bool {
     looked.resize(nodes.len(), 0);
     let (wall, from) = (&nodes[changed.index()].state, &mut looked[changed.index()]);
@@ -62,7 +62,7 @@ fn built(invariant: Invariant<Masons>) -> Outcome {
 }
 
 #[test]
-fn what_is_noted_changes_no_verdict() {
+fn an_incremental_check_gives_the_same_verdict() {
     let (plain, noting) = (built(low()), built(low().still_noting(new_stones)));
     assert_eq!(plain, noting);
     let violation = noting.violation.expect("the seventh stone of either is a six");
@@ -70,21 +70,21 @@ fn what_is_noted_changes_no_verdict() {
 }
 
 #[test]
-fn each_run_begins_without_notes() {
+fn each_run_starts_with_fresh_incremental_state() {
     let invariant = low().still_noting(new_stones);
     assert_eq!(built(invariant.clone()), built(invariant));
 }
 
-/// Who says that all is well without looking is found out.
+/// An incremental check that wrongly passes is caught.
 #[test]
 #[should_panic(expected = "`low` holds still, it says, and does not")]
-fn a_yes_is_held_to_the_whole_check() {
+fn an_incremental_pass_is_compared_with_the_full_check() {
     built(low().still_noting(|(), _, _, _| true));
 }
 
 #[test]
 #[should_panic(expected = "`ever` is not of nodes")]
-fn what_is_no_invariant_of_nodes_has_no_quicker_way() {
+fn only_node_invariants_can_be_incremental() {
     let _ =
         Invariant::<Masons>::history("ever", "It holds.", (), |(), _| Ok(())).still(|_, _, _| true);
 }

@@ -1,5 +1,5 @@
-//! Inputs that depend on everything that was sent (`Scenario::global_input_guard`): as a leader of Paxos
-//! Commit in TLA+ acts on the set of messages sent.
+//! Inputs that depend on all messages sent (`Scenario::global_input_guard`), as the leader's
+//! actions do in the TLA+ specification of Paxos Commit.
 
 use splitbrain::explore::{Limits, explore, oracle};
 use splitbrain::simulate::{Campaign, simulate};
@@ -8,8 +8,8 @@ use splitbrain::{
     Step, To, Undisturbed, Verdict, broken, follow_all,
 };
 
-/// n0 leads. Everybody says once what it was asked to say, to n0, which never takes a message: what was
-/// sent stays where it is.
+/// n0 leads. Each node sends its input to n0 once. n0 never accepts a message, so all of them stay
+/// in flight.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Leader;
 
@@ -68,9 +68,10 @@ fn scenario(links: Links) -> Scenario<Leader> {
         .goal(Goal::node("committed", "n0 commits.", |node| node.state == Some(Say::Commit)))
 }
 
-/// Each of two participants has prepared or not: 4 states. From the last n0 can commit: a fifth.
+/// Each of two participants has prepared or not: 4 states. From the last, n0 can commit, which is
+/// the fifth.
 #[test]
-fn an_input_that_depends_on_what_was_sent_is_asked_where_all_of_it_was() {
+fn a_guarded_input_is_offered_once_all_messages_are_sent() {
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         let scenario = scenario(links);
         for plain in [true, false] {

@@ -1,5 +1,4 @@
-//! Where plans come from: kinds of fault that are asked for, presets, and plans that are given; and
-//! what is refused.
+//! Sources of plans (fault kinds, presets and explicit plans), and the plans that are refused.
 
 use proptest::strategy::ValueTree;
 
@@ -28,8 +27,8 @@ fn storms(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<B
     simulate(scenario, &campaign, &mut Undisturbed).expect("a sound scenario")
 }
 
-/// Which kinds of thing went wrong: lost by chance, doubled, partitions, pauses, crashes, wipes,
-/// clocks, slow.
+/// Returns which faults occurred: random loss, duplication, partitions, pauses, crashes, wipes,
+/// clock faults, slowdowns.
 fn wrong(tally: &Tally) -> [bool; 8] {
     [
         tally.lost,
@@ -44,14 +43,14 @@ fn wrong(tally: &Tally) -> [bool; 8] {
     .map(|count| count > 0)
 }
 
-/// A row of `.` and `x`.
+/// Parses a row of `.` and `x`.
 fn row(text: &str) -> [bool; 8] {
     let marks: Vec<bool> = text.chars().map(|mark| mark == 'x').collect();
     marks.try_into().expect("eight marks")
 }
 
 #[test]
-fn each_kind_that_is_asked_for_is_drawn_and_brings_nothing_else() {
+fn each_requested_kind_is_sampled_and_nothing_else_is() {
     let none = FaultKinds::NONE;
     for (kinds, expected) in [
         (none, "........"),
@@ -72,7 +71,7 @@ fn each_kind_that_is_asked_for_is_drawn_and_brings_nothing_else() {
 }
 
 #[test]
-fn a_preset_brings_what_its_name_says_in_every_run() {
+fn a_preset_injects_its_faults_in_every_run() {
     for (preset, expected) in [
         (Preset::Calm, "........"),
         (Preset::Flaky, "xx.....x"),
@@ -94,14 +93,14 @@ fn a_preset_brings_what_its_name_says_in_every_run() {
         }
         let timed = !matches!(preset, Preset::Calm);
         assert_eq!(faulty >= 15, timed, "{preset}: {faulty} of 20 runs have faults");
-        // What a scenario does not allow, no preset brings.
+        // No preset injects a fault that the scenario does not allow.
         let tally = storms(&stormy(FaultKinds::NONE), &plans, 20).tally;
         assert_eq!(wrong(&tally), row("........"), "{preset}");
     }
 }
 
 #[test]
-fn a_preset_draws_each_kind_of_fault_it_stands_for() {
+fn a_preset_samples_each_of_its_fault_kinds() {
     let drawn = |preset| -> String {
         let scenario = stormy(FaultKinds { wipes: true, ..FaultKinds::ALL });
         let plans = Plans::Preset(preset);
@@ -127,7 +126,7 @@ fn a_preset_draws_each_kind_of_fault_it_stands_for() {
 }
 
 #[test]
-fn what_jepsen_does_goes_on_one_at_a_time_with_rests_between() {
+fn jepsen_faults_occur_one_at_a_time_with_pauses_between_them() {
     let scenario = stormy(FaultKinds::ALL);
     for run in 0..20 {
         let plan = plan_under(&scenario, &Plans::Preset(Preset::Jepsen), 1, run).expect("drawn");
@@ -143,7 +142,7 @@ fn what_jepsen_does_goes_on_one_at_a_time_with_rests_between() {
 }
 
 #[test]
-fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
+fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     let scenario = beacons(3);
     let plan = Plan { loss: 200_000, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let plans = Plans::Given(Box::new(plan.clone()));
@@ -156,7 +155,7 @@ fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
         (0..3).map(|number| record(&scenario, &plan, (1, number), None).0.tally.lost).collect();
     assert_eq!(all.tally.lost, each.iter().sum::<u64>());
     assert!(each[0] != each[1] || each[1] != each[2], "what is lost differs: {each:?}");
-    // The run that fails can be made again from its plan, its seed and its number.
+    // The failing run can be repeated from its plan, seed and number.
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
     silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(hears_on());
@@ -165,7 +164,7 @@ fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
 }
 
 #[test]
-fn a_network_is_left_out_of_a_plan_where_the_failure_does_not_need_it() {
+fn shrinking_removes_a_network_that_the_failure_does_not_need() {
     let network = Network::preset("lossy");
     let plan = Plan { network, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let simplest = |fails: &dyn Fn(&Tally) -> bool| {
@@ -280,7 +279,7 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
 }
 
 #[test]
-fn the_clients_of_a_plan_are_no_more_than_the_scenario_has() {
+fn a_plan_has_no_more_clients_than_the_scenario() {
     let mut scenario = beacons(3);
     scenario.storm = scenario.storm.clients(2, |_, _, _| None);
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
@@ -290,8 +289,9 @@ fn the_clients_of_a_plan_are_no_more_than_the_scenario_has() {
 }
 
 #[test]
-fn special_links_and_loss_are_part_of_what_a_plan_is() {
-    // A plan through a network is data like any other: written, read, and run to the same end.
+fn special_links_and_loss_are_part_of_a_plan() {
+    // A plan with a network is plain data: it can be written, read back and run with the same
+    // result.
     let link = Link { loss: Loss::Independent(300_000), ..Link::taking(calm().latency) };
     let special = SpecialLink { from: A, to: NodeId(1), link: link.clone() };
     let network = Network { topology: Topology::Ring, link, special: vec![special] };
@@ -302,7 +302,7 @@ fn special_links_and_loss_are_part_of_what_a_plan_is() {
 }
 
 #[test]
-fn a_storm_that_keeps_a_majority_leaves_out_what_would_take_it_and_draws_the_rest_as_ever() {
+fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let all = FaultKinds { wipes: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { patterns: true, waves: true, networks: true, ..all };
     let free = stormy(kinds);
@@ -317,7 +317,7 @@ fn a_storm_that_keeps_a_majority_leaves_out_what_would_take_it_and_draws_the_res
             assert!(plan.faults.iter().all(|timed| rest.any(|other| other == timed)), "{plan}");
             left_out += drawn.faults.len() - plan.faults.len();
             assert_eq!(Plan { faults: drawn.faults.clone(), ..plan.clone() }, drawn);
-            // Nodes that are down or stand still, at each moment at which one more does.
+            // Count the crashed and paused nodes each time that another one stops.
             let stops =
                 |fault: &Fault| matches!(fault, Fault::Crash(_) | Fault::Pause(_) | Fault::Wipe(_));
             for timed in plan.faults.iter().filter(|timed| stops(&timed.fault)) {
@@ -367,9 +367,9 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     assert!(Plan::from_toml_for(&apart, &scenario).is_ok(), "one after the other");
 }
 
-/// Every plan, fault, latency and topology that the page on plans writes down.
+/// Covers every plan, fault, latency and topology in docs/plans.md.
 #[test]
-fn the_page_on_plans_writes_plans_that_are_read() {
+fn the_plans_in_the_docs_parse() {
     let page = include_str!("../../docs/plans.md");
     let plans: Vec<&str> = page.split("```toml\n").skip(1).collect();
     assert_eq!(plans.len(), 4);

@@ -1,9 +1,9 @@
-//! A puppet: a node that does what its inputs order, and notes what happens to it.
+//! A puppet: a node that does what its inputs say, and records what happens to it.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::{NodeId, Outbox, Protocol, Units};
 
-/// The protocol of puppets; a configuration is needless.
+/// The puppet protocol, which has no configuration.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Puppet;
 
@@ -12,17 +12,17 @@ pub struct Puppet;
 pub enum Order {
     /// Sends that number to that node.
     Send(NodeId, u8),
-    /// Sets that timer, to run for as many milliseconds as its name says.
+    /// Sets that timer, whose name is also its delay in milliseconds.
     Set(u8),
     /// Cancels that timer.
     Cancel(u8),
-    /// Keeps that number over crashes.
+    /// Stores that number durably.
     Keep(u8),
-    /// Notes what the clock reads.
+    /// Records the clock reading.
     Read,
-    /// Notes which of so many alternatives it chose.
+    /// Chooses among that many alternatives, and records the choice.
     Choose(u32),
-    /// Does nothing, and is accepted only where something was heard.
+    /// Does nothing, and is accepted only after a message was received.
     OnceHeard,
     /// Does nothing; a scenario may offer it only where that node is down.
     Suspect(NodeId),
@@ -30,7 +30,7 @@ pub enum Order {
     Panic,
 }
 
-/// What a puppet notes; each note is an event, too.
+/// What a puppet records. Each note is also emitted as an event.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Note {
     /// A number came from a node.
@@ -43,7 +43,7 @@ pub enum Note {
     Chose(u32),
 }
 
-/// What a puppet remembers.
+/// The state of a puppet.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Memory {
     /// The one thing that survives a crash.
@@ -52,7 +52,7 @@ pub struct Memory {
     pub notes: Vec<Note>,
 }
 
-/// Timers from here on set themselves anew whenever they fire.
+/// Timers with this name or higher restart whenever they fire.
 pub const AGAIN: u8 = 100;
 
 fn note(memory: &mut Memory, note: Note, out: &mut Outbox<Puppet>) {

@@ -19,7 +19,7 @@ struct Tank {
     overflows_at: Option<u32>,
     /// The first node that has the bug.
     from_node: u8,
-    /// Whether it also counts timeouts, for ever.
+    /// Whether it also counts timeouts, forever.
     drips: bool,
     panics: bool,
 }
@@ -133,7 +133,7 @@ fn a_timer_budget_that_excludes_the_trace_is_no_proof() {
 }
 
 #[test]
-fn what_a_simulation_found_is_simulated_again() {
+fn a_failure_found_by_simulation_is_simulated_again() {
     let folder = found(&tanks(buggy(3), 1, 1).simulate(100, 1));
     // It now takes more requests than both the scenario's bounds and the trace have.
     assert_fails_with("of seed 1 still breaks `no-overflow`", || {

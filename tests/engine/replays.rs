@@ -1,4 +1,4 @@
-//! Saved counterexamples: what becomes of one when it is replayed, and what is refused.
+//! Replaying saved counterexamples, and refusing invalid files.
 
 use std::path::Path;
 
@@ -35,7 +35,7 @@ fn deliver(message: u8) -> Step<Puppet> {
     Step::new(B, Act::Deliver { from: A, message })
 }
 
-/// Two numbers sent and heard, with a doubled, a lost and a needless one.
+/// Two numbers are sent and received, with one duplicated, one lost and one irrelevant message.
 fn trace() -> Vec<Step<Puppet>> {
     vec![
         ask(0, Order::Send(B, 1)),
@@ -88,7 +88,7 @@ fn a_replay_that_breaks_nothing_ran_to_its_end() {
 }
 
 #[test]
-fn a_replay_that_goes_another_way_says_where_why_and_what_was_enabled() {
+fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
     let set = || ask(1, Order::Set(AGAIN));
     let choose = |choices: &[u32]| Step { choices: choices.to_vec(), ..ask(1, Order::Choose(2)) };
     let beyond = Step::new(NodeId(5), Act::Crash);
@@ -119,7 +119,7 @@ fn a_replay_that_goes_another_way_says_where_why_and_what_was_enabled() {
 }
 
 #[test]
-fn a_step_that_can_never_be_is_refused_with_its_place() {
+fn an_impossible_step_is_refused_with_its_position() {
     let text = file(&scenario(), trace()).to_json();
     for (old, new, step, why) in [
         (r#"{"node":"n1","act":{"duplicate""#, r#"{"node":"n7","act":{"duplicate""#, 3, "no n7"),
@@ -173,7 +173,7 @@ fn names(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_file_is_saved_whole_or_not_at_all() {
+fn a_file_is_saved_atomically() {
     let folder = tempfile::tempdir().expect("a folder");
     let (file, read) = (file(&scenario(), trace()), |path: &Path| std::fs::read_to_string(path));
     let path = folder.path().join("new").join("one.json");

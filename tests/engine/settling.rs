@@ -1,4 +1,4 @@
-//! `Invariant::converges`: one continuation from everything reached, without further faults.
+//! `Invariant::converges`, which runs one fault-free continuation from every reachable state.
 
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
@@ -7,7 +7,7 @@ use splitbrain::{
     Units, Verdict, broken,
 };
 
-/// n0 asks n1 something once; until it has the answer it asks again, if it is patient.
+/// n0 sends n1 one request, and optionally retries until it has the answer.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Caller {
     retries: bool,
@@ -85,7 +85,7 @@ fn scenario(retries: bool) -> Scenario<Caller> {
         }))
 }
 
-/// Both searches, which must say the same.
+/// Explores with both searches, which must agree.
 fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
@@ -100,13 +100,13 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 }
 
 #[test]
-fn who_asks_again_settles_though_everything_may_be_lost() {
+fn a_caller_that_retries_converges_despite_any_loss() {
     let found = both(&scenario(true));
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
 }
 
 #[test]
-fn who_asks_once_is_found_waiting() {
+fn a_caller_that_does_not_retry_is_left_waiting() {
     let found = both(&scenario(false));
     let first = &found.found[0];
     assert_eq!((first.invariant.as_str(), first.trace.len()), ("answered", 1), "one step: it asks");
@@ -114,7 +114,7 @@ fn who_asks_once_is_found_waiting() {
 }
 
 #[test]
-fn on_links_that_lose_nothing_it_is_asked_where_nothing_is_on_its_way() {
+fn on_lossless_links_convergence_is_checked_when_nothing_is_in_flight() {
     let fifo = |retries| Scenario { links: Links::Fifo, ..scenario(retries) };
     let found = both(&fifo(false));
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
@@ -126,7 +126,7 @@ fn on_links_that_lose_nothing_it_is_asked_where_nothing_is_on_its_way() {
 }
 
 #[test]
-fn nodes_that_are_down_run_again_where_there_are_restarts() {
+fn crashed_nodes_restart_if_the_scenario_has_restarts() {
     let crash = |restarts| Faults { crashes: 1, restarts, ..Faults::NONE };
     let found = both(&scenario(true).faults(crash(1)));
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
@@ -136,17 +136,17 @@ fn nodes_that_are_down_run_again_where_there_are_restarts() {
 }
 
 #[test]
-fn lines_that_run_while_it_does_not_settle_are_counted() {
+fn marks_in_a_continuation_that_does_not_converge_are_counted() {
     let crash = Faults { crashes: 1, ..Faults::NONE };
     let found = both(&scenario(true).faults(crash).may_crash([NodeId(1)]));
     assert_eq!(found.found[0].trace.len(), 2, "n0 asks, and n1 is gone for good");
-    // At most once within two steps; and every half second of the two in which n0 is left alone.
+    // At most once within two steps, and then every half second of the two-second continuation.
     let often = found.marks["asks again"];
     assert!((4..=6).contains(&often), "{often} times");
 }
 
 #[test]
-fn simulation_asks_when_the_storm_ends() {
+fn simulation_checks_convergence_after_faults_stop() {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
         .clients(1, |_, _, asked| (asked == 0).then_some((To::Node(NodeId(0)), ())))
@@ -166,7 +166,7 @@ fn simulation_asks_when_the_storm_ends() {
 }
 
 #[test]
-fn simulation_asks_at_rest_where_nothing_is_lost_freely() {
+fn simulation_checks_at_quiescence_if_loss_is_not_unlimited() {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
         .clients(1, |_, _, asked| (asked == 0).then_some((To::Node(NodeId(0)), ())))
@@ -180,7 +180,7 @@ fn simulation_asks_at_rest_where_nothing_is_lost_freely() {
     );
 }
 
-/// n0 rings at n1, which hears it for ever after, and ignores the echo that comes with it.
+/// n0 rings n1, which remembers the ring and ignores the echo that comes with it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Doorbell;
 
@@ -216,7 +216,7 @@ impl Protocol for Doorbell {
 }
 
 #[test]
-fn what_is_ignored_is_on_its_way_all_the_same() {
+fn an_ignored_message_is_still_in_flight() {
     let scenario = Scenario::new("doorbell", Doorbell, 2)
         .client([(To::Node(NodeId(0)), ())])
         .lost_only_when_down()
@@ -227,8 +227,8 @@ fn what_is_ignored_is_on_its_way_all_the_same() {
     assert_eq!(found.found[0].trace.len(), 3, "who rings, the ring, and its echo");
 }
 
-/// A node that counts, a number each millisecond, and is to come to the last. With each it puts off
-/// a deadline that it never meets.
+/// A node that counts one number per millisecond up to a last one. Each count postpones a deadline,
+/// which therefore never fires.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Counting {
     last: u32,
@@ -262,7 +262,7 @@ impl Protocol for Counting {
 }
 
 #[test]
-fn it_is_followed_until_twenty_thousand_things_have_happened() {
+fn a_continuation_runs_for_twenty_thousand_events() {
     let explored = |last| {
         let scenario = Scenario::new("counting", Counting { last }, 1)
             .timer("counts", |_| true, splitbrain::Firing::Times(1))

@@ -1,4 +1,4 @@
-//! What a shrinker keeps, what it makes smaller, and what it claims of the result.
+//! What shrinking preserves, what it removes, and what it claims about the result.
 
 use super::beacon::{Beacon, Beat, beacons, calm};
 use super::puppet::{Note, Order, Puppet};
@@ -28,7 +28,7 @@ fn deliver(message: u8) -> Step<Puppet> {
 
 fn puppets(nodes: usize, orders: &[(NodeId, Order)]) -> Scenario<Puppet> {
     let lane = orders.iter().map(|(node, order)| (To::Node(*node), order.clone()));
-    // Two mistakes of one invariant: a node hears 8 first, or 8 right behind 7.
+    // Two ways to violate one invariant: a node receives 8 first, or 8 right after 7.
     Scenario::new("puppets", Puppet, nodes).client(lane).invariant(Invariant::node(
         "unheard",
         "None hears an eight.",
@@ -46,7 +46,7 @@ fn puppets(nodes: usize, orders: &[(NodeId, Order)]) -> Scenario<Puppet> {
     ))
 }
 
-/// A trace to the second of the two, with steps that nobody needs.
+/// Returns a trace to the second violation, with irrelevant steps.
 fn noisy() -> (Scenario<Puppet>, Vec<Step<Puppet>>) {
     let orders = [
         (A, Order::Keep(1)),
@@ -67,7 +67,7 @@ fn shrunk(scenario: &Scenario<Puppet>, steps: &[Step<Puppet>], effort: Effort) -
 }
 
 #[test]
-fn a_shrinker_does_not_slide_to_a_shorter_failure_of_another_kind() {
+fn shrinking_does_not_switch_to_a_shorter_failure_of_another_kind() {
     let (scenario, steps) = noisy();
     let shrunk = shrunk(&scenario, &steps, EFFORT);
     assert_eq!(shrunk.violation.reason, "n1 heard an eight behind a seven");
@@ -78,7 +78,7 @@ fn a_shrinker_does_not_slide_to_a_shorter_failure_of_another_kind() {
 }
 
 #[test]
-fn only_a_search_that_was_completed_proves_the_shortest() {
+fn only_a_completed_search_proves_minimality() {
     let orders = [(A, Order::Send(B, 3)), (A, Order::Send(B, 8))];
     let (scenario, steps) = (
         puppets(2, &orders),
@@ -107,7 +107,7 @@ fn nodes_that_take_no_part_are_left_out() {
 }
 
 #[test]
-fn nodes_that_stay_are_numbered_anew() {
+fn remaining_nodes_are_renumbered() {
     let four = Scenario { nodes: 4, ..once() };
     let beat = |node| Step::new(node, Act::Timeout(Beat));
     let [c, d] = [NodeId(2), NodeId(3)];
@@ -122,7 +122,7 @@ fn nodes_that_stay_are_numbered_anew() {
 }
 
 #[test]
-fn a_trace_that_does_not_break_is_refused() {
+fn a_trace_without_a_violation_is_refused() {
     let (scenario, steps) = noisy();
     for (trace, invariant, expected) in [
         (&steps[..9], "unheard", "the trace does not break `unheard`"),
@@ -140,7 +140,7 @@ fn a_trace_that_does_not_break_is_refused() {
 }
 
 #[test]
-fn what_comes_behind_the_failure_is_cut_off() {
+fn steps_after_the_failure_are_removed() {
     let (scenario, mut steps) = noisy();
     steps.extend([Step::new(A, Act::Crash), Step::new(B, Act::Crash)]);
     let shrunk = shrunk(&scenario, &steps, Effort { tries: 0, ..EFFORT });
@@ -220,7 +220,7 @@ fn once() -> Scenario<Beacon> {
 }
 
 #[test]
-fn the_run_of_a_trace_becomes_simpler_before_its_steps_do() {
+fn the_plan_is_shrunk_before_the_steps() {
     let scenario = once();
     let plan = Plan { duplication: 20_000, loss: 300_000, ..calm() };
     let (outcome, steps) = record(&scenario, &plan, (1, 0), None);
@@ -231,7 +231,7 @@ fn the_run_of_a_trace_becomes_simpler_before_its_steps_do() {
     let stages: Vec<&str> = shrunk.stages.iter().map(|(name, ..)| *name).collect();
     assert_eq!(stages[..4], ["found", "scenario", "fault plan", "steps"]);
     assert!(shrunk.stages.is_sorted_by(|one, next| one.2 >= next.2), "{:?}", shrunk.stages);
-    // It beats, the number is doubled, and arrives twice.
+    // One beat, its duplication, and two deliveries.
     assert_eq!(shrunk.trace.len(), 4);
     assert_eq!(shrunk.minimality.in_words(), "shortest");
 }
@@ -248,7 +248,7 @@ fn a_failing_campaign_can_be_shrunk_from_the_run_it_names() {
 }
 
 #[test]
-fn a_vote_cast_twice_among_five_is_told_with_three() {
+fn a_double_vote_among_five_nodes_shrinks_to_three() {
     let catalog = splitbrain_models::catalog();
     let raft = catalog.model("raft").expect("it is in the catalog");
     let bug = Some("double-vote".to_string());
@@ -264,7 +264,8 @@ fn a_vote_cast_twice_among_five_is_told_with_three() {
     assert!(agrees, "the file says three, too: {}", told.file);
 }
 
-/// Node 1 takes requests and passes them on, and node 0 must not see a third. Node 0 would count its own too.
+/// Node 1 takes requests and passes them on, and node 0 must not see a third. Node 0 would count
+/// its own too.
 #[splitbrain::data(Saved)]
 struct Relay;
 

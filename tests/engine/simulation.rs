@@ -1,4 +1,4 @@
-//! What each kind of fault does to a run, forced by a plan and seen in what beacons hear.
+//! The effect of each kind of fault, forced by a plan and observed in what beacons receive.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -18,7 +18,7 @@ const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 const C: NodeId = NodeId(2);
 
-/// What was left of a run: its outcome, its steps, and the nodes once `World` has taken them.
+/// The result of a run: its outcome, its steps, and the nodes after replaying them on `World`.
 pub struct Made {
     pub outcome: Outcome,
     pub steps: Vec<Step<Beacon>>,
@@ -30,13 +30,13 @@ impl Made {
         &self.nodes[node.index()].state
     }
 
-    /// The numbers that a node heard from another, in order.
+    /// Returns the numbers that `node` received from `from`, in order.
     pub fn heard(&self, node: NodeId, from: NodeId) -> Vec<u32> {
         let heard = self.memory(node).heard.iter();
         heard.filter(|(source, _)| *source == from).map(|(_, number)| *number).collect()
     }
 
-    /// The numbers that one node said and the other never heard, as ranges.
+    /// Returns the ranges of numbers that `from` sent and `to` never received.
     pub fn missing(&self, from: NodeId, to: NodeId) -> Vec<(u32, u32)> {
         let heard = self.heard(to, from);
         let mut gaps: Vec<(u32, u32)> = Vec::new();
@@ -49,8 +49,8 @@ impl Made {
         gaps
     }
 
-    /// How many of its own beats the receiver of each number counted between the beat of that number
-    /// and its arrival, in the order of arrival: how long messages took, where all beat together.
+    /// Returns, in order of arrival, how many beats the receiver counted between the sending and
+    /// the arrival of each number. If all nodes beat together, this is the latency.
     pub fn beats_late(&self, from: NodeId, to: NodeId) -> Vec<(u32, u32)> {
         let (mut beats, mut late) = (0, Vec::new());
         for step in self.steps.iter().filter(|step| step.node == to) {
@@ -66,7 +66,7 @@ impl Made {
     }
 }
 
-/// Makes a run and follows its record on `World`, which must be able to take every step.
+/// Simulates a run and replays it on `World`, which must accept every step.
 pub fn made(scenario: &Scenario<Beacon>, plan: &Plan, seed: u64) -> Made {
     let (outcome, steps) = record(scenario, plan, (seed, 0), None);
     let there = follow_all(scenario, &steps).expect("every recorded step happens on World");
@@ -83,7 +83,7 @@ pub fn with_faults(faults: &[(u64, u64, Fault)]) -> Plan {
 }
 
 #[test]
-fn nothing_goes_wrong_in_a_calm_run() {
+fn nothing_goes_wrong_without_faults() {
     let made = made(&beacons(3), &calm(), 1);
     let all: Vec<u32> = (1..=100).collect();
     for (from, to) in [(A, B), (B, C), (C, A)] {
@@ -106,7 +106,7 @@ fn loss_leaves_gaps_and_duplication_repeats() {
     assert_eq!(doubled.missing(A, B), [], "what arrives twice arrives");
 }
 
-/// Beats come every ten milliseconds, so a cut from 95 to 305 takes the beats 10 to 30.
+/// Beats are 10 ms apart, so a cut from 95 to 305 ms drops beats 10 to 30.
 #[test]
 fn each_partition_cuts_its_links_while_it_lasts_and_no_others() {
     let all = [(A, B), (A, C), (B, A), (B, C), (C, A), (C, B)];
@@ -127,7 +127,7 @@ fn each_partition_cuts_its_links_while_it_lasts_and_no_others() {
 }
 
 #[test]
-fn equal_partitions_that_overlap_heal_each_at_its_own_end() {
+fn equal_overlapping_partitions_heal_independently() {
     let isolate = || Fault::Isolate(B);
     for (faults, gaps) in [
         (vec![(95, 210, isolate()), (195, 210, isolate())], vec![(10, 40)]),
@@ -141,7 +141,7 @@ fn equal_partitions_that_overlap_heal_each_at_its_own_end() {
 }
 
 #[test]
-fn a_paused_node_stands_still_and_then_acts_on_old_news() {
+fn a_paused_node_stands_still_and_then_handles_old_messages() {
     let made = made(&beacons(2), &with_faults(&[(95, 210, Fault::Pause(B))]), 1);
     assert_eq!(made.outcome.tally.pauses, 1);
     assert_eq!((made.missing(A, B), made.missing(B, A)), (vec![], vec![]), "nothing is lost");
@@ -158,7 +158,7 @@ fn a_paused_node_stands_still_and_then_acts_on_old_news() {
 }
 
 #[test]
-fn a_crashed_node_loses_what_it_does_not_keep_and_a_wiped_one_everything() {
+fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
     for (fault, lives) in [(Fault::Crash(B), 1), (Fault::Wipe(B), 0)] {
         let made = made(&beacons(2), &with_faults(&[(95, 210, fault.clone())]), 1);
         let (tally, memory) = (made.outcome.tally, made.memory(B));
@@ -184,9 +184,9 @@ pub fn with_clocks(apart: u64) -> Scenario<Beacon> {
     scenario
 }
 
-/// What n0's clock reads at its first, tenth and last beat. Exact clocks read 10, 100 and 1000.
+/// Compares n0's clock at its first, tenth and last beat. An exact clock reads 10, 100 and 1000.
 #[test]
-fn clocks_are_off_drift_and_jump_as_planned_and_no_further_than_assumed() {
+fn clocks_skew_drift_and_jump_as_planned_and_within_the_assumed_bound() {
     let off =
         |offset, drift| Plan { clocks: vec![ClockError { node: A, offset, drift }], ..calm() };
     let jump = |by| with_faults(&[(95, 210, Fault::Jump { node: A, by })]);
@@ -229,7 +229,7 @@ fn clocks_that_are_clamped_are_never_further_apart_than_assumed() {
         let made = made(&scenario, &Plan { clocks: clocks.clone(), ..calm() }, 1);
         let last = |node| *made.memory(node).readings.last().expect("a hundred beats");
         assert_eq!(last(A) - last(B), apart, "as far as they may");
-        // Every step was taken by World, which refuses a tick beyond what is assumed.
+        // `World` accepted every step, and it refuses a tick beyond the assumed skew.
         assert!(made.steps.iter().any(|step| step.act == Act::Tick));
     }
 }
@@ -287,7 +287,7 @@ fn patient() -> Scenario<Beacon> {
 }
 
 #[test]
-fn patience_is_respected_in_runs() {
+fn runs_respect_timing_assumptions() {
     let plan = Plan { latency: LATENCIES[2].clone(), ..calm() };
     let hasty = made(&beacons(2), &plan, 1);
     let refused = follow_all(&patient(), &hasty.steps).expect_err("it beats too early");
@@ -316,7 +316,7 @@ fn storms(scenario: &Scenario<Beacon>, runs: u64) -> Simulation<Beacon> {
 }
 
 #[test]
-fn each_kind_of_fault_is_drawn_where_it_is_allowed_and_nowhere_else() {
+fn each_kind_of_fault_is_sampled_only_where_it_is_allowed() {
     type Count = fn(&Tally) -> u64;
     let counts: [Count; 7] = [
         |tally| tally.lost,
@@ -355,7 +355,7 @@ pub fn hears_on() -> Goal<Beacon> {
 }
 
 #[test]
-fn a_run_without_progress_after_the_storm_fails_by_the_name_of_the_goal() {
+fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
     let lasting = |beats| {
         let mut scenario = beacons(2);
         scenario.protocol.beats = beats;
@@ -368,7 +368,7 @@ fn a_run_without_progress_after_the_storm_fails_by_the_name_of_the_goal() {
         scenario
     };
     assert!(storms(&lasting(1_000), 5).verdict.holds());
-    // Ten beats are over long before the storm is: what was heard in it does not count.
+    // The ten beats end long before the faults do, and progress during faults does not count.
     let silent = lasting(10);
     let failed = storms(&silent, 5);
     let invariant = "hears-on".to_string();
@@ -386,7 +386,7 @@ fn few(number: u32) -> Result<(), splitbrain::Broken> {
     if number < 5 { Ok(()) } else { broken(format!("{number} numbers")) }
 }
 
-/// One invariant for each scope, each of which a run breaks.
+/// Returns one invariant of each kind, all of which a run violates.
 fn fragile() -> Vec<Invariant<Beacon>> {
     vec![
         Invariant::node("node", "It beats less than 5 times.", |_, _, node| few(node.state.beats)),
@@ -414,7 +414,7 @@ fn fragile() -> Vec<Invariant<Beacon>> {
 fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
     for invariant in fragile() {
         let (name, calm) = (invariant.name, invariant.kind() == InvariantKind::Quiescent);
-        // Numbers pile up on a slow network, and are never all heard there.
+        // On a slow network, numbers pile up and are never all received.
         let latency = if calm { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
         let mut scenario = beacons(3).invariant(invariant);
         let made = made(&scenario, &Plan { latency, ..with_faults(&[]) }, 1);
@@ -430,7 +430,7 @@ fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
 }
 
 #[test]
-fn a_quiet_invariant_is_not_looked_at_while_something_is_on_its_way() {
+fn a_quiescent_invariant_is_not_checked_while_messages_are_in_flight() {
     let heard = || {
         Invariant::quiescent("all-heard", "Where all is quiet, all was heard.", |_, nodes| {
             let said: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
@@ -456,10 +456,10 @@ fn a_simulation_that_reaches_no_goal_is_vacuous() {
     }
 }
 
-/// How many calls the moody handler has had.
+/// The number of calls to the `Moody` handler.
 static CALLS: AtomicU32 = AtomicU32::new(0);
 
-/// Two nodes that answer each other, but for every thousandth time that anybody anywhere asks.
+/// Two nodes that answer each other, except on every thousandth call in the whole process.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Moody;
 
@@ -480,10 +480,10 @@ impl Protocol for Moody {
     }
 }
 
-/// How many tickets were drawn, by any node of any run.
+/// The number of tickets taken, by any node in any run.
 static TICKETS: AtomicU32 = AtomicU32::new(0);
 
-/// n0 draws tickets and sends them to n1, which keeps the last.
+/// n0 takes tickets and sends them to n1, which keeps the last.
 #[data(Saved)]
 struct Tickets;
 
@@ -510,7 +510,7 @@ impl Protocol for Tickets {
 }
 
 #[test]
-fn what_a_run_broke_is_told_beside_the_handler_that_is_no_function() {
+fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
     let tickets = Scenario::new("tickets", Tickets, 2).invariant(Invariant::node(
         "no-thirteen",
         "No ticket ends with 13.",
@@ -535,7 +535,7 @@ fn what_a_run_broke_is_told_beside_the_handler_that_is_no_function() {
 }
 
 #[test]
-fn a_run_that_goes_otherwise_the_second_time_is_reported() {
+fn a_run_that_differs_the_second_time_is_reported() {
     let once = Campaign::new(20, 1);
     let twice = Campaign { twice: true, ..once.clone() };
     let calm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(5.s(), 0.s());

@@ -1,4 +1,4 @@
-//! Runs that make no progress: made simple, saved, replayed, told.
+//! Runs that make no progress: shrinking, saving, replaying and rendering them.
 
 use std::path::Path;
 
@@ -21,12 +21,12 @@ use splitbrain::{
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
-/// n0 asks the others every 100 ms for as long as it lives, and they answer.
+/// n0 calls the others every 100 ms while it is up, and they answer.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Caller {
-    /// Whether it goes on asking when it comes back. Without that a crash silences it for ever.
+    /// Whether it resumes calling after a restart. If not, a crash silences it forever.
     asks_again: bool,
-    /// Whether it cannot stand answers.
+    /// Whether it panics on an answer.
     panics: bool,
 }
 
@@ -43,7 +43,7 @@ struct Asking;
 struct Answered;
 
 impl Protocol for Caller {
-    /// How many answers there were.
+    /// The number of answers.
     type State = u32;
     type Message = Call;
     type Timer = Asking;
@@ -95,7 +95,7 @@ fn callers(nodes: usize, asks_again: bool) -> Scenario<Caller> {
     scenario
 }
 
-/// Everything at once; only that n0 is down silences it.
+/// Returns a plan with many faults, of which only the crash of n0 matters.
 fn busy() -> Plan {
     let mut plan = Plan::calm(5.s())
         .fault(200.ms(), 300.ms(), Fault::Isolate(B))
@@ -113,7 +113,7 @@ fn origin(plan: Plan) -> Origin {
 }
 
 #[test]
-fn what_does_not_matter_is_left_out_of_the_plan() {
+fn shrinking_removes_irrelevant_faults_from_the_plan() {
     let scenario = callers(3, false);
     let effort = Effort::default();
     let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut Undisturbed)
@@ -128,7 +128,7 @@ fn what_does_not_matter_is_left_out_of_the_plan() {
     assert_eq!((plan.loss, plan.duplication), (0, 0));
     assert_eq!(plan.latency, Latency::Constant(1.ms()));
     assert_eq!(shrunk.minimality, Minimality::LocallyMinimal);
-    // It fails as it says: it is made again, and again.
+    // The shrunk run fails as recorded each time that it is repeated.
     let Rerun { seed, run, plan, steps, later } = shrunk.run;
     assert_eq!(later, Later::Stuck);
     let (outcome, trace) =
@@ -138,8 +138,9 @@ fn what_does_not_matter_is_left_out_of_the_plan() {
 }
 
 #[test]
-fn a_run_that_is_stuck_does_not_become_one_that_is_slow() {
-    // Two seconds there and two back are too long; and who is down before it asks never does.
+fn a_stuck_run_does_not_shrink_to_a_slow_one() {
+    // A four-second round trip is too slow, and a node that crashes before its first call never
+    // calls.
     let scenario = callers(3, false);
     let slow = Plan { latency: Latency::Constant(2.s()), ..Plan::calm(1.s()) };
     let stuck = slow.clone().fault(50.ms(), 500.ms(), Fault::Crash(A));
@@ -170,7 +171,7 @@ fn shrinking_ends_when_its_effort_is_spent() {
     assert_eq!(shrunk.violation.invariant, "answered", "what is left fails all the same");
 }
 
-/// The file of a run that stalls, found by a campaign and made simple.
+/// Returns the verdict and the file of a stalled run that a campaign found and shrank.
 fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
     let campaign = Campaign::new(50, 1);
     let simulated = simulate(scenario, &campaign, &mut Undisturbed).expect("a sound scenario");
@@ -187,7 +188,7 @@ fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
 }
 
 #[test]
-fn a_campaign_saves_it_and_it_is_replayed_by_being_made_again() {
+fn a_stalled_run_is_saved_and_replays_by_simulation() {
     let scenario = callers(3, false);
     let (verdict, text) = found(&scenario);
     let Verdict::Violated { invariant, reason } = verdict else { panic!("{verdict}") };
@@ -202,7 +203,7 @@ fn a_campaign_saves_it_and_it_is_replayed_by_being_made_again() {
     assert!(file.is_as_recorded(steps, &violation));
     let report = ReplayReport::of(&file, &restored);
     assert!(matches!(report.outcome, ReplayOutcome::Breaks { as_recorded: true, .. }));
-    // Mended, it makes progress.
+    // With the fix, it makes progress.
     let mended = file.restore(callers(3, true));
     let mended = Scenario { protocol: Caller { asks_again: true, panics: false }, ..mended };
     assert_eq!(file.replay(&mended), Replay::RanToEnd);
@@ -227,7 +228,7 @@ fn a_run_that_still_stalls_is_not_fixed() {
 }
 
 #[test]
-fn a_check_in_a_test_tells_it() {
+fn a_check_in_a_test_reports_a_stalled_run() {
     let scenario = callers(3, false);
     let checked = scenario.simulate(50, 1);
     let file = checked.assert_violates("answered");
@@ -236,7 +237,7 @@ fn a_check_in_a_test_tells_it() {
     assert!(matches!(story.ending, Ending::Stalls { .. }));
 }
 
-/// Why the files of a folder are not replayed.
+/// Returns the error from replaying the files in `folder`.
 fn refused(folder: &Path) -> String {
     let folder = folder.to_path_buf();
     let refused = std::panic::catch_unwind(move || {
@@ -272,7 +273,7 @@ fn bad_files_are_refused() {
         let told = refused(folder.path());
         assert!(told.contains(why), "{place}: {told}");
     }
-    // What a run must come to in time cannot be shown by steps.
+    // A list of steps cannot show that a progress goal was missed.
     let mut bad = good.clone();
     bad.as_object_mut().expect("an object").remove("run");
     bad["steps"] = step;
@@ -282,7 +283,7 @@ fn bad_files_are_refused() {
 }
 
 #[test]
-fn its_story_tells_the_last_steps_and_what_they_leave() {
+fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     // n0 is silent, and n1 stays down.
     let mut scenario = callers(3, false);
     scenario.storm = scenario.storm.lasts(5.s(), 60.s());
@@ -306,7 +307,7 @@ fn its_story_tells_the_last_steps_and_what_they_leave() {
     assert!(nodes[0].starts_with("n0, with no timer set: "), "{nodes:?}");
     let last: Vec<&str> = story.steps.iter().rev().map(|moment| moment.label.as_str()).collect();
     assert_eq!(last[..2], ["restart", "crash"]);
-    // An answer that was on its way where the telling begins comes from nowhere.
+    // An answer that was already in flight at the first rendered step has no sending step.
     let first = &story.steps[0];
     assert_eq!((first.number, first.sent_at), (1, None), "{first:?}");
     assert!(story.steps.iter().any(|moment| moment.sent_at.is_some()));
@@ -318,7 +319,7 @@ fn its_story_tells_the_last_steps_and_what_they_leave() {
 }
 
 #[test]
-fn a_node_that_is_down_where_the_telling_begins_is_drawn_so() {
+fn a_node_that_is_down_at_the_first_rendered_step_is_drawn_as_down() {
     let scenario = callers(3, false);
     let plan = Plan::calm(5.s()).fault(100.ms(), 4_900.ms(), Fault::Crash(B)).fault(
         4_800.ms(),
@@ -332,7 +333,7 @@ fn a_node_that_is_down_where_the_telling_begins_is_drawn_so() {
 }
 
 #[test]
-fn clocks_and_networks_are_left_out_with_their_nodes() {
+fn clocks_and_links_are_removed_with_their_nodes() {
     let mut scenario = callers(3, false);
     scenario.clocks = Clocks { of: [A, B, NodeId(2)].into(), until: 0, apart: 1, tick: 250.ms() };
     let mut plan = busy();
@@ -342,12 +343,12 @@ fn clocks_and_networks_are_left_out_with_their_nodes() {
         .expect("it stalls");
     assert_eq!((shrunk.scenario.nodes, shrunk.run.plan.clocks.len()), (2, 0));
     shrunk.run.plan.fits(&shrunk.scenario).expect("it fits");
-    // Drawn plans, with a crash that silences n0, become ones that fit.
+    // Random plans with a crash that silences n0 shrink to valid plans.
     let mut stalled = 0;
     for run in 0..20 {
         let drawn = plan_under(&scenario, &Plans::Preset(Preset::Storm), 1, run).expect("a plan");
         let plan = drawn.clone().fault(drawn.stormy / 2, 1.s(), Fault::Crash(A));
-        // Where messages take long, answers come when the storm is over.
+        // With high latency, answers arrive after the faults stop.
         let shrunk = shrink_run(&scenario, &origin(plan), "answered", effort, &mut Undisturbed);
         let Ok(shrunk) = shrunk else { continue };
         shrunk.run.plan.fits(&shrunk.scenario).expect("it fits");
@@ -358,7 +359,7 @@ fn clocks_and_networks_are_left_out_with_their_nodes() {
 }
 
 #[test]
-fn a_run_that_ends_otherwise_is_neither_fixed_nor_as_it_was() {
+fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let scenario = callers(2, false);
     let plan = Plan::calm(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Unknown };
@@ -383,19 +384,19 @@ fn a_run_that_ends_otherwise_is_neither_fixed_nor_as_it_was() {
     });
     let told = *told.expect_err("it is not fixed").downcast::<String>().expect("a text");
     assert!(told.contains("does not come to `answered`"), "{told}");
-    // So is one that takes too many steps.
+    // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
     long.storm.steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
     assert_eq!(detour.why, "the run is ended after 10 steps");
-    // Mended, its story goes on to where an answer comes.
+    // With the fix, the rendered trace continues until an answer arrives.
     let story = file.story(&callers(2, true));
     assert_eq!(story.ending, Ending::RanToEnd);
     assert!(story.steps.len() <= 24 && story.left_out > 0);
 }
 
 #[test]
-fn losses_and_faults_are_named_before_what_is_usual() {
+fn losses_and_faults_are_listed_before_ordinary_steps() {
     let scenario = callers(2, false);
     let plan = Plan { loss: 100_000, ..Plan::calm(20.s()) };
     let plan = plan.fault(1.s(), 100.ms(), Fault::Crash(B)).fault(19.s(), 1.s(), Fault::Crash(A));
@@ -413,8 +414,8 @@ fn losses_and_faults_are_named_before_what_is_usual() {
 }
 
 #[test]
-fn what_only_moves_the_draws_fixes_nothing() {
-    // Half of what is sent is lost, and there is one call in the storm: some draws are answered.
+fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
+    // Half of all messages are lost and there is only one call, so some runs get an answer.
     let scenario = callers(2, false);
     let plan = Plan { loss: 500_000, latency: Latency::Constant(150.ms()), ..Plan::calm(150.ms()) };
     let plan = plan.fault(110.ms(), 10.ms(), Fault::Crash(A));
@@ -439,7 +440,7 @@ fn what_only_moves_the_draws_fixes_nothing() {
 }
 
 #[test]
-fn nodes_that_stand_still_as_they_should_have_come_to_it() {
+fn nodes_that_are_correctly_idle_have_reached_the_goal() {
     let mut scenario = callers(2, true);
     let (stays, never) = ("stays", "never");
     for (name, holds) in [(stays, true), (never, false)] {
@@ -461,7 +462,7 @@ fn nodes_that_stand_still_as_they_should_have_come_to_it() {
 }
 
 #[test]
-fn on_set_links_a_message_told_comes_from_the_step_that_sent_it() {
+fn on_set_links_a_rendered_message_comes_from_the_step_that_sent_it() {
     let scenario = callers(2, false).links(Links::Set);
     let plan = Plan::calm(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Stuck };
@@ -473,7 +474,7 @@ fn on_set_links_a_message_told_comes_from_the_step_that_sent_it() {
 }
 
 #[test]
-fn a_goal_of_progress_has_a_name_and_a_time_of_its_own() {
+fn a_progress_goal_has_its_own_name_and_timeout() {
     let same = callers(2, true).invariant(Invariant::node("answered", "", |_, _, _| Ok(())));
     let mut hasty = callers(2, true);
     hasty.storm = hasty.storm.lasts(1.s(), 0.s());

@@ -1,4 +1,5 @@
-//! Nodes that choose as they start: several first worlds, and traces that say in which they begin.
+//! Nodes that make choices at start: several initial states, and traces that record which one they
+//! use.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::explore::{Limits, explore, oracle, reference};
@@ -7,7 +8,7 @@ use splitbrain::{
     Units, broken, follow_all, replay,
 };
 
-/// Each node starts with a drawn number, and tells the next one, which keeps the larger.
+/// Each node starts with a random number and sends it to the next node, which keeps the larger one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Lots {
     of: u32,
@@ -51,7 +52,7 @@ fn start(node: u8, lot: u32) -> Step<Lots> {
 }
 
 #[test]
-fn searches_refuse_more_starts_than_they_can_try_and_storms_draw_one() {
+fn searches_refuse_too_many_initial_states_and_simulation_samples_one() {
     for explore in [explore, reference::explore] {
         let refused = explore(&scenario(2_000), &Limits::default(), &mut Undisturbed);
         let why = refused.expect_err("millions of first worlds");
@@ -61,7 +62,7 @@ fn searches_refuse_more_starts_than_they_can_try_and_storms_draw_one() {
 }
 
 #[test]
-fn every_start_is_a_first_state_and_all_searches_count_the_same() {
+fn every_start_is_an_initial_state_and_all_searches_count_the_same() {
     let mut scenario = scenario(4);
     scenario.invariants.clear();
     let limits = Limits::default();
@@ -94,7 +95,7 @@ fn a_trace_begins_with_how_nodes_started() {
 }
 
 #[test]
-fn simulated_runs_draw_their_start_and_shrink_to_the_shortest_trace() {
+fn simulated_runs_sample_their_start_and_shrink_to_the_shortest_trace() {
     let checked = scenario(3).simulate(100, 1);
     let found = checked.assert_violates("no-two-twos");
     assert_eq!(found.steps, [start(0, 2), start(1, 2)]);
@@ -105,7 +106,7 @@ fn simulated_runs_draw_their_start_and_shrink_to_the_shortest_trace() {
     );
 }
 
-/// It draws a lot, and keeps nothing of it.
+/// Makes a choice at start and does not store it.
 #[splitbrain::data(Saved)]
 struct Forgetful;
 
@@ -127,7 +128,7 @@ impl Protocol for Forgetful {
 }
 
 #[test]
-fn what_only_some_starts_show_is_reached_though_the_state_is_the_same() {
+fn a_goal_that_only_some_starts_show_is_reached_even_if_their_states_are_equal() {
     let goal = |name, lot: fn(&u32) -> bool| Goal::event(name, "That lot is drawn.", lot);
     let scenario = Scenario::new("forgetful", Forgetful, 1)
         .invariant(Invariant::node("nothing", "There is nothing.", |_, _, _| Ok(())))
@@ -138,7 +139,7 @@ fn what_only_some_starts_show_is_reached_though_the_state_is_the_same() {
     assert!(plain.expect("it makes sense").verdict.holds());
 }
 
-/// It sets as many timers as it draws, and is told the last that fired.
+/// Sets a chosen number of timers, and records the last one that fired.
 #[splitbrain::data(Saved)]
 struct Timers;
 
@@ -165,7 +166,7 @@ impl Protocol for Timers {
 }
 
 #[test]
-fn the_oracle_tells_what_breaks_though_a_start_before_it_is_outside_the_boundary() {
+fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constraint() {
     let scenario = Scenario::new("timers", Timers, 1)
         .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
@@ -180,7 +181,7 @@ fn the_oracle_tells_what_breaks_though_a_start_before_it_is_outside_the_boundary
 }
 
 #[test]
-fn shrinking_ends_where_nodes_start_in_very_many_ways() {
+fn shrinking_terminates_with_very_many_initial_states() {
     for of in [1_000, 1_000_000] {
         let mut scenario = scenario(of);
         scenario.invariants = vec![Invariant::node("small", "A lot is below 3.", |_, _, node| {

@@ -1,5 +1,4 @@
-//! Workloads: when clients ask, what of, and what they do without an answer, seen in what a desk
-//! notes down.
+//! Workloads: when clients send requests, which ones, and how they retry, as recorded by a desk.
 
 use std::collections::BTreeMap;
 
@@ -14,16 +13,16 @@ use splitbrain::{
 
 use proptest::strategy::ValueTree;
 
-/// A desk that takes requests, notes them down, and answers after a while, or never.
+/// A desk that records requests, and answers after a delay or never.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Desk {
     /// How long an answer takes.
     takes: Option<Span>,
-    /// How many requests it can work on at a time; it takes no more.
+    /// The number of requests that it can serve at once. It refuses any more.
     room: usize,
 }
 
-/// A request: who asks, its number, and for which operation and key.
+/// A request: its client, number, operation and key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Wanted {
     client: ClientId,
@@ -32,7 +31,7 @@ struct Wanted {
     key: u32,
 }
 
-/// What a desk remembers: each request with the millisecond in which it came, and those it works on.
+/// The state of a desk: every request with its arrival time in milliseconds, and those in progress.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Book {
     notes: Vec<(u64, Wanted)>,
@@ -97,7 +96,7 @@ fn with(workload: Workload) -> Plan {
     Plan { workload, latency: Latency::Constant(1.ms()), ..Plan::calm(10.s()) }
 }
 
-/// What came to the desk in a run, by client, and when.
+/// Returns the requests that reached the desk in a run, with their times, by client.
 fn notes(scenario: &Scenario<Desk>, plan: &Plan) -> BTreeMap<ClientId, Vec<(u64, Wanted)>> {
     assert_eq!(plan.fits(scenario), Ok(()), "{plan}");
     let (outcome, steps) = record(scenario, plan, (1, 0), None);
@@ -111,7 +110,7 @@ fn notes(scenario: &Scenario<Desk>, plan: &Plan) -> BTreeMap<ClientId, Vec<(u64,
     by_client
 }
 
-/// The distances between what came, in milliseconds.
+/// Returns the intervals between requests, in milliseconds.
 fn gaps(notes: &[(u64, Wanted)]) -> Vec<u64> {
     notes.windows(2).map(|pair| pair[1].0 - pair[0].0).collect()
 }
@@ -131,7 +130,7 @@ fn in_an_open_loop_requests_arrive_at_their_rate_whether_or_not_they_are_answere
     assert_eq!(quick.len(), 1, "one session is enough");
     assert!(gaps(&quick[&ONE]).iter().all(|gap| *gap == 50));
     assert_eq!(quick[&ONE].len(), 199, "every 50 ms for ten seconds, from the first 50 on");
-    // At a desk that takes 120 ms, three are out at a time.
+    // If the desk takes 120 ms, three requests are outstanding at a time.
     let busy = Workload { arrivals: Some(constant), think: 30.s(), ..one() };
     let several = notes(&desk(Some(120.ms())), &with(busy));
     assert_eq!(several.len(), 3);
@@ -146,19 +145,19 @@ fn in_an_open_loop_requests_arrive_at_their_rate_whether_or_not_they_are_answere
 }
 
 #[test]
-fn what_arrives_while_all_sessions_are_taken_waits_in_line() {
+fn requests_queue_while_all_sessions_are_busy() {
     let arrivals = Some(Arrivals::Constant { every: 50.ms(), outstanding: 2 });
     let slow = Workload { arrivals, think: 30.s(), ..one() };
     let found = notes(&desk(Some(500.ms())), &with(slow));
     for notes in found.values() {
-        // The next is taken just when the last is answered, not at the next arrival.
+        // The next request starts as soon as the last is answered, not at the next arrival.
         assert!(gaps(notes).iter().all(|gap| *gap == 500), "{notes:?}");
     }
     assert_eq!(found.values().map(Vec::len).sum::<usize>(), 40);
 }
 
 #[test]
-fn in_a_closed_loop_a_client_thinks_from_the_answer_on() {
+fn in_a_closed_loop_think_time_starts_at_the_answer() {
     let slow = Workload { retries: Some(Retries::Same(Spacing::Fixed(5.s()))), ..one() };
     let found = notes(&desk(Some(400.ms())), &with(slow));
     let gaps = gaps(&found[&ONE]);
@@ -168,7 +167,7 @@ fn in_a_closed_loop_a_client_thinks_from_the_answer_on() {
 }
 
 #[test]
-fn a_client_asks_again_as_it_is_told_and_gives_up_no_more_than_it_may() {
+fn a_client_retries_and_gives_up_as_configured() {
     let fixed = Spacing::Fixed(100.ms());
     let backoff = Spacing::Backoff { first: 100.ms(), most: 400.ms() };
     let waits = Some(250.ms());
@@ -211,7 +210,8 @@ fn a_client_asks_again_as_it_is_told_and_gives_up_no_more_than_it_may() {
         assert_eq!(asked, numbers, "{plan}");
         let last = found.last().expect("many").1.number;
         assert!(last <= u32::from(plan.workload.gives_up), "{plan}: {last} given up");
-        // The same number always is for the same; asked anew it is for the same, too.
+        // A number always stands for the same operation and key, even in a retry under a new
+        // number.
         let what = |(_, wanted): &(u64, Wanted)| (wanted.operation, wanted.key);
         let anew = matches!(plan.workload.retries, Some(Retries::Anew(_)));
         for pair in found.windows(2).filter(|pair| anew || pair[0].1.number == pair[1].1.number) {
@@ -221,7 +221,7 @@ fn a_client_asks_again_as_it_is_told_and_gives_up_no_more_than_it_may() {
 }
 
 #[test]
-fn a_client_gives_up_by_chance_where_it_is_not_said_how_long_it_waits() {
+fn a_client_without_a_timeout_gives_up_at_random() {
     let plan = with(Workload { gives_up: 4, ..one() });
     let found = &notes(&desk(None), &plan)[&ONE];
     let last = found.last().expect("many").1.number;
@@ -231,7 +231,7 @@ fn a_client_gives_up_by_chance_where_it_is_not_said_how_long_it_waits() {
 }
 
 #[test]
-fn an_answer_that_comes_too_late_is_no_answer_to_what_is_asked_by_then() {
+fn a_late_answer_does_not_count_for_a_later_request() {
     // It waits 250 ms, and the answers take 400.
     let retries = Some(Retries::Never);
     let plan = with(Workload { retries, gives_up: 200, waits: Some(250.ms()), ..one() });
@@ -240,7 +240,7 @@ fn an_answer_that_comes_too_late_is_no_answer_to_what_is_asked_by_then() {
 }
 
 #[test]
-fn keys_and_operations_are_asked_for_as_often_as_is_said() {
+fn keys_and_operations_follow_their_distribution() {
     let quick = desk(Some(Span::ZERO));
     let counts = |workload: Workload, what: fn(&Wanted) -> bool| {
         let found = &notes(&quick, &with(workload))[&ONE];
@@ -272,7 +272,7 @@ fn keys_and_operations_are_asked_for_as_often_as_is_said() {
 }
 
 #[test]
-fn where_clients_wait_for_no_answer_each_request_is_asked_until_it_is_taken() {
+fn clients_that_do_not_wait_repeat_each_request_until_it_is_accepted() {
     let mut scenario = desk(Some(200.ms()));
     scenario.protocol.room = 1;
     scenario.storm.answered = None;
@@ -285,7 +285,7 @@ fn where_clients_wait_for_no_answer_each_request_is_asked_until_it_is_taken() {
 }
 
 #[test]
-fn clients_that_have_no_more_to_ask_fall_silent() {
+fn clients_stop_when_they_run_out_of_requests() {
     let mut scenario = desk(Some(Span::ZERO));
     let few = |desk: &Desk, asked: &Asked| {
         if asked.number < 3 { wanted(desk, asked) } else { None }
@@ -303,7 +303,7 @@ fn clients_that_have_no_more_to_ask_fall_silent() {
 }
 
 #[test]
-fn a_storm_that_says_what_may_be_asked_draws_all_there_is_and_only_what_fits() {
+fn a_storm_with_operations_samples_every_valid_workload_and_no_other() {
     let scenario = desk(Some(5.ms()));
     let plans: Vec<Plan> = (0..200).map(|run| plan_of(&scenario, 1, run)).collect();
     let text: String = plans.iter().map(Plan::to_toml).collect();
@@ -333,7 +333,7 @@ fn a_storm_that_says_what_may_be_asked_draws_all_there_is_and_only_what_fits() {
 }
 
 #[test]
-fn a_storm_that_says_requests_alone_draws_what_it_always_drew() {
+fn a_storm_with_only_requests_samples_the_same_workloads_as_before() {
     let mut plain = desk(Some(5.ms()));
     plain.storm.operations = None;
     plain.storm = plain.storm.clients(9, |_, client, number| {
@@ -346,14 +346,14 @@ fn a_storm_that_says_requests_alone_draws_what_it_always_drew() {
         let cut = Workload { clients, think, gives_up, ..Workload::default() };
         assert_eq!(Plan { workload: cut, ..rich }, plan, "the others are drawn as they were");
     }
-    // By hand it may have all but keys and operations.
+    // An explicit plan may set everything except keys and operations.
     let arrivals = Some(Arrivals::Poisson { every: 20.ms(), outstanding: 3 });
     let found = notes(&plain, &with(Workload { arrivals, ..one() }));
     assert!(found.len() > 1, "several at a time");
 }
 
 #[test]
-fn campaigns_of_workloads_are_the_same_for_any_number_of_threads_and_twice() {
+fn campaigns_with_workloads_are_deterministic_on_any_number_of_threads() {
     let scenario = desk(Some(5.ms()));
     let campaign = Campaign { twice: true, ..Campaign::new(64, 3) };
     let digest = |campaign: &Campaign| {
@@ -365,7 +365,7 @@ fn campaigns_of_workloads_are_the_same_for_any_number_of_threads_and_twice() {
 }
 
 #[test]
-fn a_workload_that_does_not_fit_the_scenario_is_refused_with_what_it_has() {
+fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options() {
     let rich = desk(None);
     let mut plain = desk(None);
     plain.storm.operations = None;
@@ -407,9 +407,9 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_what_it_has() {
     assert!(error.why.contains("the scenario has 55"), "{error}");
 }
 
-/// What fails where a key is asked for that is not the first needs no open loop and no mix.
+/// A failure that needs only a key other than the first needs no open loop and no mix.
 #[test]
-fn what_a_failure_does_not_need_of_a_workload_is_left_out() {
+fn shrinking_removes_the_parts_of_a_workload_that_a_failure_does_not_need() {
     let plan = with(Workload {
         gives_up: 9,
         waits: Some(1.s()),
@@ -451,7 +451,7 @@ fn what_a_failure_does_not_need_of_a_workload_is_left_out() {
 }
 
 #[test]
-fn plans_are_given_to_campaigns_with_their_workload() {
+fn an_explicit_plan_brings_its_workload_to_a_campaign() {
     let scenario = desk(Some(Span::ZERO));
     let plan = with(Workload { keys: Some(Keys::One), ..one() });
     let plans = Plans::Given(Box::new(plan));

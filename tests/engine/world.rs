@@ -1,4 +1,4 @@
-//! What each kind of step means, told as transcripts: what has happened, and what can happen next.
+//! The meaning of each kind of step, as transcripts of what has happened and what is enabled next.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ fn enabled(scenario: &Scenario<Puppet>, here: &Situation<Puppet>) -> Vec<Step<Pu
     here.acts(scenario, &mut BTreeSet::new())
 }
 
-/// Takes enabled steps, each the first that begins with these words.
+/// Takes, for each prefix in `words`, the first enabled step whose description starts with it.
 fn steps(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<Step<Puppet>> {
     let mut taken = Vec::new();
     for said in words {
@@ -41,12 +41,12 @@ fn there(scenario: &Scenario<Puppet>, words: &[&str]) -> Situation<Puppet> {
     follow_all(scenario, &steps(scenario, words)).expect("enabled steps can happen")
 }
 
-/// What can happen behind these steps, in words.
+/// Describes the steps that are enabled after these.
 fn next(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<String> {
     enabled(scenario, &there(scenario, words)).iter().map(ToString::to_string).collect()
 }
 
-/// The bounds that forbid something behind these steps.
+/// Returns the bounds that disable a step after these.
 fn cut(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<Bound> {
     let mut cut = BTreeSet::new();
     there(scenario, words).acts(scenario, &mut cut);
@@ -57,7 +57,7 @@ fn notes(here: &Situation<Puppet>, node: NodeId) -> Vec<Note> {
     here.world.nodes[node.index()].state.notes.clone()
 }
 
-/// Three numbers on their way from `n0` to `n1`, the first of them twice.
+/// Three numbers in flight from `n0` to `n1`, the first of them twice.
 fn letters(links: Links) -> Scenario<Puppet> {
     let orders = [2, 1, 2].map(|number| (A, Order::Send(B, number)));
     puppets(&[&orders]).links(links)
@@ -65,7 +65,7 @@ fn letters(links: Links) -> Scenario<Puppet> {
 
 const SENT: [&str; 3] = ["n0: input", "n0: input", "n0: input"];
 
-/// The steps by which `letters` are sent, and then these.
+/// Returns the steps that send the messages of `letters`, followed by `then`.
 fn sent<'a>(then: &[&'a str]) -> Vec<&'a str> {
     SENT.iter().copied().chain(then.iter().copied()).collect()
 }
@@ -105,7 +105,7 @@ fn a_message_that_is_not_deliverable_is_refused_with_the_reason() {
 }
 
 #[test]
-fn drops_and_duplicates_take_from_their_budgets_and_then_are_cut() {
+fn drops_and_duplicates_use_up_their_budgets_and_are_then_disabled() {
     let faults = Faults { drops: 1, duplicates: 1, ..Faults::NONE };
     let (lost, twice) = ("n1: drop 2 from n0", "n1: duplicate 2 from n0");
     let scenario = letters(Links::Fifo).faults(faults);
@@ -125,7 +125,7 @@ fn drops_and_duplicates_take_from_their_budgets_and_then_are_cut() {
 }
 
 #[test]
-fn faults_without_a_budget_and_faults_of_set_links_are_no_part_of_the_scenario() {
+fn faults_without_a_budget_and_faults_of_set_links_are_not_enabled() {
     let lossy = Faults { drops: 5, duplicates: 5, ..Faults::NONE };
     for (links, faults) in [(Links::Unordered, Faults::NONE), (Links::Set, lossy)] {
         let scenario = letters(links).faults(faults);
@@ -172,7 +172,7 @@ fn a_timer_fires_once_and_not_when_it_is_cancelled_or_never_set() {
 }
 
 #[test]
-fn a_patient_timer_waits_for_the_messages_named_and_for_no_others() {
+fn a_timer_with_a_timing_assumption_waits_only_for_the_named_messages() {
     let scenario = puppets(&[&[
         (A, Order::Set(1)),
         (A, Order::Set(2)),
@@ -199,7 +199,7 @@ fn a_patient_timer_waits_for_the_messages_named_and_for_no_others() {
 }
 
 #[test]
-fn a_lane_asks_in_order_and_lanes_ask_concurrently() {
+fn a_client_script_runs_in_order_and_clients_run_concurrently() {
     let [first, second, other] = [Order::Keep(1), Order::Keep(2), Order::Keep(3)];
     let scenario = puppets(&[&[(A, first), (B, second)]])
         .client([(To::Any, other), (To::Any, Order::Keep(4))]);
@@ -247,7 +247,7 @@ fn clocks(until: u64, apart: u64) -> Scenario<Puppet> {
 }
 
 #[test]
-fn only_nodes_with_a_clock_tick_as_far_as_the_bounds_go() {
+fn only_nodes_with_a_clock_tick_and_only_within_the_bounds() {
     let (a, b, read) = ("n0: tick", "n1: tick", "n0: input Read of c0");
     for (until, apart, taken, expected, cuts) in [
         (2, 9, vec![], vec![read, a, b], vec![]),
@@ -265,7 +265,7 @@ fn only_nodes_with_a_clock_tick_as_far_as_the_bounds_go() {
 }
 
 #[test]
-fn a_clock_that_is_too_far_ahead_is_refused_even_to_a_replay_that_asks_no_budget() {
+fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
     let tick = || Step::new(A, splitbrain::Act::Tick);
     let why = follow_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart");
     assert_eq!(why, "n0's clock is 2 ticks ahead of the slowest, the most assumed");
@@ -286,7 +286,7 @@ fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
 }
 
 #[test]
-fn exploration_tries_every_choice_and_a_replay_takes_exactly_those_it_says() {
+fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     let scenario = puppets(&[&[(A, Order::Choose(3))]]);
     let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
     assert_eq!((explored.states, explored.transitions), (4, 3));
@@ -304,7 +304,7 @@ fn exploration_tries_every_choice_and_a_replay_takes_exactly_those_it_says() {
     }
 }
 
-/// A puppet with something kept, something noted and a timer set, that may crash.
+/// A puppet that may crash, with durable state, volatile state and a timer.
 fn mortal(faults: Faults) -> Scenario<Puppet> {
     let orders =
         [(A, Order::Keep(7)), (A, Order::Set(1)), (A, Order::Set(2)), (B, Order::Send(A, 3))];
@@ -312,7 +312,7 @@ fn mortal(faults: Faults) -> Scenario<Puppet> {
 }
 
 #[test]
-fn a_crash_loses_timers_and_what_is_not_kept_and_a_wiped_disk_loses_all() {
+fn a_crash_loses_timers_and_volatile_state_and_a_wiped_disk_loses_all() {
     let scenario = mortal(Faults { crashes: 2, restarts: 1, wipes: 1, ..Faults::NONE });
     let alive = ["n0: input", "n0: input", "n0: input", "n0: timeout 2", "n1: input"];
     let and = |then: &[&'static str]| [&alive[..], then].concat();
@@ -335,7 +335,7 @@ fn a_crash_loses_timers_and_what_is_not_kept_and_a_wiped_disk_loses_all() {
 }
 
 #[test]
-fn each_budget_of_crashes_restarts_and_wiped_disks_is_its_own() {
+fn crashes_restarts_and_wiped_disks_have_separate_budgets() {
     for (faults, taken, expected, cuts) in [
         (Faults { crashes: 1, ..Faults::NONE }, vec!["n0: crash"], vec![], vec![Bound::Crashes]),
         (

@@ -50,7 +50,8 @@ impl Interrupted {
         explore(&scenario, &limits, observer).map(|explored| explored.states)
     }
 
-    /// Resumes from `records`, and returns the number of states. An error must leave the files unchanged.
+    /// Resumes from `records`, and returns the number of states. An error must leave the files
+    /// unchanged.
     fn resume(&self, records: &[Vec<u8>]) -> Result<usize, String> {
         let bytes: Vec<u8> = records.iter().flat_map(|record| framed(record)).collect();
         fs::write(self.folder.path().join("by-name.states"), bytes).expect("written");

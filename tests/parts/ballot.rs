@@ -17,7 +17,7 @@ fn ballots_are_ordered_by_round_and_then_by_proposer() {
 }
 
 #[test]
-fn the_next_ballot_is_the_smallest_of_ones_own_above() {
+fn the_next_ballot_is_the_proposers_smallest_higher_one() {
     let table = [
         ("the first ballot is of the first round", Ballot::NONE, 2, ballot(1, 2)),
         ("the first node begins with the first round, too", Ballot::NONE, 0, ballot(1, 0)),
@@ -31,7 +31,7 @@ fn the_next_ballot_is_the_smallest_of_ones_own_above() {
 }
 
 #[test]
-fn nothing_of_ones_own_lies_between() {
+fn no_ballot_of_the_proposer_lies_in_between() {
     let all = || (1..5).flat_map(|round| (0..3).map(move |proposer| ballot(round, proposer)));
     for seen in all().filter(|seen| seen.round < 4) {
         for me in (0..3).map(NodeId) {

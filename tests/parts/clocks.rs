@@ -1,4 +1,4 @@
-//! How logical clocks go.
+//! Logical clocks.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::clocks::{
@@ -10,7 +10,7 @@ fn stamp(physical: u64, counter: u32) -> HybridStamp {
 }
 
 #[test]
-fn a_lamport_clock_goes_above_its_own_time_and_what_it_hears() {
+fn a_lamport_clock_exceeds_its_own_time_and_the_time_received() {
     let table = [
         ("a message from the future takes it along", 1, 5, 6),
         ("a message of the same time counts as an event", 3, 3, 4),
@@ -25,7 +25,7 @@ fn a_lamport_clock_goes_above_its_own_time_and_what_it_hears() {
 }
 
 #[test]
-fn a_vector_clock_counts_its_own_events_and_those_it_hears_of() {
+fn a_vector_clock_counts_its_own_events_and_those_received() {
     let (mut one, mut other) = (VectorClock::of(NodeId(0)), VectorClock::of(NodeId(1)));
     let first = one.tick();
     other.tick();

@@ -1,11 +1,11 @@
-//! Which answers are those of one counter.
+//! The check that answers come from a single counter.
 
 use splitbrain::ClientId;
 use splitbrain_models::parts::counted::{Request, Seen, enter};
 use splitbrain_models::parts::machine::{Replies, Serial, Total};
 
 #[test]
-fn answers_are_those_of_one_counter() {
+fn answers_must_come_from_a_single_counter() {
     let of = |client| Request { client: ClientId(client), serial: Serial(0) };
     let (writes, reads) = (of(0), of(1));
     let asked = [Seen::Update(writes), Seen::Query(reads)];

@@ -1,4 +1,4 @@
-//! The laws of merging on all small values, and tables of what is special about each type.
+//! The merge laws on all small values, and tables of each type's special cases.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use splitbrain_models::parts::dots::ReplicaId;
 const ALICE: ReplicaId = ReplicaId::new(0);
 const BOB: ReplicaId = ReplicaId::new(1);
 
-/// Updates that matter to a type.
+/// Returns the updates that apply to a type.
 fn changes(kind: Kind) -> &'static [Change] {
     match kind {
         Kind::GCounter => &[Change::Increment],
@@ -23,10 +23,11 @@ fn changes(kind: Kind) -> &'static [Change] {
     }
 }
 
-/// A value with its past.
+/// A value with its history.
 type Copy = (AnyCrdt, Past);
 
-/// All values of a type that two replicas come to by so many updates, and merging in between.
+/// Returns every value that two replicas can reach with `updates` updates and any merges in
+/// between.
 fn small_values(kind: Kind, updates: usize) -> BTreeSet<Copy> {
     let fresh = [ALICE, BOB].map(|me| (AnyCrdt::new(kind, me), Past::default()));
     let (mut seen, mut open) = (BTreeSet::from([fresh.clone()]), vec![fresh]);
@@ -54,7 +55,7 @@ fn small_values(kind: Kind, updates: usize) -> BTreeSet<Copy> {
 }
 
 #[test]
-fn every_small_value_is_what_its_past_means() {
+fn every_small_value_matches_its_history() {
     let mut counts = Vec::new();
     for kind in Kind::ALL {
         let values = small_values(kind, 3);
@@ -76,8 +77,8 @@ fn every_small_value_is_what_its_past_means() {
     assert_eq!(counts, expected, "values of each type");
 }
 
-/// Two values of different histories may have one stamp for two writes. Only values that can be in
-/// the same one need to be merged.
+/// Returns whether two values can occur in the same history. Otherwise they may use one stamp for
+/// two writes, and need not merge.
 fn can_meet(one: &Copy, other: &Copy) -> bool {
     let updates: BTreeMap<_, _> = one.1.updates().collect();
     other.1.updates().all(|(dot, update)| updates.get(dot).is_none_or(|same| *same == update))
@@ -125,9 +126,9 @@ fn merging_is_associative_on_all_small_values() {
     }
 }
 
-/// A delta merged elsewhere is the update itself merged, and an update only adds to what is known.
+/// Merging a delta equals merging the updated value, and an update only adds information.
 #[test]
-fn a_delta_tells_all_of_its_update() {
+fn a_delta_carries_its_whole_update() {
     for kind in Kind::ALL {
         let values = small_values(kind, 2);
         for (value, _) in &values {
@@ -142,7 +143,7 @@ fn a_delta_tells_all_of_its_update() {
 }
 
 #[test]
-fn concurrent_updates_mean_what_each_type_says() {
+fn concurrent_updates_resolve_as_each_type_specifies() {
     let (one, two) = (Change::Write(1), Change::Write(2));
     let values = |values: &[u8]| Reading::Values(values.to_vec());
     type Row<'a> = (&'a str, Kind, &'a [Change], &'a [Change], &'a [Change], Reading);
@@ -234,7 +235,7 @@ fn concurrent_updates_mean_what_each_type_says() {
     }
 }
 
-/// What goes wrong if a copy keeps its owner's id: the reason for `fork`.
+/// This is why `fork` exists.
 #[test]
 fn a_copy_under_the_same_id_loses_increments() {
     let mut alice = GCounter::new(ALICE);
@@ -268,7 +269,7 @@ fn a_delta_buffer_sends_what_is_missing() {
 }
 
 #[test]
-fn a_letter_whose_predecessor_has_not_come_waits() {
+fn a_message_waits_for_its_predecessor() {
     let mut alice = Sequence::new(ALICE);
     let first = alice.insert(0, 'a');
     let second = alice.insert(1, 'b');

@@ -1,4 +1,4 @@
-//! What a perfect failure detector tells.
+//! The perfect failure detector.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::detector::{Suspect, Suspects};
@@ -12,7 +12,7 @@ fn suspects(nodes: &[u8]) -> Suspects {
 }
 
 #[test]
-fn suspects_are_in_order_whatever_the_order_of_the_reports() {
+fn suspects_are_sorted_regardless_of_the_order_of_reports() {
     let table: [(&[u8], &[u8]); 4] =
         [(&[], &[]), (&[2, 0], &[0, 2]), (&[0, 2], &[0, 2]), (&[1, 1, 0], &[0, 1])];
     for (reports, listed) in table {
@@ -22,7 +22,7 @@ fn suspects_are_in_order_whatever_the_order_of_the_reports() {
 }
 
 #[test]
-fn only_news_is_news() {
+fn a_repeated_report_changes_nothing() {
     let mut one = suspects(&[1]);
     assert!(one.suspect(Suspect(NodeId(0))), "a first report is news");
     assert!(!one.suspect(Suspect(NodeId(0))), "a second is not");
@@ -32,7 +32,7 @@ fn only_news_is_news() {
 }
 
 #[test]
-fn a_report_is_lacking_while_a_node_that_is_down_is_not_suspected() {
+fn a_report_is_missing_while_a_crashed_node_is_not_suspected() {
     let table: [(&[u8], &[u8], bool); 5] = [
         (&[], &[], false),
         (&[], &[1], true),

@@ -1,4 +1,4 @@
-//! Names for updates, and sets of them.
+//! Dots, which identify updates, and sets of dots.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ fn dot(by: u8, number: u32) -> Dot {
 }
 
 #[test]
-fn a_set_has_one_form_whatever_order_it_came_in() {
+fn a_set_has_one_representation_regardless_of_insertion_order() {
     let table: [(&[(u8, u32)], &str); 5] = [
         (&[], ""),
         (&[(0, 1), (0, 2), (0, 3)], "n0:3"),
@@ -29,7 +29,7 @@ fn a_set_has_one_form_whatever_order_it_came_in() {
     }
 }
 
-/// Against plain sets: all pairs of sets of three dots of one replica and one of another.
+/// Compares with plain sets, on all pairs of sets of three dots of one replica and one of another.
 #[test]
 fn it_is_a_set() {
     let all = [dot(0, 1), dot(0, 2), dot(0, 3), dot(1, 1)];

@@ -1,11 +1,11 @@
-//! What is taken in order, however it arrives.
+//! The buffer that delivers items in order, however they arrive.
 
 use splitbrain_models::parts::in_order::{InOrder, Sequence};
 
 type Row<'a> = (&'a str, &'a [u32], &'a [usize], &'a [u32]);
 
 #[test]
-fn things_are_taken_in_the_order_of_their_numbers() {
+fn items_are_delivered_in_the_order_of_their_numbers() {
     let table: &[Row<'_>] = &[
         ("in order, each is taken as it comes", &[1, 2, 3], &[1, 1, 1], &[1, 2, 3]),
         ("what is early waits", &[2, 3], &[0, 0], &[]),
@@ -22,7 +22,7 @@ fn things_are_taken_in_the_order_of_their_numbers() {
 }
 
 #[test]
-fn what_is_appended_has_the_next_number() {
+fn an_appended_item_gets_the_next_number() {
     let mut history = InOrder::default();
     assert_eq!(history.last(), Sequence(0));
     assert_eq!(history.append('a'), Sequence(1));
@@ -33,7 +33,7 @@ fn what_is_appended_has_the_next_number() {
 }
 
 #[test]
-fn what_came_early_can_be_forgotten() {
+fn early_items_can_be_discarded() {
     let mut history = InOrder::default();
     history.offer(Sequence(2), 'b');
     history.forget_early();

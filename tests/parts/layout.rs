@@ -1,4 +1,4 @@
-//! Who stands where in a chain.
+//! The positions of servers in a chain.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::layout::{Epoch, Layout, Replica};

@@ -1,4 +1,4 @@
-//! Which of two records of a member is the newer.
+//! The order of membership records.
 
 use splitbrain_models::parts::membership::Status::{Alive, Dead, Left, Suspect};
 use splitbrain_models::parts::membership::{Incarnation, Record, Status};
@@ -21,7 +21,7 @@ fn merged(records: &[Record]) -> Record {
     known
 }
 
-/// The rules of §4.2, with deaths of an incarnation in place of deaths for good.
+/// The rules of §4.2, except that a death applies to one incarnation and is not permanent.
 #[test]
 fn which_record_supersedes_which() {
     let table = [
@@ -64,9 +64,9 @@ fn merging_is_commutative_associative_idempotent_and_monotone() {
     }
 }
 
-/// The four deliveries of `dead-incarnation-hole`: the last must not bring the dead back.
+/// The four deliveries of `dead-incarnation-hole`. The last must not revive the member.
 #[test]
-fn an_old_word_does_not_undo_a_later_death() {
+fn an_old_record_does_not_undo_a_later_death() {
     let heard = [at(Alive, 1), at(Dead, 1), at(Dead, 10), at(Alive, 2)];
     let news: Vec<bool> =
         (1..heard.len()).map(|n| heard[n].supersedes(merged(&heard[..n]))).collect();
@@ -75,7 +75,7 @@ fn an_old_word_does_not_undo_a_later_death() {
 }
 
 #[test]
-fn who_is_gone() {
+fn which_members_are_gone() {
     let gone = [Alive, Suspect, Dead, Left].map(|status| at(status, 1).is_gone());
     assert_eq!(gone, [false, false, true, true]);
 }

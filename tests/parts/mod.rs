@@ -1,4 +1,4 @@
-//! What several protocols are made of: tables of what each part does.
+//! Table tests of the building blocks that protocols share.
 
 mod ballot;
 mod clocks;

@@ -1,4 +1,4 @@
-//! What a detector remembers, and what it suspects.
+//! The φ accrual detector's window and suspicion level.
 
 mod curve;
 
@@ -38,7 +38,7 @@ fn a_window_has_the_latest_samples() {
 }
 
 #[test]
-fn nothing_is_suspected_where_nothing_is_known() {
+fn nothing_is_suspected_without_samples() {
     let later = u64::from(u32::MAX);
     assert_eq!(heard(&SETTINGS, &[]).phi(&SETTINGS, later), Phi::NONE, "never heard");
     let unready = Settings { first_estimate: None, ..SETTINGS };
@@ -49,7 +49,7 @@ fn nothing_is_suspected_where_nothing_is_known() {
 }
 
 #[test]
-fn to_the_tick_is_infinitely_sure_only_without_a_least_deviation() {
+fn an_exact_period_gives_an_infinite_level_only_without_a_minimum_deviation() {
     let sure = Settings { least_deviation: 0, first_estimate: None, ..SETTINGS };
     let punctual = heard(&sure, &[0, 1_000, 2_000]);
     assert!(punctual.is_uniform());
@@ -71,9 +71,9 @@ fn pauses_are_accepted() {
     assert_eq!(patiently.phi(&patient, 4_200), late(&history, 1_200));
 }
 
-/// Whatever the history: of all histories of three samples, and of all silences.
+/// Covers all histories of three samples, and all silences.
 #[test]
-fn detection_and_grace_hold_whatever_the_history() {
+fn detection_and_grace_hold_for_every_history() {
     let small = Settings {
         threshold: Phi::whole(1),
         first_estimate: Some(2),
@@ -96,12 +96,12 @@ fn detection_and_grace_hold_whatever_the_history() {
     }
 }
 
-/// Heartbeats at normally distributed intervals: how many come so late that they were suspected
-/// is what the threshold says. The sampler is a sum of uniform numbers, so that it is whole
-/// numbers, too; its tail is the normal one's as far as is measured here. The window of 400
-/// makes for a few more, since mean and deviation are estimates.
+/// With normally distributed intervals, the threshold determines how many heartbeats are late
+/// enough to be suspected. The sampler sums uniform integers, which approximates the normal tail
+/// over the range measured here. A window of 400 adds a few suspicions, since mean and deviation
+/// are estimates.
 #[test]
-fn the_rate_of_wrong_suspicions_is_that_of_the_threshold() {
+fn the_rate_of_false_suspicions_matches_the_threshold() {
     let beats = 400_000;
     let mut state: u64 = 1;
     let mut uniform = || {
@@ -131,7 +131,7 @@ fn the_rate_of_wrong_suspicions_is_that_of_the_threshold() {
 }
 
 #[test]
-fn a_detector_that_makes_no_sense_is_refused() {
+fn an_invalid_detector_is_refused() {
     for settings in [
         Settings { window: 0, ..SETTINGS },
         Settings { least_deviation: 0, ..SETTINGS },

@@ -1,4 +1,4 @@
-//! Which nodes decide, and which sets of them meet.
+//! Quorum systems and their intersections.
 
 use QuorumSystem::{Columns, Count, Rows, Weights};
 use splitbrain::NodeId;
@@ -65,7 +65,7 @@ fn minimal_quorums_come_smallest_first() {
 }
 
 #[test]
-fn whether_quorums_meet() {
+fn whether_quorums_intersect() {
     type Pair<'a> = (&'a [u8], &'a [u8]);
     let count = |of, least| Count { of, least };
     let table: &[(&str, QuorumSystem, QuorumSystem, Option<Pair<'_>>)] = &[
@@ -91,7 +91,7 @@ fn whether_quorums_meet() {
 }
 
 #[test]
-fn phases_are_refused_where_they_do_not_meet() {
+fn phases_that_do_not_intersect_are_refused() {
     let count = |of, least| Count { of, least };
     let table = [
         ("majorities", count(3, 2), count(3, 2), None),

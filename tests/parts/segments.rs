@@ -1,10 +1,10 @@
-//! A list in segments beside a plain one.
+//! Compares a segmented list with a plain one.
 
 use std::hash::{Hash, Hasher};
 
 use splitbrain_models::parts::segments::Segments;
 
-/// The list of a log that was cut at both ends, beside a plain one.
+/// Returns a segmented and a plain list of a log that was truncated at both ends.
 fn pair(from: usize, to: usize, more: usize) -> (Segments<usize>, Vec<usize>) {
     let mut segments: Segments<usize> = (0..200).collect::<Segments<_>>().behind(from);
     segments.truncate(to.saturating_sub(from));
@@ -13,7 +13,7 @@ fn pair(from: usize, to: usize, more: usize) -> (Segments<usize>, Vec<usize>) {
 }
 
 #[test]
-fn a_list_is_its_values_wherever_it_was_cut() {
+fn a_list_has_the_same_values_wherever_it_was_truncated() {
     for from in [0, 1, 31, 32, 33, 64, 100, 191, 192, 193, 200] {
         for to in [0, 1, 32, 40, 64, 65, 96, 190, 192, 199, 200] {
             for more in [0, 1, 31, 32, 70] {
@@ -71,7 +71,7 @@ fn it_is_compared_hashed_shown_and_written_like_a_list() {
 }
 
 #[test]
-fn what_is_full_is_shared() {
+fn full_segments_are_shared() {
     let list: Segments<usize> = (0..100).collect();
     let cut = list.behind(40);
     assert!(std::ptr::eq(list.get(40).unwrap(), cut.get(0).unwrap()));

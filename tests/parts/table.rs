@@ -1,10 +1,10 @@
-//! A small map beside that of the standard library.
+//! Compares the small map with the standard library's.
 
 use std::collections::BTreeMap;
 
 use splitbrain_models::parts::table::Table;
 
-/// Every way to put three keys in and take them out, against a `BTreeMap`.
+/// Compares every sequence of insertions and removals of three keys with a `BTreeMap`.
 #[test]
 fn it_is_a_map() {
     for way in 0..6_u32.pow(4) {

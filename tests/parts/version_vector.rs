@@ -1,4 +1,4 @@
-//! What was seen, merged and compared.
+//! Merging and comparing version vectors.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::version_vector::{Causality, VersionVector};
@@ -30,7 +30,7 @@ fn vectors_are_ordered_entry_by_entry() {
 }
 
 #[test]
-fn to_increment_is_to_go_just_above() {
+fn incrementing_gives_the_next_greater_vector() {
     for before in all() {
         let mut after = before.clone();
         assert_eq!(after.increment(NodeId(1)), before.get(NodeId(1)) + 1);
@@ -40,7 +40,7 @@ fn to_increment_is_to_go_just_above() {
 }
 
 #[test]
-fn to_merge_is_to_take_the_least_that_includes_both() {
+fn merging_gives_the_least_upper_bound() {
     for one in all() {
         for other in all() {
             let mut both = one.clone();
@@ -55,7 +55,7 @@ fn to_merge_is_to_take_the_least_that_includes_both() {
 }
 
 #[test]
-fn equal_vectors_are_equal_values_however_they_came_about() {
+fn equal_vectors_are_equal_values_however_they_were_built() {
     let entries = [(NodeId(2), 1), (NodeId(0), 3), (NodeId(2), 4), (NodeId(1), 0)];
     let one: VersionVector = entries.into_iter().collect();
     assert_eq!(one, vector(&[3, 0, 4]));

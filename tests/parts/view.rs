@@ -1,4 +1,4 @@
-//! Who is the primary, and who are its backups.
+//! The primary and the backups of a view.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::view::View;
@@ -6,7 +6,7 @@ use splitbrain_models::parts::view::View;
 type Row<'a> = (&'a str, &'a [u8], &'a [u8], Option<(u8, &'a [u8])>);
 
 #[test]
-fn who_is_who_in_the_next_view() {
+fn roles_in_the_next_view() {
     let servers = |numbers: &[u8]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     let view = View { number: 7, primary: NodeId(1), backups: servers(&[2, 3]) };
     let table: &[Row<'_>] = &[

@@ -1,4 +1,4 @@
-//! The chain: it holds in every scenario, to the last state, and where its mistakes show.
+//! Chain replication.
 
 use splitbrain::catalog::Model;
 use splitbrain_models::chain::{Bug, ChainModel};
@@ -25,7 +25,7 @@ fn the_chain_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn the_chain_holds_where_its_mistakes_show() {
+fn the_chain_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&ChainModel, 400_000, |_| true);
 }
 
@@ -37,7 +37,7 @@ fn an_early_answer_is_seen_by_the_next_query() {
 }
 
 #[test]
-fn a_server_left_out_while_it_serves_stays_out_for_ever() {
+fn a_server_removed_while_it_serves_never_rejoins() {
     let (whole, settings) = ("whole-in-the-end", [("updates", 0), ("queries", 0)]);
     let limits = common::only(whole, 400_000);
     let found = common::shortest(&ChainModel, "joins", "no-lives", &settings, &limits);
@@ -48,14 +48,14 @@ fn a_server_left_out_while_it_serves_stays_out_for_ever() {
 }
 
 #[test]
-fn a_server_left_out_while_it_serves_answers_with_what_is_old() {
+fn a_server_removed_while_it_serves_returns_stale_values() {
     let limits = common::only("linearizability", 100_000);
     let found = common::shortest(&ChainModel, "joins", "no-lives", &[], &limits);
     assert_eq!(found, Some(14));
 }
 
 #[test]
-fn stalls_are_no_matter_of_what_clients_see() {
+fn stalls_are_not_visible_to_clients() {
     for bug in ["no-resend", "no-reclean"] {
         let limits = common::only("linearizability", 400_000);
         let found = common::shortest(&ChainModel, "crash", bug, &[], &limits);
@@ -64,7 +64,7 @@ fn stalls_are_no_matter_of_what_clients_see() {
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ChainModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
@@ -76,11 +76,11 @@ fn more_restarts_than_crashes_are_refused() {
 }
 
 #[test]
-fn the_chain_holds_in_storms() {
+fn the_chain_holds_in_simulation() {
     for storm in ["storm", "storm-craq", "storm-join", "storm-fail-stop"] {
         let found = common::storm_breaks_nothing(&ChainModel, storm, &[], 50);
         assert!(found.asked_to_settle > 0, "{storm} is asked whether it recovers");
-        // Only there is it said what a quiet chain has come to.
+        // Only this scenario has an invariant of quiescent states.
         assert!(storm != "storm-fail-stop" || found.quiet > 0, "{storm} comes to rest");
     }
 }

@@ -1,5 +1,4 @@
-//! Logical clocks: each holds in every scenario of its own, to the last state, and where mistakes
-//! show; and one that is known as a mistake is none.
+//! Logical clocks, including one deviation that looks like a bug but is equivalent.
 
 mod state;
 
@@ -7,7 +6,7 @@ use super::common::{self, Settings};
 use splitbrain::catalog::Model;
 use splitbrain_models::clocks::{Bug, ClocksModel};
 
-/// The full space and the one without dead mail are the same here: what arrives is an event.
+/// No message is obsolete here, since every delivery is an event.
 #[test]
 fn clocks_hold_in_every_small_scenario() {
     // States, transitions, depth.
@@ -25,20 +24,20 @@ fn clocks_hold_in_every_small_scenario() {
 }
 
 #[test]
-fn clocks_hold_where_their_mistakes_show() {
+fn clocks_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&ClocksModel, 200_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ClocksModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
-/// Known as vc-double-increment, and not killed, since it is equivalent: the order of vectors is
-/// the same, only their entries are larger.
+/// The mutant vc-double-increment is equivalent: its vectors have larger entries but the same
+/// order.
 #[test]
-fn a_vector_clock_that_counts_twice_is_no_mistake() {
+fn a_vector_clock_that_counts_twice_is_no_bug() {
     let space = |increment: u64| {
         let scenario = common::scenario(&ClocksModel, "vector", None, &[("increment", increment)]);
         common::counts(&common::holds(&scenario, &common::up_to(200_000)))
@@ -48,10 +47,10 @@ fn a_vector_clock_that_counts_twice_is_no_mistake() {
     common::storm_breaks_nothing(&ClocksModel, "storm-vector", &[("increment", 2)], 10);
 }
 
-/// A hybrid clock needs no guard to stay near physical time, as long as physical clocks do; and no
-/// guard can do without them.
+/// A hybrid clock stays near physical time without a guard if the physical clocks are close, and no
+/// guard helps if they are not.
 #[test]
-fn hybrid_clocks_are_as_near_to_physical_time_as_clocks_are_to_each_other() {
+fn hybrid_clocks_stay_within_the_skew_of_physical_time() {
     for apart in [1, 2] {
         let settings: Settings<'_> =
             &[("apart", apart), ("ahead", apart), ("sends", 1), ("ticks", 3)];
@@ -61,7 +60,7 @@ fn hybrid_clocks_are_as_near_to_physical_time_as_clocks_are_to_each_other() {
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 3] = [
         ("hybrid", &[("apart", 2)], "make `ahead` as large"),
         ("broadcast", &[("crashes", 1)], "set `crashes` to 0"),
@@ -71,7 +70,7 @@ fn settings_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn clocks_hold_in_storms() {
+fn clocks_hold_in_simulation() {
     for name in ["storm-lamport", "storm-vector", "storm-hybrid", "storm-broadcast"] {
         let found = common::storm_breaks_nothing(&ClocksModel, name, &[], 25);
         assert_eq!(common::unreached(&found), [""; 0], "{name}");

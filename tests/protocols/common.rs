@@ -1,5 +1,6 @@
-//! What every model is held to: its small scenarios hold and are as large as its table says, and it
-//! holds where its bugs show. The file of a model has its table, and what is special about it.
+//! Checks that all models share: small scenarios pass with the listed counts, and the correct
+//! protocol passes in the scenarios that expose its bugs. Each model's file has its counts and its
+//! own tests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -17,7 +18,7 @@ pub type Settings<'a> = &'a [(&'a str, u64)];
 /// States, transitions, depth.
 pub type Counts = (usize, u64, u32);
 
-/// A scenario of the catalog, or why there is none with these settings.
+/// Builds a scenario from the catalog, or returns why the settings are invalid.
 fn built<M: Model>(
     model: &M,
     name: &str,
@@ -29,7 +30,7 @@ fn built<M: Model>(
     build(model, name, bug, &given).map_err(|misfit| misfit.to_string())
 }
 
-/// A scenario of the catalog.
+/// Builds a scenario from the catalog.
 pub fn scenario<M: Model>(
     model: &M,
     name: &str,
@@ -39,7 +40,7 @@ pub fn scenario<M: Model>(
     built(model, name, bug, settings).unwrap_or_else(|why| panic!("{name}: {why}"))
 }
 
-/// These settings of these scenarios are refused, with these words.
+/// Asserts that each scenario refuses its settings with an error that contains the given text.
 pub fn are_refused<M: Model>(model: &M, table: &[(&str, Settings<'_>, &str)]) {
     for (name, settings, expected) in table {
         let why = built(model, name, None, settings).expect_err(expected);
@@ -47,12 +48,12 @@ pub fn are_refused<M: Model>(model: &M, table: &[(&str, Settings<'_>, &str)]) {
     }
 }
 
-/// At most so many states.
+/// Limits a search to `states` states.
 pub fn up_to(states: usize) -> Limits {
     Limits { states: Some(states), ..Limits::default() }
 }
 
-/// To a violation of that invariant, and at most so many states.
+/// Limits a search to one invariant and `states` states.
 pub fn only(invariant: &str, states: usize) -> Limits {
     Limits { only: Some(invariant.to_string()), ..up_to(states) }
 }
@@ -62,8 +63,8 @@ pub fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Explora
     explore(scenario, limits, &mut Undisturbed).expect("a scenario that makes sense")
 }
 
-/// How many steps a shortest violation of that invariant takes, if there is one among so many
-/// states. The line of the bug ran on the way.
+/// Returns the length of a shortest violation of `limits.only`, if the search finds one. Asserts
+/// that the buggy line ran.
 pub fn shortest<M: Model>(
     model: &M,
     name: &str,
@@ -77,12 +78,12 @@ pub fn shortest<M: Model>(
     found.map(|found| found.trace.len())
 }
 
-/// How large an explored space is.
+/// Returns the size of an explored space.
 pub fn counts<P: Protocol>(report: &Exploration<P>) -> Counts {
     (report.states, report.transitions, report.depth())
 }
 
-/// The scenario holds to the last state, and reaches every goal; no faulty line runs.
+/// Asserts that the scenario passes exhaustively, reaches every goal, and runs no buggy line.
 pub fn holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
     let (name, report) = (&scenario.name, explored(scenario, limits));
     assert!(report.verdict.holds(), "{name}: {}", report.verdict);
@@ -93,14 +94,14 @@ pub fn holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploratio
     report
 }
 
-/// The scenarios that are explored in seconds are these.
+/// Asserts that `names` are the model's small scenarios.
 pub fn small_scenarios_are<M: Model>(model: &M, names: &[&str]) {
     let listed = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
     let listed: Vec<&str> = listed.map(|info| info.name).collect();
     assert_eq!(names, listed, "every small scenario has a row");
 }
 
-/// Each scenario holds, and is as large as its row says.
+/// Asserts that each scenario passes with the counts in its row.
 pub fn hold_as_large<M: Model>(
     model: &M,
     table: &[(&str, Counts)],
@@ -114,11 +115,11 @@ pub fn hold_as_large<M: Model>(
     held.collect()
 }
 
-/// Spaces of more states are searched in full only where the tests are thorough.
+/// Larger spaces are searched with their obsolete messages only in the thorough suite.
 const LARGE: usize = 40_000;
 
-/// Every small scenario has a row and holds, in full and without dead mail, and is as large as its
-/// row says: first in full, then without dead mail.
+/// Asserts that every small scenario has a row and passes with its counts, first with obsolete
+/// messages and then without.
 pub fn small_scenarios_hold<M: Model>(
     model: &M,
     table: &[(&str, Counts, Counts)],
@@ -132,7 +133,7 @@ pub fn small_scenarios_hold<M: Model>(
     hold_as_large(model, &without, limits);
 }
 
-/// Each bug breaks its own invariant before any other.
+/// Asserts that each bug violates its own invariant before any other.
 pub fn bugs_break_their_own_invariant_first<M: Model>(model: &M, states: usize) {
     for info in model.bugs() {
         let faulty = scenario(model, info.explored.0, Some(info.name), &[]);
@@ -142,8 +143,9 @@ pub fn bugs_break_their_own_invariant_first<M: Model>(model: &M, states: usize) 
     }
 }
 
-/// Without the bug the protocol holds where that shows, and no faulty line runs: to the last state
-/// for the bugs named so, else as far as so many states go. Small scenarios as they are hold already.
+/// Asserts that the correct protocol passes in each bug's scenario and runs no buggy line. The
+/// search is exhaustive for the bugs that `to_the_end` selects, and stops at `states` otherwise.
+/// Unchanged small scenarios are skipped, since other tests cover them.
 pub fn protocol_holds_where_bugs_show<M: Model>(
     model: &M,
     states: usize,
@@ -159,7 +161,7 @@ pub fn protocol_holds_where_bugs_show<M: Model>(
         if settings.is_empty() && is_small(scenario_name) {
             continue;
         }
-        // Some show in the same place.
+        // Some bugs share a scenario.
         let report = reports.entry(exposing).or_insert_with(|| {
             explored(&scenario(model, scenario_name, None, settings), &up_to(states))
         });
@@ -172,7 +174,7 @@ pub fn protocol_holds_where_bugs_show<M: Model>(
     }
 }
 
-/// Storms a scenario, to the first run that breaks that invariant, or any.
+/// Simulates a scenario until a run violates `invariant`, or any invariant if that is `None`.
 pub fn stormed<P: Protocol>(
     scenario: &Scenario<P>,
     invariant: Option<&str>,
@@ -183,7 +185,7 @@ pub fn stormed<P: Protocol>(
     simulate(scenario, &campaign, &mut Undisturbed).expect("a storm makes sense")
 }
 
-/// No run of that storm breaks anything.
+/// Asserts that no simulated run of the scenario fails.
 pub fn storm_breaks_nothing<M: Model>(
     model: &M,
     name: &str,
@@ -195,12 +197,12 @@ pub fn storm_breaks_nothing<M: Model>(
     found
 }
 
-/// The goals that no run reached.
+/// Returns the goals that no run reached.
 pub fn unreached<P: Protocol>(found: &Simulation<P>) -> Vec<&'static str> {
     found.goals.iter().filter(|(_, runs)| *runs == 0).map(|(name, _)| *name).collect()
 }
 
-/// Without the bug the protocol holds in the storm where that shows, and no faulty line runs.
+/// Asserts that the correct protocol passes each bug's simulation and runs no buggy line.
 pub fn protocol_holds_in_storms_where_bugs_show<M: Model>(model: &M, runs: u64) {
     let storms: BTreeSet<_> = model.bugs().iter().map(|info| info.simulated).collect();
     for (name, settings) in storms {
@@ -209,7 +211,8 @@ pub fn protocol_holds_in_storms_where_bugs_show<M: Model>(model: &M, runs: u64) 
     }
 }
 
-/// The bugs are listed in this order, and each is found by its name, which is that in files.
+/// Asserts that the bugs are listed in this order, and have the same names on the command line and
+/// in files.
 pub fn bugs_are_found_by_their_names<B: Copy + PartialEq + Debug + DeserializeOwned>(
     listed: &[BugInfo],
     bugs: &[B],

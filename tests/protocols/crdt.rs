@@ -1,4 +1,4 @@
-//! Replicated types: each scenario holds, and those where mistakes show.
+//! Conflict-free replicated data types.
 
 use super::common::{self, Settings};
 use splitbrain::catalog::Model;
@@ -6,7 +6,7 @@ use splitbrain_models::crdt::{Bug, CrdtModel};
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: in full, and without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("g-counter", (10_733, 53_390, 13), (1_824, 5_230, 13)),
         ("pn-counter", (10_733, 53_390, 13), (1_824, 5_230, 13)),
@@ -24,43 +24,44 @@ fn small_scenarios_hold_exhaustively() {
     common::small_scenarios_hold(&CrdtModel, &table, &common::up_to(500_000));
 }
 
-/// What it loses is seen by who counts; that it is no join is seen sooner.
+/// The counting invariant sees the lost increments, but the merge laws fail sooner.
 #[test]
-fn a_counter_of_which_the_greater_total_stands_is_no_semilattice() {
+fn a_counter_that_keeps_the_greater_total_is_not_a_semilattice() {
     let limits = common::only("merge-laws", 500_000);
     assert_eq!(common::shortest(&CrdtModel, "g-counter", "max-total", &[], &limits), Some(2));
 }
 
-/// That an erased letter takes others along is seen by who knows nothing of how letters are kept.
+/// The list specification sees that erasing one character loses others, without knowing the
+/// representation.
 #[test]
-fn a_sequence_that_loses_letters_is_no_list() {
+fn a_sequence_that_loses_characters_is_not_a_list() {
     let limits = common::only("strong-list", 500_000);
     assert_eq!(common::shortest(&CrdtModel, "sequence", "erase-orphans", &[], &limits), Some(3));
 }
 
 #[test]
-fn replicas_hold_where_their_mistakes_show() {
+fn replicas_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&CrdtModel, 500_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     common::bugs_are_found_by_their_names(CrdtModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 1] =
         [("deltas", &[("disk", 0)], "set `disk` to 1, or `deltas` to 0")];
     common::are_refused(&CrdtModel, &table);
 }
 
 #[test]
-fn replicas_hold_in_storms() {
+fn replicas_hold_in_simulation() {
     for info in CrdtModel.scenarios().iter().filter(|info| info.name.starts_with("storm-")) {
         let found = common::storm_breaks_nothing(&CrdtModel, info.name, &[], 20);
         assert_eq!(common::unreached(&found), [""; 0], "{}", info.name);
-        // Who forgets everything cannot acknowledge deltas.
+        // A replica that forgets everything cannot acknowledge deltas.
         if info.name != "storm-amnesia" {
             let found = common::storm_breaks_nothing(&CrdtModel, info.name, &[("deltas", 1)], 20);
             assert_eq!(common::unreached(&found), [""; 0], "{}, by deltas", info.name);
@@ -69,6 +70,6 @@ fn replicas_hold_in_storms() {
 }
 
 #[test]
-fn replicas_hold_in_the_storms_where_their_mistakes_show() {
+fn replicas_hold_in_the_simulated_scenarios_of_their_bugs() {
     common::protocol_holds_in_storms_where_bugs_show(&CrdtModel, 5);
 }

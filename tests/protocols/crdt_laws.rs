@@ -1,4 +1,4 @@
-//! The laws of replicated types on random histories, longer than what can be searched.
+//! The CRDT laws on random histories that are too long to search exhaustively.
 
 use proptest::prelude::*;
 use splitbrain_models::parts::crdt::{AnyCrdt, Change, Kind, Past};
@@ -6,11 +6,11 @@ use splitbrain_models::parts::dots::ReplicaId;
 
 const REPLICAS: u8 = 3;
 
-/// One thing that happens: a replica updates, or merges a copy that some replica had some time.
+/// One step of a history: a replica updates, or merges an earlier copy from any replica.
 #[derive(Clone, Debug)]
 enum Happens {
     Update(u8, Change),
-    /// A replica, and which of all copies there ever were.
+    /// A replica, and an index into all copies so far.
     Merge(u8, prop::sample::Index),
 }
 
@@ -48,7 +48,7 @@ fn histories() -> impl Strategy<Value = (Kind, Vec<Happens>)> {
     })
 }
 
-/// All copies there ever were, the deltas of updates among them, each with its past.
+/// Returns every copy and delta that occurs in `history`, each with its own history.
 fn lived_through(kind: Kind, history: &[Happens]) -> Vec<(AnyCrdt, Past)> {
     let fresh = |me| (AnyCrdt::new(kind, ReplicaId::new(me)), Past::default());
     let mut replicas: Vec<(AnyCrdt, Past)> = (0..REPLICAS).map(fresh).collect();
@@ -81,7 +81,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) })]
 
     #[test]
-    fn every_copy_is_what_its_past_means((kind, history) in histories()) {
+    fn every_copy_matches_its_history((kind, history) in histories()) {
         for (value, past) in lived_through(kind, &history) {
             prop_assert_eq!(value.value(), past.meaning(kind), "{:?} of {:?}", value, past);
         }
@@ -100,7 +100,7 @@ proptest! {
     }
 
     #[test]
-    fn copies_with_the_same_past_are_equal((kind, history) in histories()) {
+    fn copies_with_the_same_history_are_equal((kind, history) in histories()) {
         let copies = lived_through(kind, &history);
         for (one, first) in &copies {
             for (other, second) in &copies {

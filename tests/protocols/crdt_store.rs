@@ -1,4 +1,4 @@
-//! A gossiping store: each scenario holds, and those where mistakes show.
+//! A gossiping store of CRDTs.
 
 mod state;
 
@@ -9,7 +9,7 @@ use super::common;
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: in full, and without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("push", (2_015, 8_292, 12), (940, 2_602, 11)),
         ("pull", (111_049, 896_720, 21), (18_001, 88_928, 18)),
@@ -23,17 +23,17 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn stores_hold_where_their_mistakes_show() {
+fn stores_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&CrdtStoreModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     common::bugs_are_found_by_their_names(CrdtStoreModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn stores_hold_in_storms() {
+fn stores_hold_in_simulation() {
     for info in CrdtStoreModel.scenarios().iter().filter(|info| info.name.starts_with("storm-")) {
         let found = common::storm_breaks_nothing(&CrdtStoreModel, info.name, &[], 20);
         assert_eq!(common::unreached(&found), [""; 0], "{}", info.name);
@@ -41,6 +41,6 @@ fn stores_hold_in_storms() {
 }
 
 #[test]
-fn stores_hold_in_the_storms_where_their_mistakes_show() {
+fn stores_hold_in_the_simulated_scenarios_of_their_bugs() {
     common::protocol_holds_in_storms_where_bugs_show(&CrdtStoreModel, 5);
 }

@@ -1,4 +1,4 @@
-//! Elections: each algorithm holds in every scenario of its own, and where its mistakes show.
+//! Leader election algorithms.
 
 mod invariants;
 
@@ -11,8 +11,8 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Election> {
     common::scenario(&ElectionModel, name, None, settings)
 }
 
-/// The full space and the one without dead mail are the same here: where mail matters to who may
-/// rest, none is dead, and where links are FIFO, it keeps others waiting.
+/// No message is obsolete here: either messages in flight affect quiescence, or they block others
+/// on a FIFO link.
 #[test]
 fn small_scenarios_hold_exhaustively() {
     // States, transitions, depth.
@@ -35,7 +35,7 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn four_nodes_hold_where_that_is_small() {
+fn small_scenarios_hold_with_four_nodes() {
     let table: [(&str, Settings<'_>, (usize, u64, u32)); 3] = [
         ("bully", &[("nodes", 4)], (48_190, 220_199, 32)),
         ("ring", &[("nodes", 4), ("callers", 4)], (8_766, 26_514, 39)),
@@ -47,8 +47,8 @@ fn four_nodes_hold_where_that_is_small() {
     }
 }
 
-/// A crash is hardest where names do not rise: who passed the dead name on is higher than the node
-/// before the gap, and would swallow its name.
+/// A crash is hardest if names are not in ascending order: the node that forwarded the dead node's
+/// name is higher than the node before the gap, and would swallow its name.
 #[test]
 fn rings_hold_in_any_order_of_names() {
     let table: [(Settings<'_>, Counts); 6] = [
@@ -66,22 +66,23 @@ fn rings_hold_in_any_order_of_names() {
 }
 
 #[test]
-fn each_mistake_breaks_its_own_invariant_first() {
+fn each_bug_breaks_its_own_invariant_first() {
     common::bugs_break_their_own_invariant_first(&ElectionModel, 200_000);
 }
 
 #[test]
-fn elections_hold_where_their_mistakes_show() {
+fn elections_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&ElectionModel, 200_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ElectionModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
-/// The bully is right only because silence means death, and every verdict says that it is assumed.
+/// The bully algorithm is correct only if silence means a crash, and every verdict states that
+/// assumption.
 #[test]
 fn without_its_assumption_the_bully_breaks_in_two_steps() {
     let says = |scenario: &Scenario<Election>, part: &str| {
@@ -104,9 +105,9 @@ fn without_its_assumption_the_bully_breaks_in_two_steps() {
     assert_eq!(first.trace, two, "n0 calls an election, and takes silence for death");
 }
 
-/// That messages are lost only at nodes that are down is part of what can happen at all.
+/// This is part of the fault model.
 #[test]
-fn mail_is_lost_only_at_nodes_that_are_down() {
+fn messages_are_lost_only_at_crashed_nodes() {
     let scenario = scenario("bully", &[("callers", 1)]);
     let (n0, n2) = (NodeId(0), NodeId(2));
     let called = scenario.lanes[0].inputs[0].1;
@@ -123,7 +124,7 @@ fn mail_is_lost_only_at_nodes_that_are_down() {
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 6] = [
         ("ring", &[("callers", 4)], "set `callers` to 3 at most"),
         ("ring", &[("order", 32)], "name them all in `order`"),
@@ -136,7 +137,7 @@ fn settings_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn elections_hold_in_storms() {
+fn elections_hold_in_simulation() {
     for name in ["storm-bully", "storm-ring", "storm-randomized"] {
         let found = common::storm_breaks_nothing(&ElectionModel, name, &[], 100);
         assert!(found.quiet > 0, "{name} comes to rest");
@@ -145,6 +146,6 @@ fn elections_hold_in_storms() {
 }
 
 #[test]
-fn elections_hold_in_the_storms_where_their_mistakes_show() {
+fn elections_hold_in_the_simulated_scenarios_of_their_bugs() {
     common::protocol_holds_in_storms_where_bugs_show(&ElectionModel, 30);
 }

@@ -1,5 +1,5 @@
-//! Flexible Paxos explored and simulated: what each system of quorums covers, which are refused,
-//! and what becomes of those that need not meet.
+//! Flexible Paxos: the supported quorum systems, and those that are refused because they need not
+//! intersect.
 
 use splitbrain::catalog::Model;
 use splitbrain::explore::Limits;
@@ -10,7 +10,7 @@ use super::common;
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("alone", (3_502, 52_716, 22), (616, 4_560, 15)),
         ("counts", (16_744, 434_636, 16), (622, 8_948, 10)),
@@ -22,19 +22,19 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn what_exposes_a_bug_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&FlexiblePaxosModel, 50_000, |_| false);
 }
 
 #[test]
-fn storms_break_nothing() {
+fn it_holds_in_simulation() {
     for storm in ["storm", "storm-grid", "storm-weights"] {
         common::storm_breaks_nothing(&FlexiblePaxosModel, storm, &[], 30);
     }
 }
 
 #[test]
-fn systems_that_need_not_meet_are_refused_by_name() {
+fn systems_that_need_not_intersect_are_refused_by_name() {
     let table: [(&str, common::Settings<'_>, &str); 5] = [
         ("deep-counts", &[("prepare", 2)], "{n0, n1} may promise while {n2, n3} accept"),
         ("alone", &[("prepare", 2)], "{n0, n1} may promise while {n2} accept"),

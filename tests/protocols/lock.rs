@@ -1,4 +1,4 @@
-//! The lock: it holds in every scenario, to the last state, and where its mistakes show.
+//! The lease-based lock.
 
 mod state;
 mod uses;
@@ -25,17 +25,17 @@ fn the_lock_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn each_mistake_breaks_its_own_invariant_first() {
+fn each_bug_breaks_its_own_invariant_first() {
     common::bugs_break_their_own_invariant_first(&LockModel, 300_000);
 }
 
 #[test]
-fn the_lock_holds_where_its_mistakes_show() {
+fn the_lock_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&LockModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = LockModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
@@ -52,9 +52,9 @@ fn a_store_without_a_fence_is_not_linearizable() {
     }
 }
 
-/// Leases may overlap and tokens may not: the fence alone keeps updates apart.
+/// Leases may overlap but tokens may not: fencing alone keeps updates apart.
 #[test]
-fn updates_add_up_wherever_each_lease_has_a_token_of_its_own() {
+fn updates_add_up_if_each_lease_has_its_own_token() {
     let limits = common::only("updates-add-up", 300_000);
     let updates: Settings<'_> =
         &[("reads", 1), ("writes", 1), ("ticks", 2), ("releases", 0), ("retries", 0)];
@@ -78,6 +78,6 @@ fn a_lease_no_longer_than_the_skew_is_refused() {
 }
 
 #[test]
-fn the_lock_holds_in_a_storm() {
+fn the_lock_holds_in_simulation() {
     common::storm_breaks_nothing(&LockModel, "storm", &[], 300);
 }

@@ -1,6 +1,6 @@
-//! Every model by itself: what each scenario covers, and what is special about it.
+//! Tests of each model: the size of its scenarios, and its special cases.
 //!
-//! That both engines catch its bugs is tested for all models at once, in `tests/bugs.rs`.
+//! `tests/bugs.rs` checks that both engines find every model's bugs.
 
 mod chain;
 mod clocks;
@@ -28,7 +28,7 @@ mod token_ring;
 mod two_phase_commit;
 mod write_ahead_log;
 
-/// `bugs.rs` holds them to the protocol.
+/// `bugs.rs` compares them with the protocol.
 #[test]
 fn some_deviations_are_listed_as_equivalent() {
     let listed: usize = crate::catalog().models().map(|model| model.equivalents().len()).sum();

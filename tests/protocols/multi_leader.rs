@@ -1,5 +1,4 @@
-//! Multi-leader replication: every way to settle conflicts holds in its scenarios, to the last
-//! state, and where its mistakes show.
+//! Multi-leader replication, with each way to resolve conflicts.
 
 mod invariants;
 mod state;
@@ -10,7 +9,7 @@ use splitbrain_models::multi_leader::{Bug, MultiLeaderModel};
 
 #[test]
 fn leaders_hold_in_every_small_scenario() {
-    // States, transitions, depth: in full, and without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("siblings", (220_988, 893_604, 22), (117_525, 486_984, 21)),
         ("editors", (8_008, 16_590, 14), (6_852, 14_212, 14)),
@@ -24,19 +23,20 @@ fn leaders_hold_in_every_small_scenario() {
 }
 
 #[test]
-fn leaders_hold_where_their_mistakes_show() {
+fn leaders_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&MultiLeaderModel, 200_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = MultiLeaderModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
-/// What a mistake does depends on how conflicts are settled, and not only where it is listed.
+/// A bug's effect depends on how conflicts are resolved, so each is tried beyond its listed
+/// scenario.
 #[test]
-fn mistakes_with_versions_show_however_conflicts_are_settled() {
+fn version_bugs_show_however_conflicts_are_resolved() {
     let table: [(&str, &str, &str); 5] = [
         ("context-at-save", "merge", "no-silent-loss"),
         ("context-at-save", "last-writer", "no-silent-loss"),
@@ -53,14 +53,14 @@ fn mistakes_with_versions_show_however_conflicts_are_settled() {
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 1] =
         [("storm-merge", &[("leaders", 5)], "set `leaders` to 3")];
     common::are_refused(&MultiLeaderModel, &table);
 }
 
 #[test]
-fn leaders_hold_in_storms() {
+fn leaders_hold_in_simulation() {
     for name in ["storm-siblings", "storm-last-writer", "storm-merge", "storm-custom"] {
         let found = common::storm_breaks_nothing(&MultiLeaderModel, name, &[], 300);
         assert_eq!(common::unreached(&found), [""; 0], "{name}");

@@ -1,4 +1,4 @@
-//! Multi-Paxos explored and simulated: what each scenario covers, and where its bugs show.
+//! Multi-Paxos.
 
 mod invariants;
 mod state;
@@ -11,7 +11,7 @@ use super::common;
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("election", (898, 6_453, 9), (370, 2_079, 8)),
         ("slots", (16_340, 249_343, 20), (720, 5_557, 15)),
@@ -26,25 +26,25 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn deep_scenarios_that_are_not_so_deep_hold() {
+fn the_smaller_deep_scenarios_hold() {
     let table = [("deep-crash", (252_538, 3_157_447, 23)), ("retry", (79_066, 1_685_336, 20))];
     common::hold_as_large(&MultiPaxosModel, &table, &Limits::default());
 }
 
 #[test]
-fn answers_tell_that_a_command_was_lost() {
+fn answers_reveal_a_lost_command() {
     let limits = common::only("linearizability", 100_000);
     let steps = common::shortest(&MultiPaxosModel, "takeover", "ignore-promised-log", &[], &limits);
     assert_eq!(steps, Some(12));
 }
 
 #[test]
-fn what_exposes_a_bug_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&MultiPaxosModel, 50_000, |_| false);
 }
 
 #[test]
-fn a_storm_breaks_nothing() {
+fn it_holds_in_simulation() {
     common::storm_breaks_nothing(&MultiPaxosModel, "storm", &[], 100);
 }
 
@@ -55,7 +55,7 @@ fn bugs_are_found_by_their_names() {
 }
 
 #[test]
-fn parameters_that_name_nodes_name_nodes_there_are() {
+fn parameters_must_name_existing_nodes() {
     let there_are = "names nodes by digits from 1 to 3";
     common::are_refused(
         &MultiPaxosModel,

@@ -1,5 +1,4 @@
-//! Paxos explored and simulated: what each scenario covers, and the mistakes that each invariant
-//! catches.
+//! Single-decree Paxos, and the bugs that each invariant catches.
 
 mod invariants;
 
@@ -9,17 +8,17 @@ use splitbrain::explore::{Limits, way};
 use splitbrain::{Node, Undisturbed};
 use splitbrain_models::paxos::{Bug, Paxos, PaxosModel, Phase, State, Value};
 
-/// The most states that a search here goes through.
+/// The state limit of these searches.
 const STATES: usize = 1_000_000;
 
-/// How many steps a shortest violation of that invariant takes.
+/// Returns the length of a shortest violation of `invariant`.
 fn shortest(name: &str, bug: Bug, settings: Settings<'_>, invariant: &str) -> Option<usize> {
     common::shortest(&PaxosModel, name, bug.name(), settings, &only(invariant, STATES))
 }
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("race", (14_265, 261_738, 22), (3_789, 15_915, 19)),
         ("rivals", (11_856, 332_238, 18), (3_808, 15_685, 15)),
@@ -32,7 +31,7 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn votes_tell_sooner_than_what_is_learned() {
+fn votes_reveal_a_violation_sooner_than_learned_values() {
     let collision: Settings<'_> = &[("acceptors", 2), ("prepare", 1), ("accept", 2)];
     let table: [(&str, Bug, Settings<'_>, usize, usize); 6] = [
         ("race", Bug::AcceptBelowPromise, &[], 14, 18),
@@ -50,7 +49,7 @@ fn votes_tell_sooner_than_what_is_learned() {
 }
 
 #[test]
-fn every_invariant_is_broken_by_a_mistake() {
+fn every_invariant_is_broken_by_a_bug() {
     let collision: Settings<'_> = &[("acceptors", 2), ("prepare", 1), ("accept", 2)];
     let table: [(&str, &str, Bug, Settings<'_>, usize); 6] = [
         ("validity", "race", Bug::ValueForgotten, &[], 7),
@@ -68,7 +67,7 @@ fn every_invariant_is_broken_by_a_mistake() {
     }
 }
 
-/// The scenario that begins behind two proposals misses nothing shorter.
+/// The scenario that starts after two proposals misses no shorter trace.
 #[test]
 fn three_ballots_take_as_long_from_the_start() {
     for bug in [Bug::AnyAccepted, Bug::NoBumpOnAccept] {
@@ -92,12 +91,12 @@ fn quorums_that_are_one_too_small() {
 }
 
 #[test]
-fn what_exposes_a_mistake_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&PaxosModel, STATES, |_| true);
 }
 
-/// An acceptor with one of the two votes for v1 restarts; then it and the one that has none promise
-/// to p2, who can only know v1 from it.
+/// An acceptor with one of the two votes for v1 restarts. It and the acceptor without a vote then
+/// promise to p2, which can learn of v1 only from the former.
 #[test]
 fn a_choice_survives_a_restart() {
     let stations = common::scenario(&PaxosModel, "restart", None, &[])
@@ -125,10 +124,10 @@ fn voted_v1(node: &Node<Paxos>) -> bool {
     }
 }
 
-/// Two mistakes take three ballots; and equal ballots do no harm where quorums of phase 1 meet,
-/// since an acceptor promises a ballot once, to one proposer.
+/// Two bugs need three ballots. Equal ballots are harmless if phase 1 quorums intersect, since an
+/// acceptor promises a ballot once, to one proposer.
 #[test]
-fn what_is_no_mistake_within_smaller_bounds() {
+fn some_bugs_are_harmless_within_smaller_bounds() {
     let majorities: Settings<'_> = &[("acceptors", 3), ("prepare", 2), ("accept", 2)];
     let table = [
         ("race", Bug::AnyAccepted, false),
@@ -152,7 +151,7 @@ fn bugs_are_found_by_their_names() {
 }
 
 #[test]
-fn parameters_that_make_no_sense_are_refused() {
+fn invalid_parameters_are_refused() {
     let table: [(&str, Settings<'_>, &str); 4] = [
         (
             "race",
@@ -171,7 +170,7 @@ fn parameters_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn paxos_holds_in_a_storm() {
+fn paxos_holds_in_simulation() {
     let found = common::storm_breaks_nothing(&PaxosModel, "storm", &[], 300);
     assert_eq!(common::unreached(&found), [""; 0]);
     for info in PaxosModel.bugs() {

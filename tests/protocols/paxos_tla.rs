@@ -1,24 +1,24 @@
-//! Paxos as Lamport specified it in TLA+, held against the published number of states.
+//! Paxos as Lamport specified it in TLA+, compared with the published number of states.
 //!
-//! `PaxosHowToWinATuringAward/Paxos.tla` of tlaplus/Examples, with the model `MCPaxosTiny`: ballots
-//! 0 and 1, three acceptors of which any two are a quorum, two values. The repository's
-//! `manifest.json` says what TLC found: 3,921 distinct states, depth 17 (which counts the first
-//! state).
+//! The source is `PaxosHowToWinATuringAward/Paxos.tla` in tlaplus/Examples, with the model
+//! `MCPaxosTiny`: ballots 0 and 1, three acceptors of which any two are a quorum, and two values.
+//! That repository's `manifest.json` gives TLC's result: 3,921 distinct states and depth 17, which
+//! counts the initial state.
 //!
-//! The specification differs from the model `paxos`: it has a leader for each ballot who knows at
-//! once whatever was sent to him, and messages are one set that nobody takes from. So receiving a
-//! promise is no step there, and `Phase2a` looks at the set. Here are its actions:
+//! The specification differs from the model `paxos`. Each ballot has a leader that immediately
+//! knows every message sent to it, and messages form one set from which nothing is removed. So
+//! receiving a promise is not a step, and `Phase2a` reads the set. Its actions map as follows:
 //!
 //! | `Paxos.tla` | here |
 //! |---|---|
-//! | `Phase1a(b)`, again and again | a timer of the leader of b, always set |
+//! | `Phase1a(b)`, repeatedly | a timer of the leader of b, always set |
 //! | `Phase1b(a)`, `Phase2b(a)` | deliveries on set links |
-//! | `Phase2a(b, v)` | an input of the leader of b, offered where promises show v to be safe |
+//! | `Phase2a(b, v)` | an input of the leader of b, offered if promises show v to be safe |
 //!
-//! What the set holds of promises and votes is kept with the acceptor that sent them, where the
-//! input's offer can look. TLC says 23,563 states generated: the 22,994 transitions there are here
-//! without dead mail (which is not enabled there), the first state, and 568 more because it counts
-//! `Phase2a` once for each quorum, and each promise in it, that shows v to be safe.
+//! The promises and votes in the set are stored at the acceptor that sent them, where the input
+//! guard can read them. TLC reports 23,563 states generated. These are our 22,994 transitions
+//! without obsolete messages (which are not enabled there), the initial state, and 568 more because
+//! TLC counts `Phase2a` once for each quorum, and each promise in it, that shows v to be safe.
 
 use std::collections::BTreeSet;
 
@@ -49,17 +49,17 @@ struct Acceptor {
     highest: Option<Ballot>,
     /// `maxVBal` and `maxVal`.
     voted: Option<(Ballot, Value)>,
-    /// Its messages "1b": in which ballot it said what it had voted for.
+    /// Its "1b" messages: each ballot, and the vote that it reported.
     promises: BTreeSet<(Ballot, Option<(Ballot, Value)>)>,
-    /// Its messages "2b".
+    /// Its "2b" messages.
     votes: BTreeSet<(Ballot, Value)>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Leader {
-    /// Whether its message "1a" was sent.
+    /// Whether it has sent its "1a" message.
     began: bool,
-    /// Its message "2a".
+    /// Its "2a" message.
     proposed: Option<Value>,
 }
 
@@ -170,10 +170,10 @@ fn is_safe(nodes: &Nodes<Specification>, leader: NodeId, Phase2a(value): &Phase2
     })
 }
 
-/// By ballot and value: who has voted so.
+/// The ballot, value and voter of each vote.
 type Votes = BTreeSet<(Ballot, Value, NodeId)>;
 
-/// So many ballots, from 0.
+/// Returns the scenario with `ballots` ballots, numbered from 0.
 fn scenario(ballots: u8) -> Scenario<Specification> {
     let nodes = ACCEPTORS + usize::from(ballots);
     let mut scenario = Scenario::new("paxos-tla", Specification, nodes)
@@ -212,7 +212,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
 }
 
 #[test]
-fn states_are_as_many_as_published() {
+fn the_state_count_is_the_published_one() {
     for (full, transitions) in [(true, 51_506), (false, 22_994)] {
         let limits = Limits { full, ..Limits::default() };
         let report = explore(&scenario(2), &limits, &mut Undisturbed).expect("it makes sense");

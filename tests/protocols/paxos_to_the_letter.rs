@@ -1,8 +1,8 @@
-//! Paxos to the letter of *Paxos Made Simple*, §2.2: who accepts a proposal promises nothing by that,
-//! and may accept a lower one afterwards; but it remembers the highest.
+//! Paxos exactly as in *Paxos Made Simple*, §2.2: accepting a proposal is not a promise, so an
+//! acceptor may accept a lower one later, but it remembers the highest.
 //!
-//! An acceptor of the model promises what it accepts, and so need not compare. One with the bug
-//! `no-bump-on-accept` does neither. Here the two halves of that bug are told apart.
+//! The model's acceptor promises what it accepts, and so need not compare. With the bug
+//! `no-bump-on-accept` it does neither. These tests separate the two halves of that bug.
 
 use splitbrain::{Embeds, Firing, Links, NodeId, Outbox, Protocol, Scenario};
 use splitbrain_models::paxos::{
@@ -31,7 +31,7 @@ impl ToTheLetter {
     }
 }
 
-/// What an acceptor remembers to have accepted.
+/// Returns the vote that an acceptor remembers.
 fn accepted(state: &State) -> Option<Vote> {
     match state {
         State::Acceptor(acceptor) => acceptor.accepted,
@@ -75,7 +75,7 @@ impl Protocol for ToTheLetter {
     }
 }
 
-/// It has the messages, timers, states and events of the one within.
+/// It shares the messages, timers, states and events of the inner protocol.
 impl Embeds<Paxos> for ToTheLetter {
     fn inner(&self) -> &Paxos {
         &self.paxos
@@ -117,7 +117,7 @@ fn three_ballots(highest: bool) -> Scenario<ToTheLetter> {
 }
 
 #[test]
-fn who_remembers_the_highest_need_not_promise_what_it_accepts() {
+fn an_acceptor_that_remembers_the_highest_vote_need_not_promise_it() {
     let held = common::explored(&three_ballots(true), &Default::default());
     assert!(held.exhausted && held.found.is_empty(), "{}", held.verdict);
     assert!(
@@ -127,7 +127,7 @@ fn who_remembers_the_highest_need_not_promise_what_it_accepts() {
 }
 
 #[test]
-fn who_remembers_the_last_must_promise_what_it_accepts() {
+fn an_acceptor_that_remembers_the_last_vote_must_promise_it() {
     let report = common::explored(&three_ballots(false), &only("agreement", 1_000_000));
     let found: Vec<usize> = report.found.iter().map(|found| found.trace.len()).collect();
     assert_eq!(found, [20], "{}", report.verdict);

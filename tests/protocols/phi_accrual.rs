@@ -1,5 +1,4 @@
-//! The φ accrual detector: it holds in every scenario, to the last state, and where its
-//! mistakes show.
+//! The φ accrual failure detector.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -23,18 +22,18 @@ fn the_detector_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn the_detector_holds_where_its_mistakes_show() {
+fn the_detector_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&PhiAccrualModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = PhiAccrualModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 2] = [
         ("small", &[("estimate", 4)], "make `longest` at least 5"),
         ("small", &[("period", 3)], "make `period` less, or `deviation` or `pause` greater"),
@@ -43,13 +42,13 @@ fn settings_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn the_detector_holds_in_a_storm() {
+fn the_detector_holds_in_simulation() {
     let found = common::storm_breaks_nothing(&PhiAccrualModel, "storm", &[], 300);
     assert_eq!(common::unreached(&found), [""; 0]);
 }
 
-/// How many suspicions were wrong, over so many runs of ten minutes in a network that loses a
-/// stated share of messages and is punctual otherwise.
+/// Counts the false suspicions in `runs` ten-minute runs, on a network with the given loss rate and
+/// no other fault.
 fn wrong_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
     static WRONG: AtomicU64 = AtomicU64::new(0);
     let counted =
@@ -79,13 +78,14 @@ fn wrong_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
     WRONG.load(Ordering::Relaxed)
 }
 
-/// Accuracy is a matter of probability. With heartbeats 10 ticks apart, a pause of 5 accepted and a
-/// deviation of 4, one lost heartbeat is forgiven and two in a row are not; a pause of 15 forgives
-/// two. So of n heartbeats about n p² (1 − p) begin a wrong suspicion, or n p³ (1 − p). While
-/// losses are in the window, the detector forgives a little more, so at high rates it is wrong less often.
+/// Accuracy is probabilistic. With heartbeats 10 ticks apart, an accepted pause of 5 and a
+/// deviation of 4, the detector tolerates one lost heartbeat but not two in a row; with a pause of
+/// 15 it tolerates two. So about n p² (1 − p) of n heartbeats start a false suspicion, or n p³ (1 −
+/// p). Losses in the window make the detector more tolerant, so it is wrong less often at high loss
+/// rates.
 #[test]
-fn it_is_wrong_as_often_as_the_loss_rate_says() {
-    // Millionths lost, pause, runs of 600 heartbeats each, and the bounds on wrong suspicions.
+fn false_suspicions_match_the_loss_rate() {
+    // Loss in millionths, pause, runs of 600 heartbeats each, and the bounds on false suspicions.
     let table = [
         (0, 5, 10, 0..=0),
         (10_000, 5, 100, 3..=12),  // 60,000 · 0.0001 · 0.99 = 5.9

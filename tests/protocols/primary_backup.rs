@@ -1,5 +1,4 @@
-//! Primary and backup: each mode keeps what it promises, to the last state, and where its
-//! mistakes show.
+//! Primary-backup replication, in each mode.
 
 use splitbrain::catalog::Model;
 use splitbrain_models::primary_backup::{Bug, PrimaryBackupModel};
@@ -8,7 +7,7 @@ use super::common;
 
 #[test]
 fn primary_and_backup_hold_in_every_small_scenario() {
-    // States, transitions and depth; in full, and without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("small", (152, 317, 9), (152, 317, 9)),
         ("failover", (6_287, 20_467, 15), (3_381, 11_150, 14)),
@@ -25,19 +24,19 @@ fn primary_and_backup_hold_in_every_small_scenario() {
 }
 
 #[test]
-fn they_hold_where_their_mistakes_show() {
+fn they_hold_in_the_scenarios_of_their_bugs() {
     common::protocol_holds_where_bugs_show(&PrimaryBackupModel, 400_000, |_| true);
 }
 
 #[test]
-fn an_early_answer_is_what_semi_synchronous_replication_forbids_too() {
+fn semi_synchronous_replication_also_forbids_an_early_answer() {
     let limits = common::only("durability", 100_000);
     let found = common::shortest(&PrimaryBackupModel, "semi", "ack-before-backup", &[], &limits);
     assert_eq!(found, Some(3));
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = PrimaryBackupModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
@@ -49,7 +48,7 @@ fn more_restarts_than_crashes_are_refused() {
 }
 
 #[test]
-fn they_hold_in_storms() {
+fn they_hold_in_simulation() {
     for storm in ["storm", "storm-semi", "storm-async", "storm-mixed"] {
         let found = common::storm_breaks_nothing(&PrimaryBackupModel, storm, &[], 30);
         assert!(found.asked_to_settle > 0, "{storm} is asked whether it recovers");

@@ -1,4 +1,4 @@
-//! Raft explored: what each scenario covers, and where its bugs show.
+//! Raft.
 
 mod invariants;
 mod log;
@@ -13,7 +13,7 @@ use super::common;
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("election", (110_324, 1_380_222, 18), (11_699, 103_305, 15)),
         ("crash", (221_123, 998_250, 20), (30_218, 124_350, 16)),
@@ -26,11 +26,11 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn what_exposes_a_bug_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&RaftModel, 20_000, |_| false);
 }
 
-/// Those of Raft itself, of changes of members and of the extensions are one enum.
+/// One enum has the bugs of Raft itself, of membership changes and of the extensions.
 #[test]
 fn bugs_are_found_by_their_names() {
     let listed =
@@ -39,7 +39,7 @@ fn bugs_are_found_by_their_names() {
 }
 
 #[test]
-fn parameters_that_name_nodes_name_nodes_there_are() {
+fn parameters_must_name_existing_nodes() {
     let there_are = "names nodes by digits from 1 to 3";
     common::are_refused(
         &RaftModel,
@@ -52,7 +52,7 @@ fn parameters_that_name_nodes_name_nodes_there_are() {
 }
 
 #[test]
-fn a_file_older_than_how_its_model_asks_is_still_as_recorded() {
+fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let place = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
     let text = std::fs::read_to_string(&place).expect("a file");
     let catalog = splitbrain_models::catalog();

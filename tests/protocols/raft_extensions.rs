@@ -1,4 +1,4 @@
-//! Raft's extensions: they hold in every small scenario, and where their mistakes show.
+//! Raft's extensions.
 
 mod reads;
 
@@ -10,8 +10,8 @@ use splitbrain_models::raft::RaftExtensionsModel;
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, where that takes no longer than a second, then
-    // without dead mail.
+    // States, transitions and depth, with obsolete messages (if that takes under a second) and
+    // without.
     let table: [(&str, Option<Counts>, Counts); 8] = [
         ("read-index", Some((341_152, 7_720_534, 24)), (9_755, 159_598, 18)),
         ("no-op", Some((44_672, 1_008_700, 20)), (3_001, 50_834, 16)),
@@ -32,7 +32,7 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn what_exposes_a_bug_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&RaftExtensionsModel, 50_000, |_| false);
 }
 
@@ -43,8 +43,8 @@ fn a_lease_no_longer_than_the_skew_is_refused() {
 }
 
 #[test]
-fn a_lease_rests_on_what_it_assumes_of_clocks() {
-    // Clocks are as far apart as assumed, further, and so far that n0 misses the end of its lease.
+fn a_lease_depends_on_the_assumed_clock_skew() {
+    // The skew is as assumed, larger, and so large that n0 misses the end of its lease.
     for (apart, holds) in [(1, true), (2, true), (3, false)] {
         let settings = [("skew", 1), ("apart", apart)];
         let lease = common::scenario(&RaftExtensionsModel, "lease", None, &settings);
@@ -71,8 +71,8 @@ const DEAF: &str = r#"
 "#;
 
 #[test]
-fn clients_are_served_where_a_leader_that_hears_nobody_steps_down() {
-    // How long the slowest request takes, at least or at most.
+fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
+    // Bounds the latency of the slowest request from below or above.
     for (check_quorum, served) in [(0, false), (1, true)] {
         let settings = [("check-quorum", check_quorum)];
         let storm = common::scenario(&RaftExtensionsModel, "storm-check-quorum", None, &settings);
@@ -87,7 +87,7 @@ fn clients_are_served_where_a_leader_that_hears_nobody_steps_down() {
 }
 
 #[test]
-fn storms_do_not_break_the_protocol() {
+fn the_protocol_holds_in_simulation() {
     for scenario in ["storm", "storm-lease", "storm-pre-vote", "storm-check-quorum"] {
         common::storm_breaks_nothing(&RaftExtensionsModel, scenario, &[], 50);
     }

@@ -1,4 +1,4 @@
-//! Changes of members explored and stormed: what each scenario covers, and what each bug breaks.
+//! Raft's membership changes.
 
 mod changes;
 
@@ -19,7 +19,7 @@ fn scenario(name: &str, bug: Option<&str>, settings: Settings<'_>) -> Scenario<C
 
 #[test]
 fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("add", (222, 2_129, 15), (222, 1_910, 15)),
         ("remove", (31_198, 531_404, 23), (2_396, 27_954, 18)),
@@ -38,12 +38,12 @@ fn small_scenarios_hold_exhaustively() {
 }
 
 #[test]
-fn what_exposes_a_bug_does_not_break_the_protocol() {
+fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&RaftMembershipModel, 50_000, |_| false);
 }
 
 #[test]
-fn many_servers_changed_at_once_are_members_that_can_decide_apart() {
+fn changing_several_servers_at_once_allows_disjoint_quorums() {
     let bug = Some("multi-server-change");
     let limits = only("adjacent-configurations", 1_000_000);
     let report = common::explored(&scenario("joint-takeover", bug, &[]), &limits);
@@ -53,7 +53,7 @@ fn many_servers_changed_at_once_are_members_that_can_decide_apart() {
 }
 
 #[test]
-fn members_in_force_only_once_applied_are_safe_while_one_change_is_made() {
+fn applying_a_configuration_late_is_safe_for_a_single_change() {
     let bug = Some("config-on-commit-only");
     let report = common::explored(&scenario("remove", bug, &[]), &Limits::default());
     assert!(report.marks.contains_key("config-on-commit-only"), "the faulty line ran");
@@ -68,7 +68,7 @@ fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
 }
 
 #[test]
-fn storms_name_the_servers_there_are() {
+fn simulations_name_only_existing_servers() {
     common::are_refused(
         &RaftMembershipModel,
         &[
@@ -80,11 +80,11 @@ fn storms_name_the_servers_there_are() {
 }
 
 #[test]
-fn storms_of_changes_make_progress() {
+fn simulated_membership_changes_make_progress() {
     for (name, given) in [
         ("storm", &[][..]),
         ("storm-joint", &[]),
-        // Where bugs are looked for.
+        // The settings under which bugs are searched for.
         ("storm", &[("nodes", 4), ("noop", 0), ("loyal", 0)]),
         ("storm-joint", &[("noop", 0)]),
         ("storm-joint", &[("nodes", 3)]),
@@ -95,7 +95,7 @@ fn storms_of_changes_make_progress() {
 }
 
 #[test]
-fn servers_that_were_removed_keep_others_from_progress_unless_these_are_loyal() {
+fn removed_servers_block_progress_unless_the_others_are_loyal() {
     let storm = scenario("storm", None, &[("loyal", 0)]);
     let report = common::stormed(&storm, None, 200);
     let failure = report.failure.expect("a run that stalls");
@@ -106,8 +106,8 @@ fn request<C>(client: u8, serial: u32, command: C) -> Request<C> {
     Request { client: ClientId(client), serial: Serial(serial), command }
 }
 
-/// n0 is alone, leads and has a lease by nobody's word but its own. It takes in two servers, who
-/// may elect n1, where a client adds 1; another one reads at n0, twice.
+/// n0 is the only member, so it leads and grants itself a lease. It adds two servers, which may
+/// elect n1, where a client adds 1. Another client reads twice at n0.
 fn leased_alone() -> Scenario<Counter> {
     let (n0, n1) = (NodeId(0), NodeId(1));
     let reads = Reads::Lease { lease: 2, skew: 1 };
@@ -142,12 +142,12 @@ fn leased_alone() -> Scenario<Counter> {
 }
 
 #[test]
-fn a_lease_ends_with_the_members_who_gave_it() {
+fn a_lease_ends_with_the_configuration_that_granted_it() {
     let report = common::explored(&leased_alone(), &Limits::default());
     assert!(report.verdict.holds(), "{}", report.verdict);
 }
 
-/// Adds up, reads, changes members and hands leadership over, all at once.
+/// Mixes additions, reads, membership changes and leadership transfers.
 fn wish(client: ClientId, asked: u32) -> Option<(To, Input<Add>)> {
     let server = |step: u32| NodeId((step % 5) as u8);
     let input = match (client, asked % 2) {
@@ -161,7 +161,7 @@ fn wish(client: ClientId, asked: u32) -> Option<(To, Input<Add>)> {
 }
 
 #[test]
-fn members_may_change_whatever_else_a_server_does() {
+fn membership_changes_work_together_with_every_other_feature() {
     let all = (0..5).map(NodeId);
     let clocks = Clocks { of: all.collect(), until: 0, apart: 2, tick: 250.ms() };
     for (reads, pre_vote, runs) in

@@ -1,4 +1,4 @@
-//! Figure 2 with a leader that may send anything: its scenarios, and what an append may have.
+//! Raft as in Figure 2 of the paper, with a leader that may send any part of its log.
 
 use super::common;
 use splitbrain::catalog::Model;
@@ -24,7 +24,7 @@ fn it_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn it_holds_where_its_mistakes_show() {
+fn it_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&RaftTextbookModel, 300_000, |_| true);
 }
 
@@ -41,7 +41,7 @@ fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = RaftTextbookModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
@@ -83,7 +83,7 @@ fn an_append_without_its_input_is_guessed() {
     assert_eq!(found.guessed, [("input replicate".to_string(), 1)]);
 }
 
-/// The model, changed so that a candidate stands again only if it `retries`.
+/// The model, changed so that a candidate starts another election only if `retries` is set.
 #[data]
 struct Mutant {
     raft: RaftTextbook,

@@ -1,5 +1,4 @@
-//! The replicated lock: it holds in every scenario, to the last state, and where its
-//! mistakes show.
+//! The lock service replicated with Raft.
 
 mod machine;
 mod state;
@@ -11,7 +10,7 @@ use splitbrain_models::replicated_lock::{Bug, ReplicatedLockModel};
 
 #[test]
 fn the_replicated_lock_holds_in_every_small_scenario() {
-    // States, transitions, depth: first in full, then without dead mail.
+    // States, transitions and depth, with and without obsolete messages.
     let table = [
         ("release", (2_624, 45_072, 26), (2_120, 26_988, 24)),
         ("expiry", (8_516, 121_542, 25), (8_372, 98_074, 24)),
@@ -25,13 +24,13 @@ fn the_replicated_lock_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn the_replicated_lock_holds_where_its_mistakes_show() {
+fn the_replicated_lock_holds_in_the_scenarios_of_its_bugs() {
     let to_the_end = |bug: &str| bug != "async-failover";
     common::protocol_holds_where_bugs_show(&ReplicatedLockModel, 400_000, to_the_end);
 }
 
 #[test]
-fn what_breaks_raft_is_seen_through_the_lock() {
+fn raft_bugs_are_visible_through_the_lock() {
     let bug = "redlock-restart";
     let (scenario, settings) = ReplicatedLockModel.bugs()[3].explored;
     let table = [
@@ -57,13 +56,13 @@ fn a_store_without_a_fence_is_not_linearizable() {
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = ReplicatedLockModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn what_makes_no_sense_is_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, common::Settings<'_>, &str); 4] = [
         ("elections", &[("lease", 2)], "make `lease` greater than twice `skew`"),
         (
@@ -82,6 +81,6 @@ fn what_makes_no_sense_is_refused() {
 }
 
 #[test]
-fn the_replicated_lock_holds_in_a_storm() {
+fn the_replicated_lock_holds_in_simulation() {
     common::storm_breaks_nothing(&ReplicatedLockModel, "storm", &[], 300);
 }

@@ -1,5 +1,4 @@
-//! SWIM: it holds in every scenario, accuracy where the network is patient, and where its
-//! mistakes show.
+//! SWIM, whose accuracy depends on timing assumptions.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -36,26 +35,26 @@ fn the_group_holds_in_every_small_scenario() {
 
 /// The scenario of `dead-incarnation-hole` is a deep one.
 #[test]
-fn the_group_holds_where_its_mistakes_show() {
+fn the_group_holds_in_the_scenarios_of_its_bugs() {
     let to_the_end = |name: &str| name != "dead-incarnation-hole" && !is_without_goal(name);
     common::protocol_holds_where_bugs_show(&SwimModel, 100_000, to_the_end);
 }
 
-/// Where a mistake shows in fewer turns than the scenario's goals take, or with fewer nodes.
+/// Returns whether the bug shows with fewer rounds or nodes than the scenario's goals need.
 fn is_without_goal(name: &str) -> bool {
     ["no-incarnation", "alive-ge-suspect"].contains(&name)
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = SwimModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
-/// Accuracy is no safety property: where nobody is patient, slowness is death. And every verdict
-/// says that patience is assumed.
+/// Accuracy is not a safety property: without timing assumptions, a slow member is declared dead.
+/// Every verdict states the assumption.
 #[test]
-fn without_patience_a_member_that_is_well_is_declared_dead() {
+fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
     let says = |scenario: &Scenario<Swim>| {
         let mut lines = scenario.in_words().into_iter();
         lines.any(|line| line.contains("assuming nobody gives a probe up while"))
@@ -70,10 +69,10 @@ fn without_patience_a_member_that_is_well_is_declared_dead() {
     assert_eq!(report.found[0].trace, waits_thrice, "no ack, none through n2, dead");
 }
 
-/// A probe takes two lost messages to fail: the ping, and the request to the one who could ask.
-/// What two may not do, four may, if that is all the time there is.
+/// A probe fails only if two messages are lost: the ping, and the request for an indirect ping. A
+/// suspicion that outlasts two losses can still expire after four.
 #[test]
-fn accuracy_ends_where_more_is_lost_than_suspicion_has_probes() {
+fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
     let limits = common::only("no-false-death", 100_000);
     let table = [(2, 1, true), (2, 2, false), (3, 2, false), (4, 2, true), (4, 4, false)];
     for (drops, suspicion, broken) in table {
@@ -84,10 +83,10 @@ fn accuracy_ends_where_more_is_lost_than_suspicion_has_probes() {
     }
 }
 
-/// Who hears of a suspicion does so in the middle of a period, with a ping on its way that says
-/// nothing of it. It needs one period more to ask anew, and then to hear.
+/// A member learns of a suspicion in mid-period, when its ping is already in flight without it. It
+/// needs one more period to ping again and get the answer.
 #[test]
-fn a_suspicion_that_was_heard_of_must_last_a_period_longer() {
+fn a_relayed_suspicion_must_last_one_period_longer() {
     let limits = common::only("no-false-death", 100_000);
     for (suspicion, broken) in [(2, true), (3, false)] {
         let report =
@@ -97,10 +96,10 @@ fn a_suspicion_that_was_heard_of_must_last_a_period_longer() {
     }
 }
 
-/// The three deliveries by which an old word brings back the dead, all at one node. A fourth before
-/// them, that the member is alive, is no news here.
+/// The three deliveries, all at one node, by which an old record revives a dead member. A fourth
+/// before them, saying that the member is alive, changes nothing here.
 #[test]
-fn the_hole_of_incarnations_is_a_matter_of_deliveries_at_one_node() {
+fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
     let bug = Bug::DeadIncarnationHole.name();
     let scenario = common::scenario(&SwimModel, "buried", Some(bug), &[]);
     let report = common::explored(&scenario, &common::only("death-undone-by-next", 100_000));
@@ -122,7 +121,7 @@ fn the_hole_of_incarnations_is_a_matter_of_deliveries_at_one_node() {
 }
 
 #[test]
-fn settings_that_make_no_sense_are_refused() {
+fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 3] = [
         ("joined", &[("outside", 3)], "make `outside` at most 2"),
         ("patient", &[("crashes", 1)], "set `crashes` or `patience` to 0"),
@@ -132,7 +131,7 @@ fn settings_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn the_group_holds_in_storms() {
+fn the_group_holds_in_simulation() {
     for name in ["storm", "storm-lossy", "storm-cut"] {
         let found = common::storm_breaks_nothing(&SwimModel, name, &[], 60);
         assert!(found.quiet > 0, "{name} comes to rest");
@@ -140,8 +139,8 @@ fn the_group_holds_in_storms() {
     }
 }
 
-/// How often a patient member was told that a member is dead which is up, in so many runs of
-/// four minutes in which one message in ten is lost.
+/// Counts how often a live member is declared dead, in `runs` four-minute runs with 10% message
+/// loss.
 fn wrong_verdicts(suspicion: u64, runs: u64) -> u64 {
     static WRONG: AtomicU64 = AtomicU64::new(0);
     let counted = Invariant::history("counted", "Every death is counted.", (), |(), observed| {
@@ -171,13 +170,13 @@ fn wrong_verdicts(suspicion: u64, runs: u64) -> u64 {
     WRONG.load(Ordering::Relaxed)
 }
 
-/// With one message in ten lost, a probe in a group of three fails with probability (1 − 0.9²)(1 −
-/// 0.9⁴) = 0.065. There are about 29,000 probes in these runs. Without suspicion each that fails is
-/// a wrong verdict, of which the third member hears as well: 3,800. Two periods of suspicion are
-/// another probe of the same member, and so about one in fifteen of that is left.
+/// With 10% loss, a probe in a group of three fails with probability (1 − 0.9²)(1 − 0.9⁴) = 0.065.
+/// These runs have about 29,000 probes. Without suspicion, each failed probe is a false verdict,
+/// which also reaches the third member: 3,800 in all. Two periods of suspicion add another probe of
+/// the same member, which leaves about one in fifteen.
 #[test]
-fn the_longer_a_suspicion_the_fewer_wrong_verdicts_at_a_stated_rate_of_loss() {
-    // Periods that a suspicion lasts, and the bounds on wrong verdicts in 20 runs.
+fn longer_suspicion_gives_fewer_false_verdicts_at_a_given_loss_rate() {
+    // The periods that a suspicion lasts, and the bounds on false verdicts in 20 runs.
     let table = [(0, 3_300..=4_300), (2, 150..=450), (4, 0..=30)];
     for (suspicion, expected) in table {
         let wrong = wrong_verdicts(suspicion, 20);

@@ -1,5 +1,4 @@
-//! The token ring: one at a time, everybody in turn, to the last state, and where its
-//! mistakes show.
+//! The token ring: one holder at a time, and every node in turn.
 
 use super::common;
 use splitbrain::catalog::Model;
@@ -14,18 +13,18 @@ fn the_ring_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn the_ring_holds_where_its_mistakes_show() {
+fn the_ring_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&TokenRingModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = TokenRingModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn the_ring_holds_in_a_storm() {
+fn the_ring_holds_in_simulation() {
     let found = common::storm_breaks_nothing(&TokenRingModel, "storm", &[], 200);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");

@@ -1,5 +1,4 @@
-//! Two-phase commit: everybody decides alike, to the last state, and where its
-//! mistakes show.
+//! Two-phase commit: all participants decide the same.
 
 use super::common;
 use splitbrain::catalog::Model;
@@ -17,9 +16,9 @@ fn two_phase_commit_holds_in_every_small_scenario() {
     common::hold_as_large(&TwoPhaseCommitModel, &table, &common::up_to(300_000));
 }
 
-/// The lesson of the protocol: with the coordinator down, who has voted yes can only wait.
+/// While the coordinator is down, a participant that has voted yes can only wait.
 #[test]
-fn whether_the_coordinator_comes_back_decides_whether_everybody_is_told() {
+fn all_participants_learn_the_decision_only_if_the_coordinator_restarts() {
     let stays_down = common::scenario(&TwoPhaseCommitModel, "crash", None, &[("restarts", 0)]);
     let found = common::explored(&stays_down, &common::up_to(300_000)).found;
     let told: Vec<_> =
@@ -33,18 +32,18 @@ fn whether_the_coordinator_comes_back_decides_whether_everybody_is_told() {
 }
 
 #[test]
-fn two_phase_commit_holds_where_its_mistakes_show() {
+fn two_phase_commit_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&TwoPhaseCommitModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = TwoPhaseCommitModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
-fn two_phase_commit_holds_in_a_storm() {
+fn two_phase_commit_holds_in_simulation() {
     let found = common::storm_breaks_nothing(&TwoPhaseCommitModel, "storm", &[], 1_000);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");

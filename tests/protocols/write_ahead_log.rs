@@ -1,5 +1,4 @@
-//! The write-ahead log: nothing that was answered is lost, to the last state, and where its
-//! mistakes show.
+//! The write-ahead log: no acknowledged write is lost.
 
 mod state;
 
@@ -21,17 +20,17 @@ fn the_log_holds_in_every_small_scenario() {
 }
 
 #[test]
-fn the_log_holds_where_its_mistakes_show() {
+fn the_log_holds_in_the_scenarios_of_its_bugs() {
     common::protocol_holds_where_bugs_show(&WriteAheadLogModel, 300_000, |_| true);
 }
 
 #[test]
-fn mistakes_are_found_by_their_names() {
+fn bugs_are_found_by_their_names() {
     let listed = WriteAheadLogModel.bugs();
     common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
-/// Each goal is declared where it can be reached, and nowhere else.
+/// Each goal is declared exactly where it is reachable.
 #[test]
 fn the_log_holds_with_other_bounds() {
     let table: [(&str, common::Settings<'_>); 5] = [
@@ -48,7 +47,7 @@ fn the_log_holds_with_other_bounds() {
 }
 
 #[test]
-fn the_log_holds_in_a_storm() {
+fn the_log_holds_in_simulation() {
     let found = common::storm_breaks_nothing(&WriteAheadLogModel, "storm", &[], 200);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.tally.torn > 0, "records are torn");

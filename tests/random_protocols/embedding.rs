@@ -1,4 +1,4 @@
-//! A protocol embedded in another goes the ways it goes by itself, and is seen through it.
+//! An embedded protocol behaves as it does alone, and its invariants apply through the outer one.
 
 use super::table::{Table, claims, scenarios, with_a_sink};
 use proptest::prelude::*;
@@ -11,19 +11,18 @@ use splitbrain::{
     TimerRule, Timers, Undisturbed, Units, World,
 };
 
-/// A shell: a random protocol at the first nodes, and nothing at the others. It hands everything
-/// through.
+/// A shell that runs a random protocol on the first nodes and nothing on the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Shell {
     table: Table,
     nodes: usize,
 }
 
-/// Something of the inner protocol.
+/// A message, timer, input or event of the inner protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Inner(u8);
 
-/// What a node remembers.
+/// The state of a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum State {
     Inside(u8),
@@ -31,7 +30,7 @@ enum State {
 }
 
 impl Shell {
-    /// Runs an inner handler, and tells what it told.
+    /// Runs an inner handler, and forwards its events.
     fn run<T>(
         &self,
         out: &mut Outbox<Self>,
@@ -123,13 +122,13 @@ impl Embeds<Table> for Shell {
     }
 }
 
-/// How many messages are on their way.
+/// Returns the number of messages in flight.
 fn in_flight<P: Protocol>(world: &World<P>) -> usize {
     world.mail.iter().map(|mail| mail.letters().len()).sum()
 }
 
-/// The scenario with everything in a shell, and so many nodes outside, which have no clocks and do
-/// not crash. Invariants of whole worlds stay behind: they are not seen through.
+/// Wraps a scenario in a shell, and adds `outside` nodes that have no clocks and do not crash.
+/// Invariants of the global state cannot be embedded and are dropped.
 fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     let shell = Shell { table: bare.protocol.clone(), nodes: bare.nodes };
     let mut scenario = Scenario::new("random", shell, bare.nodes + outside)
@@ -158,7 +157,7 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     scenario
 }
 
-/// A step without its shell.
+/// Unwraps a step.
 fn without_shell(step: &Step<Shell>) -> Step<Table> {
     let act = match &step.act {
         Act::Deliver { from, message } => Act::Deliver { from: *from, message: message.0 },
@@ -179,7 +178,7 @@ fn explored<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     explore(scenario, &limits, &mut Undisturbed).expect("a scenario that makes sense")
 }
 
-/// What an exploration says, but for its traces.
+/// Describes an exploration, without its traces.
 fn told<P: Protocol>(found: &Exploration<P>) -> String {
     let broken: Vec<_> = found.found.iter().map(|one| (&one.invariant, &one.reason)).collect();
     let counts = (found.states, found.transitions, &found.levels, found.quiet, found.exhausted);
@@ -215,7 +214,7 @@ proptest! {
     fn an_embedded_protocol_is_simulated_like_the_bare_one(bare in scenarios(), seed: u64) {
         let mut bare = bare;
         bare.invariants.retain(|held| held.kind() != InvariantKind::World);
-        // Messages that are answered, and doubled on their way, would be too many too soon.
+        // Answering duplicated messages would multiply them too quickly.
         let table = &mut bare.protocol;
         for effect in table.messages.iter_mut().flat_map(|rule| &mut rule.effects) {
             effect.sends.clear();
@@ -241,7 +240,7 @@ proptest! {
 
 #[test]
 #[should_panic(expected = "`mail` looks at mail, which is not seen through")]
-fn invariants_of_whole_worlds_are_not_seen_through() {
+fn invariants_of_the_global_state_cannot_be_embedded() {
     let held: Invariant<Table> = Invariant::world("mail", "Any mail will do.", |_, _| Ok(()));
     let _: Invariant<Shell> = held.seen_through();
 }

@@ -1,6 +1,6 @@
-//! Exploration, stateright, random walks and simulation agree on random small protocols.
+//! Exploration, Stateright, random walks and simulation agree on small random protocols.
 //!
-//! More of them: `PROPTEST_CASES=100000 cargo test --release random_protocols`.
+//! For more cases, run `THOROUGH=1 PROPTEST_CASES=100000 cargo test --release random_protocols`.
 
 mod embedding;
 mod refactoring;
@@ -22,10 +22,10 @@ use splitbrain::{
 };
 use table::{Table, claims, scenarios, to_everybody, with_a_sink};
 
-/// Larger spaces say no more, and take longer.
+/// Larger spaces take longer and add little.
 const ENOUGH: usize = 2_000;
 
-/// What exploration says of a scenario, if its space is small.
+/// Explores a scenario, unless its space is too large.
 fn explored(scenario: &Scenario<Table>) -> Option<Exploration<Table>> {
     let limits = Limits { all_invariants: true, states: Some(ENOUGH), ..Limits::default() };
     let explored = explore(scenario, &limits, &mut Undisturbed).ok();
@@ -37,8 +37,8 @@ fn stateright_agrees(scenario: &Scenario<Table>, ours: &Exploration<Table>) -> T
     let theirs = oracle::count(scenario.clone()).expect("a scenario that makes sense");
     prop_assert_eq!(ours.states, theirs.states);
     prop_assert_eq!(ours.transitions, theirs.transitions as u64);
-    // Ours keeps the first trace to each invariant, which may end past the boundary, where
-    // stateright does not look: what it finds we find, and what we find within it finds.
+    // Our first trace to an invariant may end beyond the state constraint, where Stateright does
+    // not check. So we find whatever it finds, and it finds whatever we find within the constraint.
     prop_assert!(theirs.holds || !ours.found.is_empty());
     let within = ours.found.iter().any(|found| within_boundary(scenario, &found.trace));
     prop_assert!(!theirs.holds || !within);
@@ -58,7 +58,7 @@ fn traces_replay(scenario: &Scenario<Table>, ours: &Exploration<Table>) -> TestC
     Ok(())
 }
 
-/// Random walks find nothing else, and nothing by fewer steps.
+/// Random walks find no other violation, and no shorter trace.
 fn no_walk_is_shorter(
     scenario: &Scenario<Table>,
     ours: &Exploration<Table>,
@@ -74,13 +74,13 @@ fn no_walk_is_shorter(
     Ok(())
 }
 
-/// All that an exploration says of a scenario, but for how it searched.
+/// Describes an exploration, without the details of how it searched.
 fn told(explored: Exploration<Table>) -> String {
     let evidence = splitbrain::Evidence::default();
     format!("{:#?}", Exploration { searched: Searched::default(), evidence, ..explored })
 }
 
-/// What an exploration by fingerprints says, but for the odds.
+/// Removes the odds of a collision from an exploration with fingerprints.
 fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
     let exactly = |covered: String| {
         let covered = covered.replace(
@@ -102,8 +102,8 @@ fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
     Exploration { verdict, ..explored }
 }
 
-/// Whether a trace ends within the scenario's boundary. Worlds past it are checked by our search
-/// and not by stateright.
+/// Returns whether a trace ends within the state constraint. Our search checks states beyond it,
+/// but Stateright does not.
 fn within_boundary(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
     let there = follow_all(scenario, trace).expect("a trace that was found");
     let boundary = scenario.boundary.as_ref().expect("random scenarios have one");
@@ -178,7 +178,7 @@ proptest! {
             _ => {}
         }
         if any_number {
-            // Timers 0 may fire any number of times, and some that are counted never end.
+            // Timer 0 may fire any number of times, and some counted timers never stop.
             scenario.timers[0].firing = Firing::Any;
         }
         if waypoint {
@@ -213,7 +213,7 @@ proptest! {
     }
 
     #[test]
-    fn it_says_the_same_on_disk_after_kills_and_with_several_workers(
+    fn the_result_is_the_same_on_disk_after_kills_and_with_several_workers(
         scenario in scenarios(),
         (all_invariants, symmetric, bounded, offered) in any::<(bool, bool, bool, bool)>(),
         strays in prop_oneof![3 => Just(None), 1 => (0..27_usize).prop_map(Some)],
@@ -234,7 +234,7 @@ proptest! {
         let whole = explored(&scenario);
         prop_assume!(whole.is_some());
         let states = whole.expect("its space is small").states;
-        // With 1 it looks for symmetry at once, and finds violations again by name.
+        // With a threshold of 1, it uses symmetry at once, and finds violations again without it.
         let by_name = Some(if symmetric { 1 } else { usize::MAX });
         let limits = Limits { all_invariants, by_name, at_least_bits, ..Limits::default() };
         crate::large::assert_alike_in_every_way("random", states, &limits, &|limits, observer| {
@@ -243,7 +243,7 @@ proptest! {
     }
 
     #[test]
-    fn fingerprints_far_too_narrow_lose_states_and_break_no_promise(
+    fn very_narrow_fingerprints_lose_states_but_stay_sound(
         scenario in scenarios(),
         bits in 1..16_u32,
         together: bool,
@@ -255,7 +255,7 @@ proptest! {
         let exact = explore(&scenario, &exactly, &mut Undisturbed).expect("it makes sense");
         let printed = explore(&scenario, &printed, &mut Undisturbed).expect("it makes sense");
         prop_assert!(printed.states <= exact.states || !exact.exhausted);
-        // Those that it begins with are all there, whatever their fingerprints.
+        // All initial states are kept, whatever their fingerprints.
         prop_assert!(printed.states <= exact.levels[0] + (1 << bits));
         match &printed.verdict {
             Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } => {
@@ -274,7 +274,7 @@ proptest! {
     }
 
     #[test]
-    fn without_dead_mail_it_finds_the_same_by_traces_as_short(
+    fn discarding_obsolete_messages_finds_the_same_violations_with_equally_short_traces(
         scenario in scenarios(),
         (kept, ignored) in any::<bool>().prop_flat_map(|kept| (Just(kept), claims(kept))),
         set: bool,
@@ -284,7 +284,7 @@ proptest! {
             scenario.protocol = with_a_sink(scenario.protocol);
         }
         scenario.protocol.ignored = ignored;
-        // What looks at mail keeps it.
+        // A check that reads messages in flight would keep them all.
         scenario.boundary = None;
         scenario.patience.clear();
         scenario.links = if set { Links::Set } else { Links::Unordered };
@@ -313,7 +313,7 @@ proptest! {
     }
 
     #[test]
-    fn by_all_names_it_counts_and_finds_what_it_does_by_each(
+    fn symmetry_reduction_gives_the_same_counts_and_violations(
         scenario in scenarios(),
         strays in prop_oneof![3 => Just(None), 1 => (0..27_usize).prop_map(Some)],
         turns: bool,
@@ -344,7 +344,7 @@ proptest! {
     }
 
     #[test]
-    fn what_simulation_records_happens_on_world_and_shrinks_to_the_same_failure(
+    fn simulated_runs_replay_on_world_and_shrink_to_the_same_failure(
         scenario in scenarios(),
         seed: u64,
     ) {

@@ -1,4 +1,5 @@
-//! `assert_fixed` on buggy random protocols: it fails after a harmless change, and passes after a fix.
+//! `assert_fixed` on buggy random protocols: it fails after a harmless change, and passes after a
+//! fix.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -29,8 +30,8 @@ fn prepared(mut scenario: Scenario<Table>) -> Scenario<Table> {
     scenario
 }
 
-/// Renumbers the messages by `shift`, and rotates the alternatives of each choice by `turn`. The protocol
-/// behaves as before, but saved steps mean something else.
+/// Renumbers the messages by `shift`, and rotates the alternatives of each choice by `turn`. The
+/// protocol behaves as before, but saved steps mean something else.
 fn refactored(mut scenario: Scenario<Table>, shift: u8, turn: usize) -> Scenario<Table> {
     let table = &mut scenario.protocol;
     table.messages.chunks_mut(3).for_each(|of_state| of_state.rotate_right(shift.into()));
@@ -51,7 +52,8 @@ fn without_the_bug(mut scenario: Scenario<Table>) -> Scenario<Table> {
     scenario
 }
 
-/// Beyond the state constraint a random protocol has no finite state space, and nothing can be proved.
+/// Beyond the state constraint a random protocol has no finite state space, and nothing can be
+/// proved.
 fn stays_within_boundary(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
     (0..trace.len()).all(|taken| within_boundary(scenario, &trace[..taken]))
 }

@@ -1,4 +1,4 @@
-//! Random small protocols: transition tables with messages, timers, choices, clocks and crashes.
+//! Small random protocols: transition tables with messages, timers, choices, clocks and crashes.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -9,26 +9,26 @@ use splitbrain::{
     To, Units, broken,
 };
 
-/// How many states, messages, timers and inputs a random protocol has.
+/// The number of states, messages, timers and inputs in a random protocol.
 const KINDS: u8 = 3;
 
-/// What a node does about something: one of some effects, chosen by the handler.
+/// A node's reaction to a message, timer or input: one of several effects, chosen by the handler.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Rule {
     /// The alternatives.
     pub effects: Vec<Effect>,
 }
 
-/// A change of state and what is said with it.
+/// A state change and its outputs.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Effect {
     /// The next state.
     pub next: u8,
-    /// Sends: how far round the ring of nodes, and what.
+    /// The messages to send, each with the receiver's distance around the ring of nodes.
     pub sends: Vec<(u8, u8)>,
     /// A timer set (true) or cancelled.
     pub timer: Option<(u8, bool)>,
-    /// An event told.
+    /// An event to emit.
     pub event: Option<u8>,
     /// Whether it adds the clock to the state.
     pub reads_clock: bool,
@@ -36,7 +36,7 @@ pub struct Effect {
     pub panics: bool,
 }
 
-/// A protocol as a table: for each state, what it does about each message, timer and input.
+/// A protocol as a table, with a rule for each state and each message, timer and input.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Table {
     /// By state and message.
@@ -47,13 +47,14 @@ pub struct Table {
     pub inputs: Vec<Rule>,
     /// The state kept over a crash, by state.
     pub durable: Vec<u8>,
-    /// The states in which a node may start. Where there are several, the next node hears of state 1.
+    /// The possible initial states. If there are several, a node that starts in state 1 notifies
+    /// the next node.
     pub starts: Vec<u8>,
     /// The timers set at the start, and after a restart.
     pub set_at_start: Vec<u8>,
-    /// By state and message: whether it is claimed dead. Nothing is, in [`scenarios`].
+    /// By state and message: whether it is claimed obsolete. None is in [`scenarios`].
     pub ignored: Vec<bool>,
-    /// By state and message: whether it waits.
+    /// By state and message: whether it is deferred.
     pub deferred: Vec<bool>,
 }
 
@@ -135,8 +136,8 @@ impl Protocol for Table {
     }
 }
 
-/// Any scenario of a random protocol: two or three nodes, all kinds of links, faults and clocks,
-/// and invariants of every scope that fits.
+/// Generates scenarios of random protocols: two or three nodes, all kinds of links, faults and
+/// clocks, and every applicable kind of invariant.
 pub fn scenarios() -> impl Strategy<Value = Scenario<Table>> {
     let few = || prop_oneof![4 => Just(0_u16), 4 => Just(1), 1 => Just(Faults::ANY)];
     let some = 0..=1_u16;
@@ -245,7 +246,7 @@ fn scenario(
                 |me, flight| flight.to == me && *flight.message == 2,
             );
     }
-    // Some answer each message with two.
+    // Some protocols answer each message with two.
     scenario.storm.steps = 20_000;
     if clocks {
         let of = (0..nodes).map(NodeId::at).collect();
@@ -283,8 +284,8 @@ fn tables(clocks: bool) -> impl Strategy<Value = Table> {
         })
 }
 
-/// The same where each message goes to all others, or to oneself: by these rules, no node knows another by its name. But
-/// for one rule, if there is one that `strays`.
+/// Makes a protocol symmetric: each message goes to all other nodes or to the sender. The rule
+/// `strays`, if given, is the exception.
 pub fn to_everybody(mut table: Table, nodes: usize, strays: Option<usize>) -> Table {
     let rules = [&mut table.messages, &mut table.timers, &mut table.inputs].into_iter().flatten();
     for (_, rule) in rules.enumerate().filter(|(at, _)| Some(*at) != strays) {
@@ -299,8 +300,8 @@ pub fn to_everybody(mut table: Table, nodes: usize, strays: Option<usize>) -> Ta
     table
 }
 
-/// Claims on dead mail: of state 2, which nothing leaves then but a wiped disk, if `kept`; false
-/// ones in other states as well, now and then.
+/// Generates claims that messages are obsolete. If `kept`, they are about state 2, which only a
+/// wiped disk leaves. Some false claims about other states are mixed in.
 pub fn claims(kept: bool) -> impl Strategy<Value = Vec<bool>> {
     let claim = move |state: u8| match state {
         2 if kept => prop_oneof![Just(true), Just(false)].boxed(),
@@ -309,7 +310,7 @@ pub fn claims(kept: bool) -> impl Strategy<Value = Vec<bool>> {
     (0..KINDS * KINDS).map(move |at| claim(at / KINDS)).collect::<Vec<_>>()
 }
 
-/// The protocol in which no message does anything in state 2, and nothing leaves it.
+/// Makes state 2 a sink, in which no message has an effect.
 pub fn with_a_sink(mut table: Table) -> Table {
     let nothing = Effect {
         next: 2,

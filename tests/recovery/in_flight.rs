@@ -1,4 +1,4 @@
-//! What becomes of the messages that are in flight when faults stop, and of terms that are 0.
+//! Recovery with messages in flight when faults stop, and with terms that are 0.
 
 use std::collections::BTreeSet;
 
@@ -205,7 +205,7 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
     assert!(matches!(without_loss.replay(&reliable), Replay::RanToEnd));
 }
 
-/// Two nodes pass a growing number back and forth for ever. A third stays at term 0.
+/// Two nodes pass a growing number back and forth forever. A third stays at term 0.
 #[data(Saved)]
 struct PingPong {
     /// Whether the number is declared as a term.
@@ -305,8 +305,8 @@ fn a_simulation_leaves_nodes_down_if_the_scenario_has_no_restarts() {
     commit(CRASH).simulate(2_000, 1).assert_violates("well");
 }
 
-/// Node 1 claims to ignore the message `false`, but panics on it once it has received `true`. Node 0 sends
-/// both when its timer fires.
+/// Node 1 claims to ignore the message `false`, but panics on it once it has received `true`. Node
+/// 0 sends both when its timer fires.
 #[data]
 struct Relapse;
 

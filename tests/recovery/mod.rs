@@ -1,4 +1,4 @@
-//! `Invariant::recovers`: once it is calm, every schedule comes to where all is well.
+//! `Invariant::recovers`: after faults stop, every fair schedule reaches a good state.
 
 mod in_flight;
 #[path = "../../examples/unfair_lock.rs"]
@@ -21,7 +21,7 @@ use splitbrain::{
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const AND_BACK: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
 
-/// What both searches say, which must be the same, and so must what is found by all names.
+/// Explores with both searches and with symmetry reduction, all of which must agree.
 fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool, by_name: usize| {
         let limits = Limits { plain, by_name: Some(by_name), ..Limits::default() };
@@ -41,7 +41,7 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     fast
 }
 
-/// What is said of whether it recovers, in short.
+/// Summarizes whether the scenario recovers.
 fn said<P: Protocol>(scenario: &Scenario<P>) -> String {
     let explored = both(scenario);
     match explored.verdict {
@@ -65,14 +65,14 @@ fn when(holds: bool, otherwise: &str) -> Held {
     if holds { Ok(()) } else { broken(otherwise) }
 }
 
-/// Each answer on a line, beside those expected.
+/// Compares the summaries with those expected, one per line.
 fn check(said: &[(String, String)], expected: &[&str]) {
     let said: Vec<String> = said.iter().map(|(what, said)| format!("{what}: {said}")).collect();
     assert_eq!(said, expected, "\n{}", said.join("\n"));
 }
 
 #[test]
-fn a_lock_for_the_lowest_starves_the_last_of_three() {
+fn a_lock_that_favors_the_lowest_client_starves_the_last_of_three() {
     let locks = [
         ("first come, 2 clients", lock::scenario(Lock::FirstCome, 2)),
         ("first come, 3 clients", lock::scenario(Lock::FirstCome, 3)),
@@ -141,7 +141,7 @@ fn votes(vote: Vote, nodes: usize, faults: Faults) -> Scenario<Vote> {
 }
 
 #[test]
-fn elections_recover_or_go_round_for_ever() {
+fn elections_recover_or_loop_forever() {
     let behind = |behind| Vote { behind, ..GOOD };
     let once = Vote { once: true, ..GOOD };
     let all = [
@@ -173,7 +173,7 @@ fn elections_recover_or_go_round_for_ever() {
 }
 
 #[test]
-fn the_traps_are_seen_through() {
+fn known_traps_for_liveness_checkers_are_avoided() {
     let ill = Scenario::new("ill", Ill, 2).timer("timeouts", |_| true, Firing::Times(2));
     let ill = recovers(ill, |_, nodes| when(nodes[1].state, "n1 has not taken over"));
     let mut all = vec![("a timer that heartbeats set anew".to_string(), said(&ill))];
@@ -212,7 +212,7 @@ fn the_traps_are_seen_through() {
     );
 }
 
-/// A client that waits for ever, since the others take turns.
+/// A client that waits forever, because the others take turns.
 const STARVES: &str = "
   1  n1: timeout Think — state: Idle → Waits; sends Ask to n0
   2  n3: timeout Think — state: Idle → Waits; sends Ask to n0; faults stop here
@@ -230,7 +230,7 @@ const STARVES: &str = "
  14  n0: deliver Release from n2 — queue: − [n1]; sends Grant to n1; and again from step 5";
 
 #[test]
-fn a_loop_is_told_to_where_it_begins_again() {
+fn a_loop_is_rendered_up_to_its_repetition() {
     lock::main();
     let scenario = lock::scenario(Lock::Lowest, 3);
     let trace = &both(&scenario).found[0].trace;
@@ -238,9 +238,9 @@ fn a_loop_is_told_to_where_it_begins_again() {
     assert_eq!(story.steps_in_words().join("\n"), STARVES.trim_start_matches('\n'));
 }
 
-/// The simulator draws a few calm runs when its storms are over.
+/// The simulator samples a few fault-free continuations after faults stop.
 #[test]
-fn simulated_storms_end_in_the_same_mistakes() {
+fn simulation_finds_the_same_bugs() {
     let once = Vote { once: true, ..GOOD };
     for (name, vote, holds) in [("votes", GOOD, true), ("candidates never retry", once, false)] {
         let simulated = votes(vote, 3, AND_BACK).simulate(300, 1);
@@ -252,7 +252,7 @@ fn simulated_storms_end_in_the_same_mistakes() {
 }
 
 #[test]
-fn fingerprints_tell_nothing_of_it() {
+fn fingerprints_cannot_check_recovery() {
     let limits =
         Limits { fingerprint: Some(Fingerprint::BITS_64), at_least_bits: 65, ..Limits::default() };
     let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut Undisturbed);

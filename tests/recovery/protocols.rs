@@ -1,4 +1,4 @@
-//! Small protocols of which it is known whether they recover.
+//! Small protocols for which it is known whether they recover.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use splitbrain::{NodeId, Nothing, Outbox, Protocol, Terms, Units, data};
 
 pub const FIRST: NodeId = NodeId(0);
 
-/// A token goes round, and who wants it keeps it for a while.
+/// A token circulates, and a node that wants it holds it for a while.
 #[data]
 pub struct Ring;
 
@@ -73,7 +73,7 @@ impl Protocol for Ring {
     }
 }
 
-/// Two-phase commit. The coordinator, n0, writes down what it decided, and says it again when it runs again.
+/// Two-phase commit. The coordinator, n0, stores its decision and repeats it after a restart.
 #[data(Saved)]
 pub struct Commit;
 
@@ -132,7 +132,7 @@ impl Protocol for Commit {
             (Party::Working | Party::Prepared, Phase::Outcome(outcome)) => {
                 *me = Party::Decided(outcome);
             }
-            // What comes late says nothing new.
+            // A late message adds nothing.
             _ => {}
         }
     }
@@ -145,19 +145,20 @@ impl Protocol for Commit {
     }
 }
 
-/// An election by terms: who waits too long stands in the next one.
+/// An election with terms: a node that times out becomes a candidate in the next term.
 #[data(Saved)]
 pub struct Vote {
-    /// With this mistake nobody votes in even terms.
+    /// A bug: no node votes in even terms.
     pub odd_only: bool,
-    /// With this one a candidate waits for ever.
+    /// A bug: a candidate never retries.
     pub once: bool,
     pub behind: Behind,
-    /// Whether it shows its terms.
+    /// Whether it declares its terms.
     pub shows: bool,
 }
 
-/// Whether n1's log is behind, so that nobody votes for it; and whether others wait anew when it calls.
+/// Whether n1's log is out of date, so that nobody votes for it, and whether its requests reset the
+/// others' timers.
 #[data(Copy, Saved)]
 pub enum Behind {
     No,
@@ -263,7 +264,7 @@ impl Protocol for Vote {
     }
 }
 
-/// A leader, n0, that beats and serves nobody. n1 would take over if it heard nothing.
+/// A leader, n0, that sends heartbeats but serves no requests. n1 would take over if they stopped.
 #[data]
 pub struct Ill;
 
@@ -302,16 +303,16 @@ impl Protocol for Ill {
     }
 }
 
-/// One of the traps into which checkers of liveness fell.
+/// Cases that liveness checkers are known to get wrong.
 #[data]
 pub enum Trap {
-    /// By 1 or by 2 to 3: two ways that join are no loop.
+    /// Reaches 3 through 1 or through 2. Two paths that join are not a loop.
     Joins,
-    /// To 1 and out, or round between 2 and 4 for ever.
+    /// Exits through 1, or cycles between 2 and 4 forever.
     Cycles,
-    /// Two nodes send each other the same message for ever; a timer of n0 waits for silence.
+    /// Two nodes exchange the same message forever, while a timer of n0 waits for silence.
     Chatters,
-    /// The same, and nobody waits for anything.
+    /// The same without the timer.
     OnlyChatters,
     /// n0 calls once, and n1 listens only when its timer has fired.
     CallsOnce,

@@ -1,8 +1,9 @@
-//! Compares `recovers` on random protocols with a brute-force search for fault-free runs that never recover.
-//! That search shares no code with the engine. It starts from every reachable state with its messages in
-//! flight, and finds fair loops by the fixpoint of Emerson and Lei instead of by components.
+//! Compares `recovers` on random protocols with a brute-force search for fault-free runs that never
+//! recover. That search shares no code with the engine. It starts from every reachable state with
+//! its messages in flight, and finds fair loops by the fixpoint of Emerson and Lei instead of by
+//! components.
 //!
-//! More of them: `PROPTEST_CASES=100000 cargo test --release recovery::random`.
+//! For more cases, run `THOROUGH=1 PROPTEST_CASES=100000 cargo test --release recovery::random`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +16,11 @@ use splitbrain::{
 
 use super::both;
 
-/// What each of two nodes does in each of three states: at each of two messages, and at its timer.
+/// The rules of two nodes in three states, for two messages and the timer.
 #[data]
 struct Tables([u8; 18]);
 
-/// What a node does: its next state, what it sends to the other, and what becomes of its timer.
+/// A node's next state, the message that it sends to the other, and the change to its timer.
 struct Rule {
     state: u8,
     sends: Option<u8>,
@@ -80,7 +81,7 @@ struct World {
     timer: [Option<u8>; 2],
     up: [bool; 2],
     mail: [Vec<u8>; 2],
-    /// Faults that may still come: crashes, restarts, drops.
+    /// The remaining fault budget: crashes, restarts, drops.
     left: [u8; 3],
 }
 
@@ -96,7 +97,8 @@ struct System {
 struct Move {
     to: World,
     fires: bool,
-    /// The duties that are not put off by it: for each node two deliveries, a restart and its timer.
+    /// The fairness obligations that it serves. Each node has four: two deliveries, a restart and
+    /// its timer.
     serves: [[bool; 4]; 2],
 }
 
@@ -111,7 +113,7 @@ enum Answer {
         ends: bool,
         loops: bool,
     },
-    /// Messages can flow for ever, but only while a timer never fires.
+    /// Messages can flow forever, but only while a timer never fires.
     Unknown,
 }
 
@@ -134,7 +136,7 @@ impl System {
         next
     }
 
-    /// The places of the letters that can arrive next.
+    /// Returns the indices of the messages that can arrive next.
     fn heads(&self, mail: &[u8]) -> Vec<usize> {
         (0..mail.len()).filter(|&at| at == 0 || !self.fifo && mail[at] != mail[at - 1]).collect()
     }
@@ -157,7 +159,7 @@ impl System {
         next
     }
 
-    /// All that can happen before it is calm.
+    /// Returns the successors of a state before faults stop.
     fn stormy(&self, world: &World) -> Vec<World> {
         let mut all = Vec::new();
         for me in 0..2 {
@@ -184,7 +186,7 @@ impl System {
                 all.push(World { left, ..Self::restarted(world, me) });
             }
         }
-        // Before calm nobody counts by what a timer was overtaken.
+        // Overtaken timers are not counted before faults stop.
         all.iter_mut().for_each(|next| next.timer = next.timer.map(|timer| timer.map(|_| 0)));
         all.retain(|next| next.mail.iter().all(|mail| mail.len() <= 2));
         all
@@ -193,7 +195,7 @@ impl System {
     /// Returns the steps that are enabled after faults stop.
     fn calm(&self, world: &World) -> Vec<Move> {
         let [_, restarts, drops] = self.faults;
-        // Each with its node, its duty, and whether it sets the node's timer.
+        // Each step has its node, its obligation, and whether it sets the node's timer.
         let mut enabled = Vec::new();
         for me in 0..2 {
             for at in self.heads(&world.mail[me]) {
@@ -280,7 +282,8 @@ impl System {
     }
 }
 
-/// Whether an infinite run among these states serves the first `duties` duties of each node again and again.
+/// Returns whether an infinite run among these states serves the first `duties` obligations of each
+/// node infinitely often.
 fn loops_fairly(waiting: &BTreeMap<World, Vec<Move>>, duties: usize) -> bool {
     let mut left: BTreeSet<&World> = waiting.keys().collect();
     loop {
@@ -302,7 +305,7 @@ fn loops_fairly(waiting: &BTreeMap<World, Vec<Move>>, duties: usize) -> bool {
     }
 }
 
-/// How many protocols are drawn where the tests are thorough.
+/// The number of random protocols in the thorough suite.
 const ALL: u32 = 1_000;
 
 #[test]

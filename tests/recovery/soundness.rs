@@ -10,7 +10,8 @@ use splitbrain::{
 use super::protocols::{FIRST, Trap};
 use super::{AND_BACK, CRASH, recovers, said, when};
 
-/// Keeps timers from firing before faults stop, so that only the recovery search sees their effects.
+/// Keeps timers from firing before faults stop, so that only the recovery search sees their
+/// effects.
 fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
     // Without a goal, a search that takes no step is vacuous.
     let starts = Goal::nodes("starts", "The nodes start.", |_, _| true);
@@ -31,7 +32,7 @@ fn assert_verdict(verdict: &str, start: &str, part: &str) {
     assert!(verdict.starts_with(start) && verdict.contains(part), "{verdict}");
 }
 
-/// Counts its timeouts for ever, starting at 1.
+/// Counts its timeouts forever, starting at 1.
 #[data]
 struct Counter {
     /// Whether the count is declared as a term.
@@ -141,7 +142,7 @@ impl Protocol for Leapfrog {
     }
 }
 
-/// With merged terms, the loop always delivers term 1 and seems to withhold term 2 for ever.
+/// With merged terms, the loop always delivers term 1 and seems to withhold term 2 forever.
 #[test]
 fn a_loop_that_renumbers_its_messages_is_fair() {
     let scenario = Scenario::new("leapfrog", Leapfrog, 1)
@@ -160,15 +161,16 @@ fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
     assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "a timer stays set");
 }
 
-/// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0 fires, it
-/// sends `true`, which node 1 returns.
+/// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0
+/// fires, it sends `true`, which node 1 returns.
 #[data]
 enum FalseClaim {
     /// `false` is sent instead of `true`, and has the same effect.
     ActsAtOnce,
     /// `false` is sent with `true`. Node 1 panics if it arrives second.
     ActsLater,
-    /// `false` is sent at the start, so the main search discards it. The claim ends when `true` arrives.
+    /// `false` is sent at the start, so the main search discards it. The claim ends when `true`
+    /// arrives.
     Lapses,
 }
 
@@ -226,7 +228,7 @@ fn false_claims_about_obsolete_messages_decide_no_verdict() {
     }
 }
 
-/// Two nodes that pass a message back and forth for ever. Faults stop before any timer is due.
+/// Two nodes that pass a message back and forth forever. Faults stop before any timer is due.
 fn chatter(trap: Trap) -> Scenario<Trap> {
     let storm = Storm::default().lasts(1.ms(), 5.ms()).fault_kinds(FaultKinds::NONE).repeats(false);
     Scenario::new("chatter", trap, 2).links(Links::Fifo).storm(storm)

@@ -141,7 +141,7 @@ impl Protocol for Window {
 }
 
 #[test]
-fn a_message_that_is_taken_now_and_then_is_not_withheld_for_ever() {
+fn a_message_that_is_accepted_only_sometimes_is_not_withheld_forever() {
     let found = |open: &[u8], timed, shortcut, echoes| {
         let window = Window { open: open.to_vec(), timed, shortcut, echoes };
         let scenario = Scenario::new("window", window, 2);
@@ -162,7 +162,7 @@ fn a_message_that_is_taken_now_and_then_is_not_withheld_for_ever() {
     }
 }
 
-/// Counts timeouts up to 40, and goes on without counting.
+/// Counts timeouts up to 40, and continues without counting.
 #[data]
 struct Clockwork;
 
@@ -261,8 +261,8 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     assert!(message.contains("whether it recovers is not known"), "{message}");
 }
 
-/// At its timeout, node 0 gives work to two workers, which finish it at theirs. The worker with this
-/// number never does.
+/// At its timeout, node 0 gives work to two workers, which finish it at theirs. The worker with
+/// this number never does.
 #[data]
 struct Lazy(u8);
 

@@ -1,4 +1,4 @@
-//! Every saved counterexample is as the published schema says, and the schema refuses what is wrong.
+//! Every saved counterexample matches the published schema, and the schema rejects invalid files.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
-/// The counterexamples of a folder, each with its place.
+/// Returns the path and text of each counterexample in `folder`.
 fn files(folder: &Path) -> Vec<(PathBuf, String)> {
     let entries = std::fs::read_dir(folder).expect("the folder");
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("a file").path()).collect();
@@ -20,13 +20,14 @@ fn files(folder: &Path) -> Vec<(PathBuf, String)> {
         .collect()
 }
 
-/// The saved ones.
+/// Returns the counterexamples in the repository.
 fn saved() -> Vec<(PathBuf, String)> {
     let folders = ["counterexamples", "counterexamples/databases"];
     folders.iter().flat_map(|folder| files(&Path::new(REPOSITORY).join(folder))).collect()
 }
 
-/// One that is a run, and no list of steps: servers that were removed depose every leader.
+/// Returns a counterexample that is a seeded run instead of a list of steps: removed servers depose
+/// every leader.
 fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(REPOSITORY).args(["run", "--quiet", "--locked", "--"]);
@@ -47,7 +48,7 @@ fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn each_is_as_the_schema_says() {
+fn every_counterexample_matches_the_schema() {
     let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
     let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
     let folder = tempfile::tempdir().expect("a folder");
@@ -61,7 +62,7 @@ fn each_is_as_the_schema_says() {
 }
 
 #[test]
-fn the_schema_refuses_what_is_wrong() {
+fn the_schema_rejects_invalid_files() {
     let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
     let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
     let (_, text) = saved().remove(0);

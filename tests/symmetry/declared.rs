@@ -1,5 +1,5 @@
-//! `Limits::alike` holds if symmetry is proved, is violated only if nodes behave differently, and is
-//! inconclusive otherwise.
+//! `Limits::alike` holds if symmetry is proved, is violated only if nodes behave differently, and
+//! is inconclusive otherwise.
 
 use std::collections::BTreeSet;
 
@@ -202,7 +202,8 @@ fn nodes_that_behave_differently_are_a_violation_with_a_run_that_shows_it() {
     }
 }
 
-/// A random protocol whose behaviour is a function of the seed and of nothing that depends on node names.
+/// A random protocol whose behaviour is a function of the seed and of nothing that depends on node
+/// names.
 #[data(Copy)]
 struct RandomSymmetric(u64);
 

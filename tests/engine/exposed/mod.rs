@@ -1,7 +1,7 @@
-//! Every kind of fault exposes a bug: a campaign with that kind alone finds it, the same campaign without
-//! finds nothing, and the protocol without the bug survives both.
+//! Every kind of fault exposes a bug: a campaign with only that kind finds it, the same campaign
+//! without the fault finds nothing, and the correct protocol passes both.
 //!
-//! The table is printed into docs/faults.md by `GOLDENS=write cargo test exposed`.
+//! `GOLDENS=write THOROUGH=1 cargo test exposed` writes the table in docs/faults.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -19,34 +19,34 @@ mod rows;
 
 const PAGE: &str = "docs/faults.md";
 
-/// How many runs a campaign has.
+/// The number of runs in a campaign.
 const RUNS: u64 = 8;
 
-/// The first failing run, from 1, and the invariant that it breaks, if one fails.
+/// The first failing run, counted from 1, and the invariant that it violates.
 type Failure = Option<(u64, String)>;
 
-/// Looks for the first failure under these plans: with the bug or without it.
+/// Finds the first failure in a campaign, with or without the bug.
 type Look = dyn Fn(bool, &Campaign) -> Failure + Send + Sync;
 
-/// A bug, and the runs in which it is looked for.
+/// A bug and the way to search for it.
 struct Subject {
-    /// Whose it is.
+    /// The protocol that has the bug.
     whose: String,
-    /// What is done wrong.
+    /// A description of the bug.
     mistake: String,
-    /// The invariant it breaks.
+    /// The invariant that it violates.
     breaks: String,
-    /// Its first failure under these plans: with the bug or without it.
+    /// Finds its first failure.
     first: Box<Look>,
 }
 
-/// Where the plans of a row come from.
+/// The source of a row's plans.
 #[derive(Clone)]
 enum Campaign {
-    /// All runs have this one.
+    /// All runs use this plan.
     Given(Box<Plan>),
-    /// Each run draws one with these kinds of fault; but messages always take a millisecond, so that
-    /// nothing else is at fault.
+    /// Each run samples a plan with these fault kinds. Latency is fixed at one millisecond, so that
+    /// nothing else can cause the failure.
     Drawn(FaultKinds),
 }
 
@@ -85,7 +85,7 @@ fn subject<P: Protocol>(
     Subject { whose, mistake, breaks, first: Box::new(first) }
 }
 
-/// A toy with its mistake, and without it.
+/// A bug in a toy protocol, given the scenario with and without it.
 fn toy<P: Protocol>(mistake: &str, faulty: Scenario<P>, sound: Scenario<P>) -> Subject {
     let breaks = faulty.invariants[0].name;
     subject(&format!("toy `{}`", faulty.name), mistake, breaks, faulty, sound)
@@ -111,7 +111,7 @@ struct Row {
     subject: Subject,
 }
 
-/// The first failing run, if the row is true.
+/// Checks a row, and returns the first failing run.
 fn found(row: &Row) -> Result<u64, String> {
     let Row { kind, with, without, subject, .. } = row;
     let Subject { whose, breaks, first, .. } = subject;
@@ -133,7 +133,7 @@ fn table(page: &mut String, rows: &[Row]) -> Vec<String> {
     page.push_str("| kind | what it does | the bug it exposes | what is wrong there | breaks | found in run |\n");
     page.push_str("|---|---|---|---|---|---|\n");
     let mut untrue = Vec::new();
-    // Each row is a few campaigns of its own.
+    // The rows are independent, so they run in parallel.
     let runs: Vec<Result<u64, String>> = thread::scope(|threads| {
         let begun: Vec<_> = rows.iter().map(|row| threads.spawn(|| found(row))).collect();
         begun.into_iter().map(|row| row.join().expect("a campaign does not panic")).collect()
@@ -175,13 +175,13 @@ fn page() -> String {
 }
 
 #[test]
-fn each_kind_of_fault_exposes_the_bug_that_the_page_says() {
+fn each_kind_of_fault_exposes_the_bug_that_the_page_lists() {
     let page = page();
     golden(PAGE, &page);
 }
 
-/// The name of each fault in plans. Another one fails to compile until it has a name, and then to
-/// pass until it has a row.
+/// Returns the name of a fault in plans. A new fault does not compile until it has a name here, and
+/// does not pass until it has a row.
 fn name(fault: &Fault) -> &'static str {
     match fault {
         Fault::Isolate(_) => "isolate",
@@ -202,7 +202,7 @@ fn name(fault: &Fault) -> &'static str {
 }
 
 #[test]
-fn every_fault_and_every_kind_has_a_row_with_nothing_else_in_it() {
+fn every_fault_and_every_kind_has_a_row_that_isolates_it() {
     let rows = faults();
     let mut names = BTreeSet::new();
     for row in &rows {
@@ -212,7 +212,7 @@ fn every_fault_and_every_kind_has_a_row_with_nothing_else_in_it() {
         let own: BTreeSet<&str> = with.faults.iter().map(|timed| name(&timed.fault)).collect();
         assert!(own.len() <= 1 && without.faults.is_empty(), "{}", row.kind);
         names.extend(own);
-        // One thing is different, and nothing else.
+        // Exactly one thing differs.
         let calm = Plan { stormy: with.stormy, ..calm() };
         let differs = [
             !with.faults.is_empty(),
@@ -238,7 +238,7 @@ fn every_fault_and_every_kind_has_a_row_with_nothing_else_in_it() {
     assert_eq!(switched_on(every), rows, "every kind");
 }
 
-/// The kinds that are on. Another one fails to compile until it is here.
+/// Returns the enabled kinds. A new kind does not compile until it is listed here.
 fn switched_on(kinds: FaultKinds) -> Vec<&'static str> {
     let FaultKinds {
         loss,

@@ -1,4 +1,4 @@
-//! The rows: a kind of fault each, alone, and the bug that it exposes.
+//! The rows of the table: one kind of fault each, and the bug that it exposes.
 
 use splitbrain::simulate::{
     ClockError, Fault, FaultKinds, Latency, Link, Loss, Network, Plan, Topology,
@@ -15,7 +15,7 @@ const N0: NodeId = NodeId(0);
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
 
-/// A plan without faults, but for those that a row is about.
+/// Returns a plan without faults, to which a row adds its own.
 pub(super) fn calm() -> Plan {
     let mut plan = Plan { latency: Latency::Constant(5.ms()), ..Plan::calm(10.s()) };
     plan.workload.think = 50.ms();
@@ -43,7 +43,7 @@ fn drawn(kind: &'static str, does: &'static str, kinds: FaultKinds, subject: Sub
     Row { kind, does, with: Campaign::Drawn(kinds), without, subject }
 }
 
-/// A fault that comes six times, every second and a half, at each of these moments first.
+/// Returns a plan that repeats each fault six times, 1.5 s apart, from the given start times.
 fn again(lasts: Span, faults: &[(Span, Fault)]) -> Plan {
     faults.iter().fold(calm(), |plan, (at, fault)| {
         let up = Span::micros(1_500_000 - lasts.as_micros());
@@ -96,7 +96,7 @@ fn no_margin() -> Subject {
     toy(mistake, mishaps::leases(true), mishaps::leases(false))
 }
 
-/// A row for each fault, in plans written by hand.
+/// Returns a row with an explicit plan for each fault.
 pub(super) fn faults() -> Vec<Row> {
     let nodes = |numbers: &[u8]| numbers.iter().map(|number| NodeId(*number)).collect::<Vec<_>>();
     let ring = Fault::ring_of_majorities(nodes(&[0, 2, 1, 3, 4]));
@@ -105,7 +105,7 @@ pub(super) fn faults() -> Vec<Row> {
         let clocks = vec![ClockError { node: N0, offset, drift }];
         Plan { clocks, ..calm() }
     };
-    // One node after another, and again.
+    // Each node in turn, repeatedly.
     let turns = |make: &dyn Fn(NodeId) -> Fault, lasts: Span| {
         [N0, N1, N2].into_iter().fold(calm(), |plan, node| {
             let (at, rest) = (Span::seconds(1 + u64::from(node.0)), 3_000_000 - lasts.as_micros());
@@ -299,7 +299,7 @@ pub(super) fn faults() -> Vec<Row> {
     ]
 }
 
-/// A row for each kind that is drawn.
+/// Returns a row for each kind of sampled fault.
 pub(super) fn kinds() -> Vec<Row> {
     let none = FaultKinds::NONE;
     vec![

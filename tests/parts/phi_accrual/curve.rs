@@ -1,12 +1,12 @@
-//! The level of suspicion beside the exact one.
+//! Compares the suspicion level with its exact value.
 
 use splitbrain_models::parts::phi_accrual::{Phi, phi_of};
 
-/// −log₁₀ of the normal tail beyond so many tenths of a deviation, from tables, in thousandths.
+/// The expected levels are −log₁₀ of the normal tail, from tables, in thousandths.
 #[test]
 fn the_level_is_that_of_the_normal_tail() {
     let table = [
-        // Tenths of a deviation, the exact level, and how far this one may be from it.
+        // Tenths of a deviation, the exact level, and the tolerance.
         (-20, 10, 1),
         (-10, 75, 1),
         (0, 301, 1),

@@ -1,11 +1,11 @@
-//! Which of two times is the earlier.
+//! The order of timestamps.
 
 use splitbrain::NodeId;
 use splitbrain_models::clocks::Stamp;
 use splitbrain_models::parts::clocks::{HybridStamp, LamportStamp};
 
 #[test]
-fn times_are_earlier_by_the_order_of_their_kind() {
+fn each_kind_of_timestamp_has_its_own_order() {
     let lamport = |time, node| Stamp::Lamport(LamportStamp { time, node: NodeId(node) });
     let vector =
         |one, other| Stamp::Vector([(NodeId(0), one), (NodeId(1), other)].into_iter().collect());

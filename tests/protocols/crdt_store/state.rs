@@ -1,4 +1,4 @@
-//! Which keys a digest lacks.
+//! The keys that a digest is missing.
 
 use std::sync::Arc;
 

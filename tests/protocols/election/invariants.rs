@@ -1,4 +1,4 @@
-//! What passes a node on the ring.
+//! The messages that pass a node on the ring.
 
 use splitbrain::NodeId;
 use splitbrain_models::election::{Epoch, Passed};

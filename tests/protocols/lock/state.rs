@@ -1,10 +1,10 @@
-//! Leases, and what clients believe of them.
+//! Leases, and the clients' view of them.
 
 use splitbrain::NodeId;
 use splitbrain_models::lock::{Client, Fence, Lease, Stance, Token};
 
 #[test]
-fn a_lease_lasts_up_to_its_end_and_not_through_it() {
+fn a_lease_excludes_its_end() {
     let lease = Lease { holder: NodeId(1), token: Token(1), until: 3 };
     for (now, lasts) in [(0, true), (2, true), (3, false), (4, false)] {
         assert_eq!(lease.lasts(now), lasts, "at tick {now}");
@@ -12,7 +12,7 @@ fn a_lease_lasts_up_to_its_end_and_not_through_it() {
 }
 
 #[test]
-fn a_client_believes_only_while_it_holds_and_only_up_to_the_end() {
+fn a_client_trusts_a_lease_only_while_it_holds_it_and_until_it_ends() {
     let holding = Stance::Holding { ends: 3, asked: 0, open: None, value: None };
     let table = [
         ("a holder before the end believes", holding, 2, true),

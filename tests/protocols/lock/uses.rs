@@ -6,7 +6,7 @@ use splitbrain_models::lock::FencedOutput::{Holds, Refused, Written};
 use splitbrain_models::lock::{Fence, FencedRegister, Token};
 
 #[test]
-fn a_fenced_register_takes_what_is_newer_and_nothing_else() {
+fn a_fenced_register_accepts_only_newer_requests() {
     let fence = |token, number| Fence { token: Token(token), number };
     let table = [
         ("the first write is taken", Write(fence(1, 1)), Written),

@@ -1,4 +1,4 @@
-//! Where every write has gone.
+//! The invariant that no write is lost.
 
 use splitbrain::NodeId;
 use splitbrain_models::multi_leader::{Accounts, Leader, Shown, Version};
@@ -16,8 +16,8 @@ fn every_write_is_accounted_for() {
         leader.values = vec![versions.iter().map(version).collect()];
         leader
     };
-    /// What it says; what the second user was shown and kept; whether the first write is told
-    /// to be lost; the versions that are there, with their words; what is wrong.
+    /// A description; what the second user saw and kept; whether the first write is reported lost;
+    /// the stored versions with their words; the expected error.
     type Row<'a> = (&'a str, [&'a [Dot]; 2], bool, &'a [(Dot, &'a [Dot])], Option<&'a str>);
     let table: [Row<'_>; 8] = [
         ("both are there", [&[], &[]], false, &[(a, &[a]), (b, &[b])], None),

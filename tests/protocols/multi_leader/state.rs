@@ -71,7 +71,7 @@ fn sets_are_shown_as_their_union() {
 }
 
 #[test]
-fn what_is_lacking_is_named_write_by_write() {
+fn missing_writes_are_listed_one_by_one() {
     let leader = leader(&[1, 2], &[]);
     assert_eq!(leader.lacks(&seen(&[3, 1, 1])), [dot(0, 2), dot(0, 3), dot(2, 1)]);
     assert_eq!(leader.lacks(&seen(&[1, 2])), []);

@@ -1,4 +1,4 @@
-//! What is chosen, executed and led.
+//! The invariants on chosen values, executions and leaders.
 
 use splitbrain::{ClientId, NodeId};
 use splitbrain_models::multi_paxos::{Executions, Proposal, Slot, Value, Votes, is_led_by};
@@ -12,8 +12,8 @@ fn command(client: u8) -> Value<()> {
 }
 
 #[test]
-fn what_is_chosen_shows_in_what_is_accepted() {
-    // Who accepts, in which round, whose command; always in slot 1, under ballots of n0.
+fn chosen_values_follow_from_accepted_ones() {
+    // The acceptor, round and client of each vote, all in slot 1 and under ballots of n0.
     type Row<'a> = (&'a str, &'a [(u8, u32, u8)], bool);
     let table: &[Row<'_>] = &[
         ("a quorum in one ballot", &[(0, 1, 7), (1, 1, 7)], true),
@@ -36,7 +36,7 @@ fn what_is_chosen_shows_in_what_is_accepted() {
 }
 
 #[test]
-fn votes_for_what_is_chosen_leave_no_trace() {
+fn votes_for_a_chosen_value_are_discarded() {
     let ballot = Ballot { round: 1, proposer: NodeId(0) };
     let proposal = Proposal { ballot, value: command(0) };
     let mut some = Votes::new(QuorumSystem::majority(3));
@@ -52,8 +52,8 @@ fn votes_for_what_is_chosen_leave_no_trace() {
 }
 
 #[test]
-fn executions_are_in_order_and_alike() {
-    // Who executes, in which slot, whose command.
+fn executions_are_in_order_and_agree() {
+    // The node, slot and client of each execution.
     type Row<'a> = (&'a str, &'a [(u8, u32, u8)], Option<&'a str>);
     let table: &[Row<'_>] = &[
         ("one may be ahead", &[(0, 1, 7), (0, 2, 8), (1, 1, 7)], None),

@@ -1,4 +1,4 @@
-//! What votes choose.
+//! The values that votes choose.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::ballot::Ballot;
@@ -39,7 +39,7 @@ fn votes_count_within_a_ballot() {
 }
 
 #[test]
-fn what_is_chosen_keeps_no_votes() {
+fn a_chosen_value_keeps_no_votes() {
     let vote = |value| Vote { ballot: Ballot::first_of(NodeId(3)), value: Value(value) };
     let by = |voters: [u8; 2]| {
         let mut votes = Votes::new(QuorumSystem::majority(3));

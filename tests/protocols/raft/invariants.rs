@@ -1,4 +1,4 @@
-//! What the invariants of Raft say of single states and events.
+//! Raft's invariants on single states and events.
 
 use splitbrain::{ClientId, Node, NodeId, Observed, Shared};
 use splitbrain_models::parts::machine::{Add, Applied, Request, Serial, Total};
@@ -26,7 +26,7 @@ fn state(log: Log<Add>, role: Role<Add>) -> State<Total> {
 }
 
 #[test]
-fn entries_of_one_place_and_term_are_one_entry() {
+fn entries_with_the_same_index_and_term_are_equal() {
     type Terms<'a> = &'a [(u32, u32)];
     let table: &[(&str, Terms<'_>, Terms<'_>, bool)] = &[
         ("a prefix matches", &[(1, 1)], &[(1, 1), (1, 2)], true),
@@ -50,7 +50,7 @@ fn entries_of_one_place_and_term_are_one_entry() {
 
 #[test]
 fn a_leader_can_commit_if_a_majority_would_answer_it() {
-    /// By server: its term, whether it leads, whether it runs.
+    /// For each server: its term, whether it leads, and whether it is up.
     type Servers<'a> = &'a [(u32, bool, bool)];
     let table: &[(&str, Servers<'_>, bool)] = &[
         ("nobody leads", &[(1, false, true), (1, false, true), (1, false, true)], false),

@@ -5,7 +5,7 @@ use splitbrain_models::parts::machine::{Request, Serial};
 use splitbrain_models::raft::{Base, Entry, Index, Log, Payload, Term};
 
 #[test]
-fn places_in_a_log() {
+fn indices_in_a_log() {
     let mut log = Log::new();
     assert_eq!((log.last(), log.last_term()), (Index(0), Term(0)), "an empty log ends at 0");
     assert_eq!(log.term_at(Index(1)), None, "beyond the end there is no term");
@@ -25,7 +25,7 @@ fn places_in_a_log() {
 }
 
 #[test]
-fn places_behind_a_base() {
+fn indices_after_a_base() {
     let mut log = Log::<()>::new();
     for term in [1, 1, 2] {
         log.append(Entry { term: Term(term), payload: Payload::Noop });

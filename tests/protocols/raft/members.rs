@@ -1,4 +1,4 @@
-//! Which members decide.
+//! Quorums of a cluster configuration.
 
 use splitbrain::NodeId;
 use splitbrain_models::raft::{Configuration, Index};
@@ -73,7 +73,7 @@ fn in_joint_consensus_both_majorities_decide() {
 }
 
 #[test]
-fn learners_are_sent_the_log_and_decide_nothing() {
+fn learners_get_the_log_but_do_not_vote() {
     let members = Configuration { learners: nodes(&[1, 4]), ..joint(&[0, 2], &[2, 3]) };
     assert_eq!(members.all(), nodes(&[0, 1, 2, 3, 4]));
     assert_eq!(members.electors(), nodes(&[0, 2, 3]));
@@ -83,7 +83,7 @@ fn learners_are_sent_the_log_and_decide_nothing() {
 }
 
 #[test]
-fn configurations_meet_where_no_two_decide_apart() {
+fn configurations_intersect_if_no_two_quorums_are_disjoint() {
     let of = |voters: &[u8]| Configuration::of(nodes(voters));
     let table = [
         ("one more of three", of(&[0, 1, 2]), of(&[0, 1, 2, 3]), true),

@@ -1,4 +1,4 @@
-//! Which rounds of heartbeats are confirmed.
+//! Confirmation of heartbeat rounds.
 
 use splitbrain::NodeId;
 use splitbrain_models::raft::{Configuration, Round, Rounds};

@@ -1,4 +1,4 @@
-//! What a change makes of the members.
+//! The effect of a change on a configuration.
 
 use splitbrain::NodeId;
 use splitbrain_models::raft::{Change, Configuration};

@@ -8,7 +8,7 @@ use splitbrain_models::replicated_lock::Command::{Acquire, Expire, Release, Rene
 use splitbrain_models::replicated_lock::{LockMachine, Stretch};
 
 #[test]
-fn the_lock_is_somebodys_until_it_is_released_or_its_last_stretch_is_over() {
+fn the_lock_is_held_until_it_is_released_or_its_last_lease_ends() {
     let (alice, bob) = (ClientId(0), ClientId(1));
     let table = [
         ("a free lock is granted", Acquire(alice), Granted(Token(1))),

@@ -1,4 +1,4 @@
-//! What a client believes, and what it is past.
+//! A client's view of its lease, and the messages that it no longer needs.
 
 use splitbrain::NodeId;
 use splitbrain_models::lock;
@@ -7,7 +7,7 @@ use splitbrain_models::parts::machine::Serial;
 use splitbrain_models::replicated_lock::{Client, Holding};
 
 #[test]
-fn a_client_believes_only_while_it_holds_and_only_up_to_the_end() {
+fn a_client_trusts_a_lease_only_while_it_holds_it_and_until_it_ends() {
     let holding = Some(Holding { ends: 3, requests: 0, open: None, value: None });
     let idle = Client {
         serial: Serial(1),
@@ -27,7 +27,7 @@ fn a_client_believes_only_while_it_holds_and_only_up_to_the_end() {
 }
 
 #[test]
-fn a_client_is_past_what_it_no_longer_waits_for() {
+fn a_client_ignores_what_it_no_longer_waits_for() {
     let open = Some(lock::Request::Write);
     let table = [
         ("an earlier lease's", Some((1, open)), (1, 1), true),

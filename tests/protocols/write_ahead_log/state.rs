@@ -1,4 +1,4 @@
-//! Records that are redone.
+//! Redoing records.
 
 use std::collections::BTreeMap;
 
