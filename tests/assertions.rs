@@ -65,7 +65,7 @@ fn a_failing_assertion_prints_the_trace_and_saves_it() {
     let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a sound file");
     assert_eq!(file.invariant, "one-leader");
     assert_eq!(told.matches("timeout ()").count(), 2, "once for each of two elections:\n{told}");
-    let drawn = told.lines().find_map(|line| line.strip_prefix("drawn as ")).expect("its path");
+    let drawn = told.lines().find_map(|line| line.strip_prefix("diagram:   ")).expect("its path");
     assert!(std::fs::read_to_string(drawn).expect("a picture").starts_with("<svg"));
     let played = told.lines().find_map(|line| line.strip_prefix("play it:")).expect("its page");
     let (page, _) = played.trim().split_once(',').expect("a path");
@@ -78,7 +78,7 @@ fn asserting_the_wrong_invariant_names_the_violated_one() {
     let told = said(|| {
         scenario(2).explore().assert_violates("no-panic");
     });
-    assert!(told.starts_with("`no-panic` should break, another one does"), "{told}");
+    assert!(told.starts_with("`no-panic` should be violated, but another invariant is"), "{told}");
     let told = said(|| {
         scenario(3).explore().assert_violates("one-leader");
     });
@@ -143,7 +143,7 @@ fn a_folder_of_counterexamples_reproduces_until_it_is_fixed() {
     assert_reproduces(&folder, &[scenario(3)]);
     assert_fixed(&folder, &[scenario(3)]);
     let told = said(|| assert_fixed(&folder, &[scenario(2)]));
-    assert!(told.contains("still breaks `one-leader` behind step 6"), "{told}");
+    assert!(told.contains("still violates `one-leader` after step 6"), "{told}");
 }
 
 #[test]

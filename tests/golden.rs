@@ -16,8 +16,8 @@ pub fn golden(file: &str, found: &str) {
     let same = kept.lines().zip(found.lines()).take_while(|(kept, found)| kept == found).count();
     let line = |text: &str| text.lines().nth(same).unwrap_or("(the end)").to_string();
     panic!(
-        "{file} differs from line {} on; if that is meant, `GOLDENS=write cargo test` writes it \
-         anew:\n  kept:  {}\n  found: {}",
+        "{file} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
+         update it:\n  expected: {}\n  found:    {}",
         same + 1,
         line(&kept),
         line(found)

@@ -371,9 +371,9 @@ fn the_checkpoint_of_another_search_is_refused() {
         "this search has `--depth: 2`",
     );
     refused(&scenario, &Limits { full: true, ..limits.clone() }, "it has `--full: false`");
-    refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole worlds");
+    refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole states");
     STRIDE.store(2, Ordering::Relaxed);
-    refused(&scenario, &limits, "handlers answer otherwise than when the checkpoint");
+    refused(&scenario, &limits, "handlers behave differently than when the checkpoint");
     STRIDE.store(1, Ordering::Relaxed);
     let file = folder.path().join("search.txt");
     let text = fs::read_to_string(&file).expect("text");
@@ -390,7 +390,7 @@ fn workers_with_different_searches_are_refused() {
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
     };
     let why = by_workers(2, &search, &Limits::default(), &mut Undisturbed);
-    assert!(why.starts_with("process 1 makes another search"), "{why}");
+    assert!(why.starts_with("process 1 runs a different search"), "{why}");
 }
 
 /// The test runs itself in a child process, under the limit.

@@ -166,14 +166,14 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
         panic!("{:?}", smaller.searched.dead_mail);
     };
     assert!(letters == 2 && checks > 10, "{letters} letters, {checks} checks");
-    assert_eq!(full.searched.dead_mail, DeadMail::Kept { why: "as was asked".to_string() });
+    assert_eq!(full.searched.dead_mail, DeadMail::Kept { why: "as requested".to_string() });
 }
 
 #[test]
 fn a_false_claim_is_refuted_with_its_message_and_state() {
     for (claim, why) in [
-        (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, though its model says so"),
-        (Claim::NotOverRestarts, "but after `n1: restart` no longer, in 0"),
+        (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, although Protocol::ignores says so"),
+        (Claim::NotOverRestarts, "but after `n1: restart` no longer does, in 0"),
     ] {
         let explored =
             explore(&counters(claim), &Limits::default(), &mut Undisturbed).expect("sound");
@@ -331,7 +331,7 @@ fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
         let printed = explore(&alone, &limits, &mut Undisturbed).expect("sound");
         let said = format!("{}", printed.verdict);
         let odds = format!(
-            "; states told apart by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
+            "; states compared by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
             fingerprint.bits()
         );
         assert!(said.contains(&odds), "{said}");
@@ -364,7 +364,7 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     assert!(explored.verdict.to_string().contains("exhaustively"), "{}", explored.verdict);
     let plain = Limits { plain: true, ..limits };
     let refused = explore(&scenario, &plain, &mut Undisturbed).expect_err("both at once");
-    assert!(refused.contains("ask for one of --reference and --fingerprint"), "{refused}");
+    assert!(refused.contains("use only one of --reference and --fingerprint"), "{refused}");
 }
 
 /// Searches stop at `most_states()`.

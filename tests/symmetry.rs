@@ -426,7 +426,7 @@ fn asymmetry_is_detected() {
         (
             "an invariant names n2",
             plain.clone().invariant(names_n2),
-            "`not-n2` holds by some names",
+            "`not-n2` is not symmetric",
         ),
         ("a monitor prefers low names", plain.clone().invariant(prefers_low), "remembers"),
         ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "answer"),
@@ -435,11 +435,11 @@ fn asymmetry_is_detected() {
         ("a goal orders nodes", few(plain.clone()).goal(follows_lower), "reaches other goals"),
         ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
         (
-            "a boundary names n0",
+            "a constraint names n0",
             few(plain.clone()).node_constraint("n0 hears little", hears_little),
-            "boundary",
+            "constraint",
         ),
-        ("recovery names n0", few(plain).invariant(recovers), "depends on names"),
+        ("recovery names n0", few(plain).invariant(recovers), "depends on the names"),
     ] {
         let explored = explored_both_ways(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };

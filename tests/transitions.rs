@@ -81,7 +81,7 @@ impl Transitions for Ways {
                 enabled.add("to four", |at| *at = 4);
                 enabled.add("by 3", |at| *at = 3);
             }
-            _ => enabled.add("begin anew", |at| *at = 0),
+            _ => enabled.add("start again", |at| *at = 0),
         }
     }
 }

@@ -65,7 +65,7 @@ fn a_crash_may_undo_a_restart() {
     let restart = |lives| format!(r#"{{"life":"restart","state":{{"lives":{lives}}}}}"#);
     let found = followed(&[START, &restart(2), &restart(2)]);
     found.assert_fits();
-    assert!(found.notes[0].contains("a crash has undone"), "{found}");
+    assert!(found.notes[0].contains("a crash undid"), "{found}");
     followed(&[START, &restart(2), &restart(4)]).assert_does_not_fit();
 }
 

@@ -88,7 +88,7 @@ fn prefixes_of_container_runtimes_are_removed() {
         let text: String = ELECTION.lines().map(|line| format!("{prefix}{line}\n")).collect();
         assert_all_fit(Log::new("log", text + prefix), 10);
     }
-    assert_error(Log::new("log", format!("could not send {ELECTION}")), "line 1: it is no JSON");
+    assert_error(Log::new("log", format!("could not send {ELECTION}")), "line 1: it is not JSON");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_json_array_and_pretty_printed_objects_are_read_with_their_line_numbers() {
         let records = before.filter(|line| line.trim() == "{").count();
         assert_eq!(records, if text.contains('\n') { 7 } else { 0 }, "{found}");
     }
-    assert_error(Log::new("log", "[\n{\"node\":0},\n{\"no"), "log, line 3: it is no JSON");
+    assert_error(Log::new("log", "[\n{\"node\":0},\n{\"no"), "log, line 3: it is not JSON");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn a_line_outside_the_vocabulary_of_the_model_is_an_error() {
         (
             r#""timeout":"election""#,
             r#""input":"replicate","size":1"#,
-            "line 4: it is no whole input",
+            "line 4: it is not a complete input",
             "",
         ),
     ] {

@@ -78,15 +78,15 @@ fn a_field_of_the_state_can_be_left_out() {
 fn an_unreadable_line_is_refused_with_its_line_number() {
     let start = r#"{"node":"n2","life":"start"}"#;
     for (log, why) in [
-        (with(start, "started"), "log, line 1: it is no JSON (expected value, at column 1)"),
-        (with(start, "[]"), "log, line 1: it is no JSON object"),
+        (with(start, "started"), "log, line 1: it is not JSON (expected value, at column 1)"),
+        (with(start, "[]"), "log, line 1: it is not a JSON object"),
         (with(start, r#"{"life":"start"}"#), "line 1: it has no field `node`"),
         (
             with("\"n2\",\"life", "\"n3\",\"life"),
             "there is no node \"n3\"; the nodes are n0, n1, n2",
         ),
         (with("\"start\"", "\"begin\""), "its `life` is \"begin\"; choose one of: start, crash"),
-        (with("\"life\"", "\"host\":1,\"life\""), "its field `host` belongs to nothing"),
+        (with("\"life\"", "\"host\":1,\"life\""), "unexpected field `host`"),
         (with("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
         (with("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
         (with("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
@@ -107,7 +107,7 @@ fn an_unreadable_line_is_refused_with_its_line_number() {
         (Log::new("log", "{\"msg\":\"hello\"}\n"), "no line of log has a field `receive`"),
         (Log::new("log", ELECTED).names(["a", "b"]), "the model has 3 nodes, and is given 2 names"),
         (Log::new("log", ELECTED).names(["a", "b", "A"]), "two nodes are called `A`"),
-        (Log::new("log", ELECTED).always("sends"), "no line has `sends`; perhaps you mean `send`"),
+        (Log::new("log", ELECTED).always("sends"), "`sends` is not a type of line; perhaps you mean `send`"),
     ] {
         let error = followed(log).expect_err(why);
         assert!(error.contains(why), "{error}");
@@ -162,7 +162,7 @@ fn a_nonconforming_line_is_shown_next_to_what_the_model_does() {
         ),
         (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
         (with(second, ""), 6, "to n2, and the log lacks that before this line"),
-        (with(second, &second.repeat(2)), 5, "sends and tells no"),
+        (with(second, &second.repeat(2)), 5, "sends and emits nothing more"),
     ] {
         let found = followed(log.always("receive,timeout,input")).expect("a log");
         assert_eq!(found.assert_does_not_fit().line, line, "{found}");
@@ -177,7 +177,7 @@ fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(
-        found.advice[0].contains("if those all have lines: then the log does not fit"),
+        found.advice[0].contains("if those are all logged: then the log does not conform"),
         "{found}"
     );
     assert_eq!(found.mismatch.map(|it| it.line), Some(16));
@@ -212,7 +212,7 @@ fn a_crash_may_undo_the_last_step_unless_another_node_has_seen_its_effect() {
     let unheard: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
     let found = followed(Log::new("log", unheard + restart)).expect("a log");
     found.assert_fits();
-    assert!(found.notes[0].contains("a crash has undone the step before it"), "{found}");
+    assert!(found.notes[0].contains("a crash undid the step before it"), "{found}");
 
     let heard = followed(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
     assert_eq!(heard.expect("a log").assert_does_not_fit().hints, [""; 0]);
@@ -224,7 +224,7 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
     let restart = r#"{"node":"n1","life":"restart","state":{"term":1,"voted_for":null}}"#;
     let found = followed(Log::new("log", asked + restart).always("all")).expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
-    assert!(found.to_string().contains("in several writes"), "{found}");
+    assert!(found.to_string().contains("several writes for one step"), "{found}");
     assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are told");
 }
 

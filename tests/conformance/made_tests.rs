@@ -219,7 +219,7 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
 
     let first = folder.path().join("tests/001.json");
     for (text, why) in [
-        ("{}".to_string(), "it is no test: missing field"),
+        ("{}".to_string(), "it is not a test: missing field"),
         (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
         (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
         (texts(&loaded)[0].replace("\"to\":\"n", "\"to\":\"n1"), "its cluster has no n1"),
@@ -233,7 +233,7 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
         ),
         (
             texts(&loaded)[0].lines().next().expect("a head").to_string() + "]}",
-            "no step of it expects",
+            "none of its steps expects",
         ),
     ] {
         std::fs::write(&first, &text).expect("it can be written");

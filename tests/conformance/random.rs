@@ -205,7 +205,7 @@ fn a_changed_complete_log_is_decided() {
         let mut lines = lines_of(&walked.log);
         change(&mut lines, place)?;
         let followed = followed_whole(&walked, &lines)?;
-        refuted.set(refuted.get() + u32::from(followed.headline() == "the log does not fit"));
+        refuted.set(refuted.get() + u32::from(followed.headline() == "the log does not conform"));
         Ok(followed)
     });
     assert!(2 * refuted.get() > config(300).cases, "{refuted:?}");

@@ -12,7 +12,7 @@ use crate::catalog;
 use crate::each::with_each;
 
 /// Returns the log of a simulated run, up to the first `things` events and inputs.
-fn stormy(seed: u64, things: u32) -> String {
+fn simulated_log(seed: u64, things: u32) -> String {
     let mut scenario = raft("storm", None);
     scenario.invariants = vec![Invariant::history("ends", "It goes on.", things, |left, _| {
         *left = left.saturating_sub(1);
@@ -30,7 +30,7 @@ fn followed(lines: &[Value]) -> Followed {
 #[test]
 fn a_complete_log_conforms_regardless_of_its_timestamps() {
     for seed in 1..=3 {
-        let mut lines = lines_of(&stormy(seed, 200));
+        let mut lines = lines_of(&simulated_log(seed, 200));
         let found = followed(&by_node(lines.clone()));
         found.assert_fits();
         assert_eq!(
@@ -46,7 +46,7 @@ fn a_complete_log_conforms_regardless_of_its_timestamps() {
 
 #[test]
 fn a_partial_log_conforms_too() {
-    let whole = stormy(1, 100);
+    let whole = simulated_log(1, 100);
     for kept in [
         &["receive", "timeout", "input"][..],
         &["send", "event"],
@@ -78,7 +78,7 @@ fn a_leader_hears_from_a_follower_though_no_line_needs_that() {
 
 #[test]
 fn one_wrong_field_in_a_long_log_is_reported_with_its_line() {
-    let mut lines = lines_of(&stormy(2, 200));
+    let mut lines = lines_of(&simulated_log(2, 200));
     // The log shows only the number of entries in each message.
     for line in &mut lines {
         for verb in ["send", "receive"] {
@@ -149,5 +149,5 @@ fn a_log_with_a_bug_conforms_only_to_the_buggy_model_and_violates_its_invariant(
     let mismatch = found.assert_does_not_fit();
     assert!(mismatch.text.contains("restart"), "{found}");
     assert_eq!(mismatch.could[0].differences[0].field, "state.voted_for");
-    assert_eq!(buggy.follow(&log).headline(), "the log fits a run that breaks election-safety");
+    assert_eq!(buggy.follow(&log).headline(), "the log matches a run that breaks election-safety");
 }

@@ -60,7 +60,7 @@ fn an_inconclusive_log_fails_both_assertions() {
 #[test]
 fn a_violation_after_five_thousand_steps_is_found_and_saved() {
     let found = textbook().follow(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
-    assert_eq!(found.headline(), "the log fits a run that breaks election-safety", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks election-safety", "{found}");
     assert!(found.run.contains("term 2600 has two leaders"));
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("run.json"), &found.run).expect("it can be written");
@@ -149,7 +149,7 @@ fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
         [asks(1, "Enter"), asks(0, "Leave"), asks(0, "Enter"), asks(1, "Leave"), asks(1, "Enter")];
     let ends_inside = [&ordered[..], &[hears(0), hears(1)]].concat();
     let found = doors().follow(&complete(&ends_inside));
-    assert_eq!(found.headline(), "the log fits a run that breaks exclusion", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks exclusion", "{found}");
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn entered_once() -> Invariant<Door> {
 fn a_certain_violation_is_reported_even_after_an_uncertain_one() {
     let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
     let found = doors().invariant(entered_once()).follow(&complete(&overlap));
-    assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
     ] {
         lines.iter_mut().zip(0..).for_each(|(line, time)| line["time"] = json!(time));
         let found = scenario.invariant(entered_once()).follow(&complete(&lines));
-        assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+        assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
         assert!(found.notes.iter().any(|it| it.ends_with(" are saved")), "{found}");
     }
 }
@@ -201,7 +201,7 @@ fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
     };
     let log = complete(&[asks(0, "Enter"), asks(1, "Knock")]);
     let found = doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).follow(&log);
-    assert_eq!(found.headline(), "the log fits a run that breaks out", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks out", "{found}");
 
     let recovers = Invariant::recovers("gets-out", "n0 gets out.", Calm::default(), is_out);
     let found = doors().invariant(recovers).follow(&log);

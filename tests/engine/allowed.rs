@@ -76,8 +76,8 @@ impl Observer for Keeps {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
-    fn keep(&mut self, books: &dyn Fn() -> Books, _: bool) {
-        self.0 = Some(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+        self.0 = Some(saved());
     }
 }
 
@@ -86,16 +86,16 @@ fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
     let mut observer = Keeps::default();
     let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("sound");
-    let books = observer.0.expect("its books");
-    let text = serde_json::to_string(&books).expect("plain data");
+    let saved = observer.0.expect("its saved state");
+    let text = serde_json::to_string(&saved).expect("plain data");
     assert!(!text.contains("as_allowed"), "as older ones are: {text}");
 
-    let from = |runs| Campaign { from: Some(Box::new(books.clone())), ..Campaign::new(runs, 1) };
+    let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
     let told = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
     assert_eq!((told.runs, told.digest), (40, whole.digest));
     let refused = simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("others are drawn");
-    let why = "its 40 runs drew every kind of fault, and further ones draw only what the scenario \
-               allows (pauses, slow nodes and links): ask for no more than it has";
+    let why = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
+               allows (pauses, slow nodes and links): request no more runs than it has";
     assert!(refused.starts_with(why), "{refused}");
 }
 
@@ -153,7 +153,7 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
     let told = *told.expect_err("it does not hold").downcast::<String>().expect("a sentence");
     for part in [
         "`once` is violated: the till takes coin",
-        "asks the same inputs again",
+        "repeats its inputs",
         "(Storm::repeats)",
         "with pauses, slow nodes and links",
     ] {
@@ -165,7 +165,7 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
 fn a_plan_sets_whether_client_scripts_repeat() {
     let plan = splitbrain::simulate::plan_of(&till(), 1, 0);
     assert!(plan.workload.repeats && plan.to_toml().contains("repeats = true"), "{plan}");
-    assert!(plan.to_string().contains(", over and over"), "{plan}");
+    assert!(plan.to_string().contains(", repeating their scripts"), "{plan}");
     assert_eq!(splitbrain::simulate::Plan::from_toml_for(&plan.to_toml(), &till()), Ok(plan));
     let other = "stormy = \"9s\"\nworkload = { repeats = true }";
     let laneless: Scenario<Beacon> = beacons(2).storm(Storm::default().clients(1, |_, _, _| None));

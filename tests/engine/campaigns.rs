@@ -33,7 +33,7 @@ fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {
     assert_eq!((same.digest, &same.measures), (whole.digest, &whole.measures));
 }
 
-/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state.
+/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state state.
 #[derive(Default)]
 struct Sated {
     looks: u32,
@@ -56,8 +56,8 @@ impl Observer for Sated {
     fn enough(&mut self) -> bool {
         self.looks == self.enough_after
     }
-    fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
-        self.kept.push(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, last: bool) {
+        self.kept.push(saved());
         self.last.set(self.last.get() + u32::from(last));
     }
 }
@@ -136,11 +136,11 @@ fn the_campaign_file_of_a_changed_model_is_refused() {
     let mut observer = Sated::default();
     let asked = Campaign::new(40, 1);
     simulate(&beating(3), &asked, &mut observer).expect("it makes sense");
-    let books = observer.kept.pop().expect("the last ones");
-    let more = Campaign { from: Some(Box::new(books)), ..Campaign::new(80, 1) };
+    let saved = observer.kept.pop().expect("the last ones");
+    let more = Campaign { from: Some(Box::new(saved)), ..Campaign::new(80, 1) };
     assert_eq!(made(&beating(3), &more).runs, 80);
     let refused = simulate(&beating(4), &more, &mut Undisturbed).expect_err("it is another model");
-    assert!(refused.contains("its run 0 went otherwise"), "{refused}");
+    assert!(refused.contains("run 0 gave a different result"), "{refused}");
 }
 
 /// Returns the verdict and everything else that a campaign file records.
@@ -162,13 +162,13 @@ fn in_parts<P: splitbrain::Protocol>(
 ) -> (String, String) {
     let mut observer = Sated::default();
     let whole = simulate(scenario, campaign, &mut observer).expect("it makes sense");
-    let whole = totals(&whole, observer.kept.last().expect("its books"));
+    let whole = totals(&whole, observer.kept.last().expect("its saved state"));
     let mut from: Option<Box<Books>> = None;
     loop {
         let mut observer = Sated { breaks_off_after: 1, ..Sated::default() };
         let part = Campaign { from: from.clone(), ..campaign.clone() };
         let made = simulate(scenario, &part, &mut observer).expect("it makes sense");
-        let last = observer.kept.pop().expect("its books");
+        let last = observer.kept.pop().expect("its saved state");
         if from.as_deref() == Some(&last) {
             return (whole, totals(&made, &last));
         }
@@ -198,19 +198,19 @@ fn the_file_of_another_campaign_is_refused() {
     let campaign = Campaign { keep_going: true, ..Campaign::new(40, 1) };
     let mut observer = Sated::default();
     simulate(&shop(), &campaign, &mut observer).expect("it makes sense");
-    let sound = observer.kept.pop().expect("its books");
+    let sound = observer.kept.pop().expect("its saved state");
     let refused = |change: fn(&mut Books), words: &str| {
-        let mut books = sound.clone();
-        change(&mut books);
-        let from = Some(Box::new(books));
+        let mut saved = sound.clone();
+        change(&mut saved);
+        let from = Some(Box::new(saved));
         let error = simulate(&shop(), &Campaign { from, ..campaign.clone() }, &mut Undisturbed);
         let error = error.expect_err(words);
         assert!(error.contains(words), "no `{words}` in {error}");
     };
-    refused(|books| books.goals.clear(), "its goals are");
-    refused(|books| books.digest = "none".to_string(), "no hexadecimal number");
-    refused(|books| books.measures.counts.clear(), "has 0 counts, and the scenario 2");
-    refused(|books| books.failures = 3, "says 3 runs failed, and keeps 0");
+    refused(|saved| saved.goals.clear(), "its goals are");
+    refused(|saved| saved.digest = "none".to_string(), "not a hexadecimal number");
+    refused(|saved| saved.measures.counts.clear(), "has 0 counts, and the scenario 2");
+    refused(|saved| saved.failures = 3, "says 3 runs failed, and keeps 0");
     let goal = shop().goal(Goal::nodes("other", "Another.", |_, _| true));
     let from = Some(Box::new(sound));
     let error = simulate(&goal, &Campaign { from, ..campaign }, &mut Undisturbed);
@@ -220,7 +220,7 @@ fn the_file_of_another_campaign_is_refused() {
 /// Counts how often it is given the campaign state.
 #[derive(Default)]
 struct Listens {
-    books: u32,
+    saved: u32,
 }
 
 impl Observer for Listens {
@@ -228,7 +228,7 @@ impl Observer for Listens {
         None
     }
     fn keep(&mut self, _: &dyn Fn() -> Books, _: bool) {
-        self.books += 1;
+        self.saved += 1;
     }
 }
 
@@ -244,13 +244,13 @@ fn runs_for_shrinking_do_not_update_the_campaign_state() {
     let mut listens = Listens::default();
     let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("it makes sense");
     let trace = found.failure.expect("they beat").trace;
-    assert_eq!(std::mem::take(&mut listens.books), 2, "after its batch, and at its end");
+    assert_eq!(std::mem::take(&mut listens.saved), 2, "after its batch, and at its end");
     // No subsequence of the trace fails, so the shrinker looks for the failure in new runs with
     // fewer nodes.
     let effort = Effort { tries: 5_000, states: 100, runs: 40 };
     let shrunk = shrink(&scenario, &trace, "few", None, effort, &mut listens).expect("it fails");
     assert!(shrunk.scenario.nodes < 5, "{} nodes", shrunk.scenario.nodes);
-    assert_eq!(listens.books, 0);
+    assert_eq!(listens.saved, 0);
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("it makes sense");
         assert!(made.verdict.holds(), "{}", made.verdict);
         assert_eq!((made.at_boundary, made.tally.steps), (20, 40), "two steps lead there");
-        let told = "20 of 20 runs ended at the boundary: below two";
+        let told = "20 of 20 runs ended at the state constraint: below two";
         assert!(made.untested.iter().any(|note| note == told), "{:?}", made.untested);
     }
 }
@@ -91,6 +91,6 @@ fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     checked.assert_violates("ends-at-zero");
     let (scenario, file) = checked.counterexample.as_ref().expect("it breaks");
     let hint = CounterexampleReport::of(scenario, file).hint.expect("a hint");
-    let told = "`ends-at-zero` looks at messages on their way, and not at timers: n0 has set (), ";
+    let told = "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
     assert!(hint.starts_with(told), "{hint}");
 }

@@ -125,11 +125,11 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
 fn play_shows_why_a_message_is_not_delivered() {
     for (links, numbers, held) in [
         (Links::Unordered, [2, 1], vec![("Number(2)", "n1 defers for now")]),
-        (Links::Fifo, [1, 2], vec![("Number(2)", "behind others")]),
+        (Links::Fifo, [1, 2], vec![("Number(2)", "queued after earlier messages")]),
         (
             Links::Fifo,
             [2, 1],
-            vec![("Number(1)", "behind others"), ("Number(2)", "n1 defers for now")],
+            vec![("Number(1)", "queued after earlier messages"), ("Number(2)", "n1 defers for now")],
         ),
     ] {
         let play = Play::new(&scenario(links, &numbers), &[]);

@@ -109,7 +109,7 @@ fn a_check_that_cannot_fail_does_not_pass() {
     let goal = Goal::seen("heard", "One hears.", |_, observed| is_heard(observed));
     let explored = explored(&bare.goal(goal), false);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(explored.untested, ["there is no invariant: only goals and panics were looked for"]);
+    assert_eq!(explored.untested, ["there is no invariant: only goals and panics were checked"]);
 }
 
 /// A goal that is reached at once.
@@ -135,7 +135,7 @@ fn a_monitor_that_recorded_nothing_is_reported() {
     };
     let scenario =
         puppets().goal(begins()).invariant(Invariant::history("fires", "Timers fire.", 0, fired));
-    let named = ["perhaps not tested: fires (its monitor noted nothing)"];
+    let named = ["perhaps not tested: fires (its monitor recorded nothing)"];
     assert_eq!(explored(&scenario, false).untested, named);
     assert_eq!(explored(&scenario, true).untested, named);
     let campaign = Campaign::new(20, 1);
@@ -199,7 +199,7 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
         ];
         for untested in all {
             assert_eq!(untested.len(), named, "{untested:?}");
-            assert!(untested.iter().all(|what| what.starts_with("calm is asked where no message")));
+            assert!(untested.iter().all(|what| what.starts_with("calm is checked only in quiescent states")));
         }
     }
 }

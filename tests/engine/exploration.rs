@@ -52,7 +52,7 @@ fn a_counted_budget_is_part_of_the_state_and_bounds_the_search() {
         let faults = Faults { drops, ..Faults::NONE };
         all(&with_participants(TwoPhase::Asked, 1).faults(faults))
     };
-    assert!(lossy(100).states > lossy(Faults::ANY).states, "how many were lost tells them apart");
+    assert!(lossy(100).states > lossy(Faults::ANY).states, "the loss count is part of the state");
     assert_eq!(lossy(1).cut.into_iter().collect::<Vec<_>>(), [Bound::Drops]);
     let any = Faults { crashes: 1, drops: Faults::ANY, ..Faults::NONE };
     assert_eq!(any.to_string(), "1 crash, any number of drops");
@@ -191,7 +191,7 @@ fn a_verdict_says_no_more_than_what_was_covered() {
             goal(),
             &few,
             0,
-            "inconclusive: out of room: 3 states allowed; 3 states, 2 transitions, depth 1: every \
+            "inconclusive: state limit reached: 3 states allowed; 3 states, 2 transitions, depth 1: every \
              schedule of up to 1 step",
         ),
         (
@@ -219,12 +219,12 @@ fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
     };
     let explored = all(&Scenario::new("chatter", Chatter, 2).invariant(calm()));
     assert_eq!(explored.quiet, 0);
-    let missing = "a quiet world, where `calm` is checked".to_string();
+    let missing = "a quiescent state, where `calm` is checked".to_string();
     assert_eq!(explored.verdict, Verdict::Vacuous { missing: vec![missing] });
     let set = Scenario::new("chatter", Chatter, 2).links(Links::Set).invariant(calm());
     let why =
         explore(&set, &Limits::default(), &mut Undisturbed).map(|_| ()).expect_err("never quiet");
-    assert!(why.contains("never is on set links"), "{why}");
+    assert!(why.contains("which set links never reach"), "{why}");
 }
 
 /// Two nodes that pass one message back and forth forever.
@@ -321,7 +321,7 @@ fn a_search_after_a_prefix_reports_the_whole_trace_and_refuses_an_impossible_pre
     assert_eq!(words(&explored.found[0].trace), whole);
     let bounded = puppets(1, &[&slow]).after("1 is kept", vec![keep(1)]);
     let covered = all(&bounded).verdict.to_string();
-    assert!(covered.contains("behind the prefix"), "{covered}");
+    assert!(covered.contains("after the named prefix"), "{covered}");
     let deliver = Act::Deliver { from: A, message: 9 };
     for (prefix, expected) in [
         (vec![keep(1), keep(2)], "the prefix `p` breaks `below-2` after 2 steps: n0 keeps 2"),

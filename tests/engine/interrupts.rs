@@ -75,12 +75,12 @@ struct Fuse {
     left: Arc<AtomicU64>,
     /// Whether only interrupts that have a grace period fire.
     only_graceful: bool,
-    books: Option<Books>,
+    saved: Option<Books>,
 }
 
 impl Fuse {
     fn after(checks: u64) -> Fuse {
-        Fuse { left: Arc::new(AtomicU64::new(checks)), only_graceful: false, books: None }
+        Fuse { left: Arc::new(AtomicU64::new(checks)), only_graceful: false, saved: None }
     }
 }
 
@@ -98,8 +98,8 @@ impl Observer for Fuse {
         })
     }
 
-    fn keep(&mut self, books: &dyn Fn() -> Books, _: bool) {
-        self.books = Some(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+        self.saved = Some(saved());
     }
 }
 
@@ -126,7 +126,7 @@ fn an_endless_run_or_monitor_is_interrupted_and_not_counted() {
             let stopped = simulate(&scenario, campaign, &mut fuse).expect("a valid scenario");
             assert_stopped(&stopped.verdict, "the fuse blew");
             assert_eq!((stopped.runs, stopped.tally.steps), (0, 0));
-            assert!(fuse.books.is_none_or(|books| books.runs == 0));
+            assert!(fuse.saved.is_none_or(|saved| saved.runs == 0));
         }
     }
 }
@@ -158,7 +158,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
             assert_stopped(&part.verdict, "the fuse blew");
             let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut Undisturbed);
             assert_eq!(part.digest, prefix.expect("valid").digest, "after {} runs", part.runs);
-            campaign.from = fuse.books.map(Box::new).or(campaign.from.take());
+            campaign.from = fuse.saved.map(Box::new).or(campaign.from.take());
             interruptions += 1;
             None
         });

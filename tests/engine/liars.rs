@@ -138,15 +138,15 @@ fn a_rule_for_all_timers_does_not_silence_byzantine_nodes() {
     let bounded = lied_to(three(true)).timer("guesses", |_| true, Firing::Times(0));
     assert_eq!(counts(&explored(&bounded)), all);
     let asked = || lied_to(three(false).client([(To::Node(NodeId(1)), 5)]));
-    let waiting = asked().timers_wait_for("timers wait for mail", |_| true, |_, _| true);
+    let waiting = asked().timers_wait_for("timers wait for messages in flight", |_| true, |_, _| true);
     assert_eq!(counts(&explored(&waiting)), counts(&explored(&asked())));
 }
 
 #[test]
 fn an_input_for_a_byzantine_node_is_refused() {
     let scenario = lied_to(three(false).client([(To::Node(LIAR), 5), (To::Any, 6)]));
-    let why = explore(&scenario, &Limits::default(), &mut Undisturbed).expect_err("a liar");
-    assert!(why.contains("a liar takes none"), "{why}");
+    let why = explore(&scenario, &Limits::default(), &mut Undisturbed).expect_err("a Byzantine node");
+    assert!(why.contains("a Byzantine node takes none"), "{why}");
 }
 
 #[test]
@@ -329,8 +329,8 @@ fn invalid_byzantine_nodes_are_reported() {
         (|| drop(three(false).with_liars([(NodeId(3), vec![1])])), "the cluster ends at n2"),
         (|| drop(three(false).with_liars([(LIAR, vec![1]), (LIAR, vec![2])])), "n0 is named twice"),
         (|| drop(lied_to(three(false)).with_liars([(NodeId(1), vec![1])])), "in one call"),
-        (|| drop(lied_to(three(false).constraint("anywhere", |_, _| true))), "`boundary` cannot"),
-        (|| drop(lied_to(three(false).input_guard(|_, _, _| true))), "say it behind `with_liars`"),
+        (|| drop(lied_to(three(false).constraint("anywhere", |_, _| true))), "`constraint` cannot"),
+        (|| drop(lied_to(three(false).input_guard(|_, _, _| true))), "call it after `with_liars`"),
     ];
     for (mistake, expected) in table {
         let panic = std::panic::catch_unwind(mistake).expect_err(expected);

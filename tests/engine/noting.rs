@@ -77,13 +77,13 @@ fn each_run_starts_with_fresh_incremental_state() {
 
 /// An incremental check that wrongly passes is caught.
 #[test]
-#[should_panic(expected = "`low` holds still, it says, and does not")]
+#[should_panic(expected = "the incremental check of `low` passes, but the full check fails")]
 fn an_incremental_pass_is_compared_with_the_full_check() {
     built(low().still_noting(|(), _, _, _| true));
 }
 
 #[test]
-#[should_panic(expected = "`ever` is not of nodes")]
+#[should_panic(expected = "`ever` is not an invariant of nodes")]
 fn only_node_invariants_can_be_incremental() {
     let _ =
         Invariant::<Masons>::history("ever", "It holds.", (), |(), _| Ok(())).still(|_, _, _| true);

@@ -13,7 +13,7 @@ use splitbrain::{NodeId, Scenario, Span, Undisturbed, Units};
 
 const A: NodeId = NodeId(0);
 
-fn stormy(kinds: FaultKinds) -> Scenario<Beacon> {
+fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
     (scenario.nodes, scenario.least_nodes) = (5, 5);
     scenario.clocks.of = (0..5).map(NodeId).collect();
@@ -62,7 +62,7 @@ fn each_requested_kind_is_sampled_and_nothing_else_is() {
         (FaultKinds { networks: true, loss: true, ..none }, "x......."),
         (FaultKinds { networks: true, duplication: true, ..none }, ".x......"),
     ] {
-        let scenario = stormy(kinds);
+        let scenario = allowing(kinds);
         assert_eq!(wrong(&storms(&scenario, &Plans::Drawn, 20).tally), row(expected), "{kinds:?}");
         let networks = (0..20).filter(|run| plan_of(&scenario, 1, *run).network.is_some()).count();
         assert_eq!(networks > 0, kinds.networks, "{kinds:?}");
@@ -82,7 +82,7 @@ fn a_preset_injects_its_faults_in_every_run() {
         (Preset::Jepsen, "..xxx.x."),
     ] {
         let plans = Plans::Preset(preset);
-        let scenario = stormy(FaultKinds::ALL);
+        let scenario = allowing(FaultKinds::ALL);
         assert_eq!(wrong(&storms(&scenario, &plans, 20).tally), row(expected), "{preset}");
         let mut faulty = 0;
         for run in 0..20 {
@@ -94,7 +94,7 @@ fn a_preset_injects_its_faults_in_every_run() {
         let timed = !matches!(preset, Preset::Calm);
         assert_eq!(faulty >= 15, timed, "{preset}: {faulty} of 20 runs have faults");
         // No preset injects a fault that the scenario does not allow.
-        let tally = storms(&stormy(FaultKinds::NONE), &plans, 20).tally;
+        let tally = storms(&allowing(FaultKinds::NONE), &plans, 20).tally;
         assert_eq!(wrong(&tally), row("........"), "{preset}");
     }
 }
@@ -102,7 +102,7 @@ fn a_preset_injects_its_faults_in_every_run() {
 #[test]
 fn a_preset_samples_each_of_its_fault_kinds() {
     let drawn = |preset| -> String {
-        let scenario = stormy(FaultKinds { wipes: true, ..FaultKinds::ALL });
+        let scenario = allowing(FaultKinds { wipes: true, ..FaultKinds::ALL });
         let plans = Plans::Preset(preset);
         let plan = |run| plan_under(&scenario, &plans, 1, run).expect("drawn").to_toml();
         (0..60).map(plan).collect()
@@ -127,7 +127,7 @@ fn a_preset_samples_each_of_its_fault_kinds() {
 
 #[test]
 fn jepsen_faults_occur_one_at_a_time_with_pauses_between_them() {
-    let scenario = stormy(FaultKinds::ALL);
+    let scenario = allowing(FaultKinds::ALL);
     for run in 0..20 {
         let plan = plan_under(&scenario, &Plans::Preset(Preset::Jepsen), 1, run).expect("drawn");
         let mut last = Span::ZERO;
@@ -248,21 +248,21 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
             &scenario,
             fault("{ wipe = \"n0\" }"),
             Some(2),
-            "storm wipes no disks, and what must hold",
+            "does not simulate disk wipes, and its invariants",
         ),
-        (&tame, fault("{ crash = \"n0\" }"), Some(2), "crashes no nodes"),
-        (&tame, fault("{ isolate = \"n0\" }"), Some(2), "cuts no links"),
-        (&tame, fault("{ pause = \"n0\" }"), Some(2), "lets no node stand still"),
-        (&tame, fault("{ stuck = \"n0\" }"), Some(2), "lets no clock be off"),
+        (&tame, fault("{ crash = \"n0\" }"), Some(2), "does not simulate crashes"),
+        (&tame, fault("{ isolate = \"n0\" }"), Some(2), "does not simulate partitions"),
+        (&tame, fault("{ pause = \"n0\" }"), Some(2), "does not simulate pauses"),
+        (&tame, fault("{ stuck = \"n0\" }"), Some(2), "does not simulate clock faults"),
         (
             &tame,
             "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"".into(),
             Some(2),
-            "lets no clock be off",
+            "does not simulate clock faults",
         ),
-        (&tame, "stormy = \"9s\"\nloss = 5".into(), None, "loses no messages"),
-        (&tame, "stormy = \"9s\"\nduplication = 5".into(), None, "doubles nothing"),
-        (&tame, lossy(), Some(2), "loses no messages"),
+        (&tame, "stormy = \"9s\"\nloss = 5".into(), None, "does not simulate message loss"),
+        (&tame, "stormy = \"9s\"\nduplication = 5".into(), None, "does not simulate duplication"),
+        (&tame, lossy(), Some(2), "does not simulate message loss"),
     ] {
         let error = Plan::from_toml_for(&text, scenario).expect_err(&text);
         assert_eq!(error.line, line, "{text}\n{error}");
@@ -285,7 +285,7 @@ fn a_plan_has_no_more_clients_than_the_scenario() {
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
     assert_eq!(read("stormy = \"1s\"").expect("a plan").workload.clients, 2);
     let many = read("stormy = \"1s\"\nworkload = { clients = 5 }").expect_err("too many");
-    assert!(many.why.contains("5 clients ask, and the scenario has 2"), "{many}");
+    assert!(many.why.contains("5 clients, but the scenario allows 2"), "{many}");
 }
 
 #[test]
@@ -305,7 +305,7 @@ fn special_links_and_loss_are_part_of_a_plan() {
 fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let all = FaultKinds { wipes: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { patterns: true, waves: true, networks: true, ..all };
-    let free = stormy(kinds);
+    let free = allowing(kinds);
     for (keeps, least) in [(Keeps::Majority, 3), (Keeps::AtLeast(4), 4)] {
         let mut kept = free.clone();
         kept.storm = kept.storm.keeps(keeps);
@@ -359,8 +359,8 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     "#;
     let error = Plan::from_toml_for(text, &scenario).expect_err("n2 is alone");
     assert_eq!(error.line, Some(7), "{error}");
-    let why = "n1 is cut off: from 2s on no 2 of the 3 nodes would be up and reach each other, and \
-               the scenario's storm keeps as many alive";
+    let why = "n1 is cut off: from 2s on, no 2 of the 3 nodes would be up and connected, which \
+               the scenario requires";
     assert!(error.why.starts_with(why), "{error}");
     assert!(Plan::from_toml_for(text, &beacons(3)).is_ok(), "others keep nothing");
     let apart = text.replace("at = \"2s\"", "at = \"3s\"");

@@ -101,9 +101,9 @@ fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
         (vec![Step::new(A, Act::Crash), set()], 2, "n0 is down"),
         (vec![Step::new(A, Act::Tick)], 1, "n0 has no clock"),
         (vec![beyond], 1, "the cluster has no n5: it ends at n1"),
-        (vec![choose(&[])], 1, "its handler chooses [0], the step says []"),
-        (vec![choose(&[2])], 1, "its handler chooses [1], the step says [2]"),
-        (vec![set(), choose(&[1, 0])], 2, "its handler chooses [1], the step says [1, 0]"),
+        (vec![choose(&[])], 1, "its handler chooses [0], but the step records []"),
+        (vec![choose(&[2])], 1, "its handler chooses [1], but the step records [2]"),
+        (vec![set(), choose(&[1, 0])], 2, "its handler chooses [1], but the step records [1, 0]"),
     ] {
         let mut file = file(&scenario(), trace());
         file.steps = steps;

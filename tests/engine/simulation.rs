@@ -557,5 +557,5 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
     let beacons = simulate(&beacons(3), &steady, &mut Undisturbed).expect("it makes sense");
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
-    assert!(covered.contains("50 runs, each made twice"), "{covered}");
+    assert!(covered.contains("50 runs, each executed twice"), "{covered}");
 }

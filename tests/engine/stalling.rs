@@ -204,9 +204,9 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     let report = ReplayReport::of(&file, &restored);
     assert!(matches!(report.outcome, ReplayOutcome::Breaks { as_recorded: true, .. }));
     // With the fix, it makes progress.
-    let mended = file.restore(callers(3, true));
-    let mended = Scenario { protocol: Caller { asks_again: true, panics: false }, ..mended };
-    assert_eq!(file.replay(&mended), Replay::RanToEnd);
+    let fixed = file.restore(callers(3, true));
+    let fixed = Scenario { protocol: Caller { asks_again: true, panics: false }, ..fixed };
+    assert_eq!(file.replay(&fixed), Replay::RanToEnd);
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), &text).expect("a file");
     assert_reproduces(folder.path(), &[scenario]);
@@ -253,17 +253,17 @@ fn bad_files_are_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let step = json!([{"node": "n0", "act": "crash"}]);
     let table = [
-        ("/steps", step.clone(), "expected one of the two"),
+        ("/steps", step.clone(), "it has both `run` and `steps`"),
         (
             "/run/plan/faults/0/fault",
             json!({"crash": "n9"}),
-            "its run cannot be made: the plan: n9",
+            "its plan does not match the scenario: the plan: n9",
         ),
         ("/run/plan/faults/0/fault", json!({"explode": "n0"}), "unknown variant `explode`"),
         ("/run/seed", json!(-1), "invalid value"),
         ("/run", json!({"seed": 1}), "missing field `run`"),
         ("/run/plan/stormy", json!("18446744073709s"), "is too long"),
-        ("/invariant", json!("no-panic"), "nothing that runs of `callers` must come to"),
+        ("/invariant", json!("no-panic"), "not the progress goal of `callers`"),
     ];
     for (place, value, why) in table {
         let mut bad = good.clone();
@@ -314,7 +314,7 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     for text in [story.to_text(), story.to_svg()] {
         assert!(text.contains("these are the last 24"), "{text}");
         assert!(text.contains("n0, with no timer set"), "{text}");
-        assert!(text.contains("stuck: in ten times as long"), "{text}");
+        assert!(text.contains("stuck: no progress, even with ten times"), "{text}");
     }
 }
 
@@ -388,7 +388,7 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let mut long = callers(2, true);
     long.storm.steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
-    assert_eq!(detour.why, "the run is ended after 10 steps");
+    assert_eq!(detour.why, "the run is truncated after 10 steps");
     // With the fix, the rendered trace continues until an answer arrives.
     let story = file.story(&callers(2, true));
     assert_eq!(story.ending, Ending::RanToEnd);
@@ -479,8 +479,8 @@ fn a_progress_goal_has_its_own_name_and_timeout() {
     let mut hasty = callers(2, true);
     hasty.storm = hasty.storm.lasts(1.s(), 0.s());
     for (scenario, expected) in [
-        (same, "an invariant and the goal of progress are called `answered`: rename one"),
-        (hasty, "say how long runs are waited for (Storm::lasts)"),
+        (same, "an invariant and the progress goal are both called `answered`: rename one"),
+        (hasty, "lengthen it (Storm::lasts)"),
     ] {
         let why = simulate(&scenario, &Campaign::new(1, 1), &mut Undisturbed).unwrap_err();
         assert!(why.ends_with(expected), "{why}");

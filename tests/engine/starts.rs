@@ -87,7 +87,7 @@ fn a_trace_begins_with_how_nodes_started() {
     assert_eq!((there.world.nodes[0].state, there.world.nodes[1].state), (1, 2));
     assert_eq!(there.world.mail[1].letters()[0].message, 1);
     let first = follow_all(&scenario(3), &one_more([1, 2])[2..]).expect("it can happen");
-    assert_eq!(first.world.nodes[1].state, 0, "what is not told is the first alternative");
+    assert_eq!(first.world.nodes[1].state, 0, "an unrecorded choice is the first one");
     let Replay::WentAnotherWay(detour) = replay(&scenario(3), &one_more([1, 3]), None) else {
         panic!("there is no lot 3");
     };

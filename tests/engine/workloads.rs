@@ -213,8 +213,8 @@ fn a_client_retries_and_gives_up_as_configured() {
         // A number always stands for the same operation and key, even in a retry under a new
         // number.
         let what = |(_, wanted): &(u64, Wanted)| (wanted.operation, wanted.key);
-        let anew = matches!(plan.workload.retries, Some(Retries::Anew(_)));
-        for pair in found.windows(2).filter(|pair| anew || pair[0].1.number == pair[1].1.number) {
+        let as_new = matches!(plan.workload.retries, Some(Retries::Anew(_)));
+        for pair in found.windows(2).filter(|pair| as_new || pair[0].1.number == pair[1].1.number) {
             assert_eq!(what(&pair[0]), what(&pair[1]), "{plan}");
         }
     }
@@ -377,17 +377,17 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
     let three = "arrivals = { poisson = { every = \"1s\", outstanding = 4 } }";
     for (scenario, workload, why) in [
         (&rich, "mix = { scan = 1 }", "no operation `scan`; choose from: read, write"),
-        (&rich, "keys = { uniform = { of = 11 } }", "11 keys, and the scenario has 10"),
+        (&rich, "keys = { uniform = { of = 11 } }", "11 keys, but the scenario has 10"),
         (
             &rich,
             three,
-            "3 clients with 4 requests outstanding each are 12 at once, and the scenario has 9",
+            "3 clients with 4 requests outstanding each need 12 sessions, but the scenario has 9",
         ),
-        (&rich, "clients = 10", "10 clients ask, and the scenario has 9"),
+        (&rich, "clients = 10", "10 clients, but the scenario allows 9"),
         (&plain, "clients = 1, keys = \"one\"", "neither keys nor operations"),
         (&plain, "clients = 1, mix = { read = 1 }", "neither keys nor operations"),
-        (&plain, &format!("clients = 1, {three}"), "are 4 at once, and the scenario has 2"),
-        (&laned, three, "ask what it says, one after another"),
+        (&plain, &format!("clients = 1, {three}"), "need 4 sessions, but the scenario has 2"),
+        (&laned, three, "follow fixed scripts"),
         (&silent, "retries = { same = { fixed = \"1s\" } }", "wait for no answer"),
         (&silent, "gives_up = 1, waits = \"1s\"", "wait for no answer"),
     ] {

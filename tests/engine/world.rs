@@ -195,7 +195,7 @@ fn a_timer_with_a_timing_assumption_waits_only_for_the_named_messages() {
     let why = follow_all(&scenario, &early).expect_err("it is held back");
     assert_eq!(why, "1 is held back at n0: answers come before timer 1");
     let why = scenario.links(Links::Set).validate().expect_err("nothing ever leaves a set");
-    assert!(why.starts_with("timers cannot be held back on set links"), "{why}");
+    assert!(why.starts_with("timers cannot wait for messages on set links"), "{why}");
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn only_nodes_with_a_clock_tick_and_only_within_the_bounds() {
 fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
     let tick = || Step::new(A, splitbrain::Act::Tick);
     let why = follow_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart");
-    assert_eq!(why, "n0's clock is 2 ticks ahead of the slowest, the most assumed");
+    assert_eq!(why, "n0's clock is 2 ticks ahead of the slowest, which is the assumed maximum");
     let clockless = Step::new(C, splitbrain::Act::Tick);
     assert_eq!(follow_all(&clocks(9, 9), &[clockless]).expect_err("no clock"), "n2 has no clock");
 }
@@ -293,9 +293,9 @@ fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     for (choices, expected) in [
         (vec![0], Ok(Note::Chose(0))),
         (vec![2], Ok(Note::Chose(2))),
-        (vec![], Err("its handler chooses [0], the step says []")),
-        (vec![3], Err("its handler chooses [2], the step says [3]")),
-        (vec![1, 0], Err("its handler chooses [1], the step says [1, 0]")),
+        (vec![], Err("its handler chooses [0], but the step records []")),
+        (vec![3], Err("its handler chooses [2], but the step records [3]")),
+        (vec![1, 0], Err("its handler chooses [1], but the step records [1, 0]")),
     ] {
         let mut step = steps(&scenario, &["n0: input"]).remove(0);
         step.choices = choices;

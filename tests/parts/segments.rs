@@ -18,12 +18,12 @@ fn a_list_has_the_same_values_wherever_it_was_truncated() {
         for to in [0, 1, 32, 40, 64, 65, 96, 190, 192, 199, 200] {
             for more in [0, 1, 31, 32, 70] {
                 let (segments, plain) = pair(from, to, more);
-                let anew: Segments<usize> = plain.iter().copied().collect();
+                let rebuilt: Segments<usize> = plain.iter().copied().collect();
                 let what = format!("{from}..{to} and {more}");
                 assert_eq!(segments.len(), plain.len(), "{what}");
                 assert!(segments.iter().eq(&plain), "{what}: {segments:?}");
                 assert!(segments.iter().rev().eq(plain.iter().rev()), "{what}");
-                assert_eq!((segments.last(), &segments), (plain.last(), &anew), "{what}");
+                assert_eq!((segments.last(), &segments), (plain.last(), &rebuilt), "{what}");
                 for place in [0, 1, 31, 32, 33, 63, 64, 100, 269, 270] {
                     assert_eq!(segments.get(place), plain.get(place), "{what} at {place}");
                     let (place, end) = (place.min(plain.len()), plain.len());

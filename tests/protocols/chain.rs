@@ -43,7 +43,7 @@ fn a_server_removed_while_it_serves_never_rejoins() {
     let found = common::shortest(&ChainModel, "joins", "no-lives", &settings, &limits);
     assert_eq!(found, Some(7));
     let storm = common::scenario(&ChainModel, "storm", Some("no-lives"), &[]);
-    let found = common::stormed(&storm, Some(whole), 20);
+    let found = common::simulated(&storm, Some(whole), 20);
     assert!(found.failure.is_some(), "{}", found.verdict);
 }
 

@@ -175,7 +175,7 @@ pub fn protocol_holds_where_bugs_show<M: Model>(
 }
 
 /// Simulates a scenario until a run violates `invariant`, or any invariant if that is `None`.
-pub fn stormed<P: Protocol>(
+pub fn simulated<P: Protocol>(
     scenario: &Scenario<P>,
     invariant: Option<&str>,
     runs: u64,
@@ -192,7 +192,7 @@ pub fn storm_breaks_nothing<M: Model>(
     settings: Settings<'_>,
     runs: u64,
 ) -> Simulation<M::Protocol> {
-    let found = stormed(&scenario(model, name, None, settings), None, runs);
+    let found = simulated(&scenario(model, name, None, settings), None, runs);
     assert_eq!(found.failures, 0, "{name} with {settings:?}: {}", found.verdict);
     found
 }

@@ -60,7 +60,7 @@ fn lived_through(kind: Kind, history: &[Happens]) -> Vec<(AnyCrdt, Past)> {
                 if value.admits(*change) {
                     let before = value.clone();
                     let delta = value.apply(*change);
-                    assert_eq!(before.merged(&delta), *value, "{delta:?} tells of {change:?}");
+                    assert_eq!(before.merged(&delta), *value, "{delta:?} carries {change:?}");
                     past.record(ReplicaId::new(*at), *change);
                     copies.push((value.clone(), past.clone()));
                 }

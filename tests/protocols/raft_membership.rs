@@ -89,7 +89,7 @@ fn simulated_membership_changes_make_progress() {
         ("storm-joint", &[("noop", 0)]),
         ("storm-joint", &[("nodes", 3)]),
     ] {
-        let report = common::stormed(&scenario(name, None, given), None, 30);
+        let report = common::simulated(&scenario(name, None, given), None, 30);
         assert!(report.verdict.holds(), "{name}, {given:?}: {}", report.verdict);
     }
 }
@@ -97,7 +97,7 @@ fn simulated_membership_changes_make_progress() {
 #[test]
 fn removed_servers_block_progress_unless_the_others_are_loyal() {
     let storm = scenario("storm", None, &[("loyal", 0)]);
-    let report = common::stormed(&storm, None, 200);
+    let report = common::simulated(&storm, None, 200);
     let failure = report.failure.expect("a run that stalls");
     assert_eq!(failure.violation.invariant, "entry-committed", "{}", failure.violation.reason);
 }
@@ -186,7 +186,7 @@ fn membership_changes_work_together_with_every_other_feature() {
                     if state.log.base().members.is_some())
                 },
             ));
-        let report = common::stormed(&scenario, None, runs);
+        let report = common::simulated(&scenario, None, runs);
         assert!(report.verdict.holds(), "{reads:?}: {}", report.verdict);
     }
 }

@@ -239,7 +239,7 @@ proptest! {
 }
 
 #[test]
-#[should_panic(expected = "`mail` looks at mail, which is not seen through")]
+#[should_panic(expected = "`mail` reads the messages in flight, so it cannot be seen through")]
 fn invariants_of_the_global_state_cannot_be_embedded() {
     let held: Invariant<Table> = Invariant::world("mail", "Any mail will do.", |_, _| Ok(()));
     let _: Invariant<Shell> = held.seen_through();

@@ -84,10 +84,10 @@ fn told(explored: Exploration<Table>) -> String {
 fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
     let exactly = |covered: String| {
         let covered = covered.replace(
-            "within these bounds, but for what fingerprints may have missed",
+            "within these bounds, unless fingerprints collided",
             "exhaustively within these bounds",
         );
-        covered.split("; states told apart").next().expect("a first part").to_string()
+        covered.split("; states compared").next().expect("a first part").to_string()
     };
     let verdict = match explored.verdict {
         Verdict::Holds { covered } => Verdict::Holds { covered: exactly(covered) },

@@ -150,7 +150,7 @@ fn elections_recover_or_loop_forever() {
         ("3 nodes, a crash and a restart", votes(GOOD, 3, AND_BACK)),
         ("candidates never retry", votes(once, 2, Faults::NONE)),
         ("n1 is behind, others wait on", votes(behind(Behind::RunsOn), 3, Faults::NONE)),
-        ("n1 is behind, others wait anew", votes(behind(Behind::SetAnew), 3, Faults::NONE)),
+        ("n1 is behind, others reset their timers", votes(behind(Behind::SetAnew), 3, Faults::NONE)),
         (
             "the same, terms unknown",
             votes(Vote { shows: false, ..behind(Behind::SetAnew) }, 3, Faults::NONE),
@@ -165,9 +165,9 @@ fn elections_recover_or_loop_forever() {
             "3 nodes, a crash and a restart: `well` within at most 1 timeout",
             "candidates never retry: behind 2: after faults stop, a run ends: nobody leads",
             "n1 is behind, others wait on: `well` within at most 4 timeouts",
-            "n1 is behind, others wait anew: behind 0: after faults stop, a run can loop for ever (3 steps): nobody leads; it could recover, but nothing forces it to",
-            "the same, terms unknown: whether it recovers is not known: `well`: a run still waits after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
-            "odd terms only: whether it recovers is not known: `well`: terms are more than compared: `n1: deliver Ask(1) from n0` does otherwise in Voter { term: 0, votes: {}, leads: false, follows: false } if terms are higher",
+            "n1 is behind, others reset their timers: behind 0: after faults stop, a run can loop for ever (3 steps): nobody leads; it could recover, but nothing forces it to",
+            "the same, terms unknown: whether it recovers is not known: `well`: a run has not recovered after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
+            "odd terms only: whether it recovers is not known: `well`: the protocol does more with terms than compare and increment them: `n1: deliver Ask(1) from n0` behaves differently in Voter { term: 0, votes: {}, leads: false, follows: false } with higher terms",
         ],
     );
 }
@@ -176,7 +176,7 @@ fn elections_recover_or_loop_forever() {
 fn known_traps_for_liveness_checkers_are_avoided() {
     let ill = Scenario::new("ill", Ill, 2).timer("timeouts", |_| true, Firing::Times(2));
     let ill = recovers(ill, |_, nodes| when(nodes[1].state, "n1 has not taken over"));
-    let mut all = vec![("a timer that heartbeats set anew".to_string(), said(&ill))];
+    let mut all = vec![("a timer that heartbeats reset".to_string(), said(&ill))];
     for (trap, nodes, links) in [
         (Trap::Joins, 1, Links::Unordered),
         (Trap::Cycles, 1, Links::Unordered),
@@ -199,7 +199,7 @@ fn known_traps_for_liveness_checkers_are_avoided() {
     check(
         &all,
         &[
-            "a timer that heartbeats set anew: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
+            "a timer that heartbeats reset: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
             "Joins, Unordered: `well` within at most 2 timeouts",
             "Cycles, Unordered: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
             "Chatters, Fifo: whether it recovers is not known: `well`: messages can flow for ever while a timer stays set, and timers fire only when no message is in flight",

@@ -160,7 +160,7 @@ impl System {
     }
 
     /// Returns the successors of a state before faults stop.
-    fn stormy(&self, world: &World) -> Vec<World> {
+    fn faulty_successors(&self, world: &World) -> Vec<World> {
         let mut all = Vec::new();
         for me in 0..2 {
             let [crashes, restarts, drops] = world.left;
@@ -244,7 +244,7 @@ impl System {
         let mut work = vec![first];
         while let Some(world) = work.pop() {
             work.extend(
-                self.stormy(&world).into_iter().filter(|next| reached.insert(next.clone())),
+                self.faulty_successors(&world).into_iter().filter(|next| reached.insert(next.clone())),
             );
         }
         for world in reached {

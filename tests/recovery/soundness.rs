@@ -87,7 +87,7 @@ fn every_recovery_invariant_is_checked() {
 #[test]
 fn a_limit_that_ends_the_recovery_search_is_inconclusive() {
     let verdict = explored(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
-    assert_verdict(&verdict, "inconclusive", "`done`: out of room");
+    assert_verdict(&verdict, "inconclusive", "`done`: state limit reached");
 }
 
 /// The search first looks for a failing run after 32,768 states.
@@ -103,7 +103,7 @@ fn terms_are_not_merged_if_the_invariant_depends_on_their_height() {
     let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
     // Term 3 never recovers, but term 1, with which it would be merged, does.
     let scenario = recovers(scenario, |it, nodes| when(nodes[0].state == it.last, "it is not 2"));
-    assert!(said(&scenario).contains("depends on how high they are"), "{}", said(&scenario));
+    assert!(said(&scenario).contains("depends on their absolute values"), "{}", said(&scenario));
 }
 
 /// Sends itself rising terms, two at a time, until one overtakes the other.

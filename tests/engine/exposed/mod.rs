@@ -154,20 +154,19 @@ fn table(page: &mut String, rows: &[Row]) -> Vec<String> {
 fn page() -> String {
     let mut page = format!(
         "# What each kind of fault exposes\n\n\
-         This page is written by `GOLDENS=write cargo test exposed`, and held to the \
-         simulator by the same test.\n\n\
-         A kind of fault that exposes no bug is worth nothing. For each kind there is a bug here that a \
-         campaign of {RUNS} runs with that kind alone finds; the same campaign without it finds nothing, \
-         and the protocol without the bug survives it. Bugs are those of the catalog \
-         ([bugs.md](bugs.md)) or deliberate mistakes of toy protocols \
+         `GOLDENS=write THOROUGH=1 cargo test exposed` writes this page, and the same test checks \
+         it against the simulator.\n\n\
+         Each row names a bug that {RUNS} runs with only that kind of fault find. The same runs \
+         without the fault find nothing, and the protocol without the bug passes with it. The \
+         bugs come from the catalog ([bugs.md](bugs.md)) or are planted in toy protocols \
          (`tests/engine/mistakes.rs`, `mishaps.rs`).\n\n\
-         ## Faults, in a plan written by hand\n\n"
+         ## Faults in an explicit plan\n\n"
     );
     let mut untrue = table(&mut page, &faults());
     page.push_str(
-        "\n## Kinds that a storm draws\n\n\
-         Each run draws its plan with that kind alone; but messages always take a millisecond, unless \
-         they go through a drawn network.\n\n",
+        "\n## Randomly sampled fault kinds\n\n\
+         Each run samples a plan with only that kind of fault. Messages take one millisecond, \
+         unless the network is sampled too.\n\n",
     );
     untrue.extend(table(&mut page, &kinds()));
     assert!(untrue.is_empty(), "{}", untrue.join("\n"));

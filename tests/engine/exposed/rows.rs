@@ -57,42 +57,42 @@ fn through(link: Link) -> Plan {
 }
 
 fn parcels() -> Subject {
-    let mistake = "The source goes on to the next parcel after five tries.";
+    let mistake = "The source gives up on a parcel after five tries.";
     toy(mistake, mistakes::parcels(true), mistakes::parcels(false))
 }
 
 fn hears_majority() -> Subject {
-    let mistake = "Who hears a majority, and nobody lower, leads, and asks for no vote.";
+    let mistake = "A node leads without a vote if it hears a majority and no lower node.";
     toy(mistake, mistakes::epochs(Some(3)), mistakes::epochs(None))
 }
 
 fn hears_none_lower() -> Subject {
-    let mistake = "Who hears nobody lower leads, however few it hears.";
+    let mistake = "A node leads if it hears no lower node, even without a majority.";
     toy(mistake, mistakes::epochs(Some(1)), mistakes::epochs(None))
 }
 
 fn hasty() -> Subject {
-    let mistake = "A node is suspected after 30 ms, as if no network ever were slow.";
+    let mistake = "A node is suspected after only 30 ms.";
     toy(mistake, mistakes::probes(false, 3), mistakes::probes(false, 1_100))
 }
 
 fn no_copy_on_disk() -> Subject {
-    let mistake = "The value is in memory alone, though on three nodes.";
+    let mistake = "The value is replicated on three nodes, but only in memory.";
     toy(mistake, mishaps::memories(Some(10.ms())), mishaps::memories(None))
 }
 
 fn stores_late() -> Subject {
-    let mistake = "A node stores the count of its lives 300 ms after it has told it.";
+    let mistake = "A node stores its restart count 300 ms after announcing it.";
     toy(mistake, mishaps::lives(true), mishaps::lives(false))
 }
 
 fn never_syncs() -> Subject {
-    let mistake = "A node tells the count of its lives, and never syncs its disk.";
+    let mistake = "A node announces its restart count without syncing its disk.";
     toy(mistake, mishaps::journals(true), mishaps::journals(false))
 }
 
 fn no_margin() -> Subject {
-    let mistake = "A lease is passed on at its end, as if all clocks were one.";
+    let mistake = "A lease is reassigned at its expiry, with no margin for clock skew.";
     toy(mistake, mishaps::leases(true), mishaps::leases(false))
 }
 
@@ -135,22 +135,22 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "bridge",
-            "two sides are cut off from each other, but for one node that reaches all",
+            "two sides are cut off from each other, except for one node that reaches all",
             again(1.s(), &[(1.s(), bridge)]),
             hears_majority(),
         ),
         given(
             "circle",
-            "a ring of majorities: each sees one, and no two the same",
+            "a ring in which each node reaches a different majority",
             again(1.s(), &[(1.s(), ring)]),
             hears_majority(),
         ),
         given(
             "one-way",
-            "messages from one node to another are lost, and those back arrive",
+            "messages from one node to another are lost in one direction only",
             again(1.s(), &[(1.s(), Fault::OneWay { from: N0, to: N1 })]),
             toy(
-                "Who hears the other takes it that the other hears it.",
+                "A node assumes that a peer that it hears also hears it.",
                 mistakes::pair(true),
                 mistakes::pair(false),
             ),
@@ -163,7 +163,7 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "slow-node",
-            "messages of a node and to it take many times as long",
+            "messages to and from a node take many times as long",
             again(1.s(), &[(1.s(), Fault::SlowNode { node: N1, times: 10 })]),
             hasty(),
         ),
@@ -175,7 +175,7 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "pause",
-            "a node stands still, and then acts on old news",
+            "a node is paused, and then handles old messages",
             Plan { stormy: 20.s(), ..calm() }
                 .flapping(1.s(), Fault::Pause(N1), [2.s(), 1.s()], 6)
                 .flapping(2.s(), Fault::Pause(N2), [2.s(), 1.s()], 6),
@@ -183,13 +183,13 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "crash",
-            "a node is down, and comes back with what it keeps",
+            "a node crashes, and restarts with its durable state",
             turns(&Fault::Crash, 300.ms()),
             known(&RaftModel, "ack-before-durable"),
         ),
         given(
             "crash loop",
-            "a node crashes again and again",
+            "a node crashes repeatedly",
             calm().crash_loop(1.s(), N0, [50.ms(), 100.ms()], 5),
             stores_late(),
         ),
@@ -198,7 +198,7 @@ pub(super) fn faults() -> Vec<Row> {
             "nodes crash one after another",
             calm().rolling_restart(1.s(), &all, 300.ms(), 500.ms()),
             toy(
-                "Who restarts asks the others for what it had in memory, and not before two seconds.",
+                "A restarted node waits two seconds before it fetches its state from the others.",
                 mishaps::memories(Some(2.s())),
                 mishaps::memories(None),
             ),
@@ -211,17 +211,17 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "wipe",
-            "a node is down, and comes back with an empty disk",
+            "a node crashes, and restarts with an empty disk",
             again(300.ms(), &[(1.s(), Fault::Wipe(N1))]),
             toy(
-                "The source never goes back behind what a keeper once had.",
+                "The source never resends what a keeper once acknowledged.",
                 mishaps::copies(true),
                 mishaps::copies(false),
             ),
         ),
         given(
             "power-cut",
-            "a node is without power, and loses what it did not sync",
+            "a node loses power, and with it all unsynced data",
             again(300.ms(), &[(1.s(), Fault::PowerCut(N0))]),
             never_syncs(),
         ),
@@ -234,19 +234,19 @@ pub(super) fn faults() -> Vec<Row> {
         given("clock drift", "a clock goes too fast or too slow", clock(0, 200_000), no_margin()),
         given(
             "jump",
-            "a clock jumps, and back at the end",
+            "a clock jumps, and jumps back when the fault ends",
             again(1.s(), &[(1.s(), Fault::Jump { node: N0, by: 5_000_000 })]),
             no_margin(),
         ),
         given(
             "stuck",
-            "a clock reads the same until the end",
+            "a clock stands still until the fault ends",
             again(1.s(), &[(1.s(), Fault::Stuck(N1)), (1_500.ms(), Fault::Stuck(N2))]),
             no_margin(),
         ),
         given(
             "smear",
-            "a clock is corrected little by little, and its timers run faster or slower",
+            "a clock is corrected gradually, and its timers run faster or slower",
             again(1.s(), &[(1.s(), Fault::Smear { node: N0, by: 100_000 })]),
             no_margin(),
         ),
@@ -258,12 +258,12 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         against(
             "loss in bursts",
-            "messages are lost, many after one another; without, as many one by one",
+            "messages are lost in bursts; the control loses as many independently",
             through(Link { loss: bursts, ..one() }),
             through(Link { loss: Loss::Independent(48_000), ..one() }),
             parcels(),
         ),
-        given("loss", "messages are lost one by one", Plan { loss: 500_000, ..calm() }, parcels()),
+        given("loss", "messages are lost independently", Plan { loss: 500_000, ..calm() }, parcels()),
         given(
             "duplication",
             "messages arrive twice",
@@ -272,26 +272,26 @@ pub(super) fn faults() -> Vec<Row> {
         ),
         given(
             "reordering",
-            "messages overtake each other, since each takes as long as it takes",
+            "messages overtake each other, because latency varies",
             Plan { latency: slowly, ..calm() },
             known(&ClocksModel, "vector-gap"),
         ),
         given(
             "bandwidth",
-            "a link takes so many messages a second, and the others queue",
+            "a link has a limited message rate, and queues the excess",
             through(Link { per_second: 50, ..one() }),
             toy(
-                "Who is not answered asks on, and so fills the link itself.",
+                "A node keeps probing without an answer, and saturates the link.",
                 mistakes::probes(true, 100),
                 mistakes::probes(false, 100),
             ),
         ),
         given(
             "clients that give up",
-            "a client goes on to another request without an answer",
+            "a client sends its next request without an answer to the last",
             leaving,
             toy(
-                "A client's next request stands for its last.",
+                "A client's next request replaces its last.",
                 mistakes::counter(true),
                 mistakes::counter(false),
             ),
@@ -318,17 +318,17 @@ pub(super) fn kinds() -> Vec<Row> {
         ),
         drawn(
             "pauses",
-            "nodes stand still",
+            "nodes are paused",
             FaultKinds { pauses: true, ..none },
             known(&LockModel, "return-after-expiry"),
         ),
         drawn("crashes", "nodes crash", FaultKinds { crashes: true, ..none }, stores_late()),
         drawn(
             "wipes",
-            "nodes come back with an empty disk",
+            "nodes restart with an empty disk",
             FaultKinds { wipes: true, ..none },
             toy(
-                "The source never goes back behind what a keeper once had.",
+                "The source never resends what a keeper once acknowledged.",
                 mishaps::copies(true),
                 mishaps::copies(false),
             ),
@@ -348,7 +348,7 @@ pub(super) fn kinds() -> Vec<Row> {
         drawn("slow", "nodes and links are slow", FaultKinds { slow: true, ..none }, hasty()),
         drawn(
             "waves",
-            "nodes crash all at once, one after another, again and again",
+            "nodes crash together, in turn, or repeatedly",
             FaultKinds { waves: true, ..none },
             no_copy_on_disk(),
         ),
@@ -360,13 +360,13 @@ pub(super) fn kinds() -> Vec<Row> {
         ),
         drawn(
             "networks",
-            "messages go through a drawn network",
+            "messages go through a random network",
             FaultKinds { networks: true, ..none },
             hasty(),
         ),
         drawn(
             "power",
-            "the power of nodes fails",
+            "nodes lose power",
             FaultKinds { power: true, ..none },
             never_syncs(),
         ),
