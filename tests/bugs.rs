@@ -3,9 +3,9 @@
 //!
 //! `splitbrain bugs --markdown docs/bugs.md --save counterexamples` writes the page. All its
 //! figures except the times are checked here. Instead of repeating a whole campaign, the tests
-//! repeat the failing run, and the runs before it only if there are few. The quick suite skips
-//! large searches and long runs, and the thorough suite does not shrink the longest runs. `DEEP=1
-//! cargo test --release bugs` checks every row in full.
+//! repeat the failing run, and the runs before it only if there are few. The quick suite takes one
+//! bug of each model, and the thorough suite does not shrink the longest runs.
+//! `DEEP=1 cargo test --release bugs` checks every row in full.
 //!
 //! Each model's own tests check that the correct protocol passes in the same scenarios.
 
@@ -22,7 +22,11 @@ use super::{BUGS as PAGE, catalog, deep, thorough};
 
 /// If a bug is found within this many runs, the earlier runs are repeated too.
 fn first_few() -> u64 {
-    if deep() { 100 } else { 20 }
+    match (deep(), thorough()) {
+        (true, _) => 100,
+        (false, true) => 20,
+        (false, false) => 3,
+    }
 }
 
 /// Failing runs with more steps are not shrunk.
@@ -30,15 +34,9 @@ fn long() -> usize {
     match (deep(), thorough()) {
         (true, _) => usize::MAX,
         (false, true) => 250,
-        (false, false) => 100,
+        (false, false) => 30,
     }
 }
-
-/// Larger searches run only in the thorough suite.
-const LARGE: usize = 150_000;
-
-/// Longer failing runs are repeated only in the thorough suite.
-const LONGEST: usize = 1_000;
 
 /// The figures that the page lists for one bug.
 #[derive(Debug)]
@@ -98,23 +96,28 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario, bug, ..Request::default() }
 }
 
-/// Calls `check` with each bug in the catalog and its row.
-fn with_each_bug(check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
+/// Calls `check` with each bug in the catalog and its row. The quick suite takes only the bug of
+/// each model that has the lowest `cost`.
+fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
     let catalog = catalog();
     let rows = page();
-    let bugs = catalog.models().flat_map(|model| model.bugs().iter().map(move |bug| (model, bug)));
-    with_each(bugs.collect::<Vec<_>>(), |(model, bug)| {
-        let row = rows.get(&(model.name().to_string(), bug.name.to_string()));
-        let row = row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name));
-        check(model, bug, row);
-    });
+    let mut selected = Vec::new();
+    for model in catalog.models() {
+        let row = |bug: &BugInfo| {
+            let row = rows.get(&(model.name().to_string(), bug.name.to_string()));
+            row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name))
+        };
+        let bugs = model.bugs().iter().map(|bug| (model, bug, row(bug)));
+        match thorough() {
+            true => selected.extend(bugs),
+            false => selected.extend(bugs.min_by_key(|(.., row)| cost(row))),
+        }
+    }
+    with_each(selected, |(model, bug, row)| check(model, bug, row));
 }
 
 /// Asserts that exploration executes the buggy line and finds a trace of the listed length.
 fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
-    if row.states > LARGE && !thorough() {
-        return;
-    }
     let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
     let report = model
         .explore(&request(bug.explored.0, Some(bug.name)), &limits, &mut Undisturbed)
@@ -138,9 +141,6 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
             bug.name
         );
     };
-    if row.found > LONGEST && !thorough() {
-        return;
-    }
     let before = if row.runs <= first_few() { row.runs - 1 } else { 0 };
     let campaign = Campaign {
         first: row.runs - 1 - before,
@@ -181,7 +181,7 @@ fn equivalent_deviations_make_no_difference() {
             assert_eq!(counts(it.settings), counts(&[]), "{}", it.name);
             assert!(
                 PAGE.contains(it.name) && PAGE.contains(it.why),
-                "{}: the page says it",
+                "{}: docs/bugs.md does not list it with this reason",
                 it.name
             );
         }
@@ -202,10 +202,11 @@ fn the_page_has_exactly_one_row_for_each_bug() {
 
 #[test]
 fn exploration_finds_every_bug() {
-    with_each_bug(exploration_finds);
+    with_each_bug(|row| row.states, exploration_finds);
 }
 
 #[test]
 fn simulation_finds_and_shrinks_every_bug_listed_for_it() {
-    with_each_bug(simulation_finds);
+    let steps = |row: &Row| row.simulated.as_ref().map_or(usize::MAX, |it| it.found);
+    with_each_bug(steps, simulation_finds);
 }

@@ -9,7 +9,7 @@ use splitbrain::counterexample::read;
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::Standing;
 
-use super::{COUNTEREXAMPLES as FOLDER, catalog};
+use super::{COUNTEREXAMPLES as FOLDER, catalog, thorough};
 
 fn files() -> Vec<(PathBuf, String)> {
     let entries = std::fs::read_dir(FOLDER).expect("the folder");
@@ -38,13 +38,17 @@ fn there_is_exactly_one_for_each_bug() {
 #[test]
 fn each_reproduces_with_its_bug_and_not_without_it() {
     let catalog = catalog();
-    for (path, text) in files() {
+    for (index, (path, text)) in files().into_iter().enumerate() {
         let place = path.display().to_string();
         let model = catalog.model_of(&text, &place).expect("a model of the catalog");
         let recorded = model.replay(&text, &place, false).expect("a sound file");
         let as_recorded =
             matches!(recorded.outcome, ReplayOutcome::Breaks { as_recorded: true, .. });
         assert!(as_recorded, "{place}: {:?}", recorded.outcome);
+        // A replay without the bug may search the whole scenario again.
+        if index > 0 && !thorough() {
+            continue;
+        }
         let fixed = model.replay(&text, &place, true).expect("a sound file");
         let still_breaks = matches!(fixed.outcome, ReplayOutcome::Breaks { .. });
         assert!(!still_breaks, "{place}: {:?}", fixed.outcome);

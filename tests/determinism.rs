@@ -18,6 +18,7 @@ fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> se
     serde_json::to_value(report.expect("it is listed")).expect("plain data")
 }
 
+#[cfg(thorough)]
 #[test]
 fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
     let catalog = splitbrain_models::catalog();

@@ -1,22 +1,25 @@
-//! How much the tests try.
+//! The three sizes of the test suite.
+//!
+//! - `cargo test` runs the quick suite: every feature and every model once, in small sizes.
+//! - `THOROUGH=1 cargo test` compiles and runs all tests. `.ci/run` does this.
+//! - `DEEP=1 cargo test --release` also raises the size limits.
 
-/// Whether everything is tried: `DEEP=1 cargo test --release`. Else what takes long is left out.
+/// Returns whether `DEEP` is set.
 pub fn deep() -> bool {
     std::env::var_os("DEEP").is_some()
 }
 
-/// Whether large searches, long runs and more random cases are tried: `THOROUGH=1 cargo test`.
-/// `.ci/run` runs that.
+/// Returns whether `THOROUGH` or `DEEP` was set for the build. See `build.rs`.
 pub fn thorough() -> bool {
-    deep() || std::env::var_os("THOROUGH").is_some()
+    cfg!(thorough)
 }
 
-/// The most states that the slow searches are asked to go through. Scenarios that have more, with
-/// all their mail, are compared where everything is tried.
+/// Returns the state limit for the slow searches. Scenarios with more states, counting obsolete
+/// messages, are not compared.
 pub fn most_states() -> usize {
     match (deep(), thorough()) {
         (true, _) => 5_000_000,
         (false, true) => 11_000,
-        (false, false) => 3_600,
+        (false, false) => 1_000,
     }
 }

@@ -1,6 +1,6 @@
-//! Every example runs, and prints what is written beside it.
+//! Runs the example programs, and checks their output.
 //!
-//! `cargo test` builds them all, and then runs this.
+//! `cargo test` builds them first. `cargo test --test all` does not.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,7 +8,7 @@ use std::process::Command;
 use super::REPOSITORY;
 use super::golden::golden;
 
-/// Returns the source files of the examples.
+/// Returns the source files of the models' examples.
 fn sources() -> Vec<PathBuf> {
     let folder = Path::new(REPOSITORY).join("models/examples");
     let entries = std::fs::read_dir(&folder).expect("models/examples");
@@ -26,18 +26,38 @@ fn program(name: &str) -> PathBuf {
     profile.join("examples").join(name).with_extension(std::env::consts::EXE_EXTENSION)
 }
 
+/// Runs an example, which must succeed, and returns its output.
+fn output_of(name: &str) -> String {
+    let output = Command::new(program(name)).output().unwrap_or_else(|error| {
+        panic!("{name} was not built: `cargo test` builds examples ({error})")
+    });
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{name} fails: {errors}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
 #[test]
-fn examples_print_what_is_written_beside_them() {
+fn model_examples_print_their_golden_output() {
     let sources = sources();
     assert!(!sources.is_empty(), "there are examples");
     for source in sources {
-        let name = source.file_stem().expect("a name").to_string_lossy().into_owned();
-        let output = Command::new(program(&name)).output().unwrap_or_else(|error| {
-            panic!("{name} was not built: `cargo test` builds examples ({error})")
-        });
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{name} fails: {errors}");
-        let printed = String::from_utf8(output.stdout).expect("text");
-        golden(&format!("models/examples/{name}.txt"), &printed);
+        let name = source.file_stem().expect("a name").to_string_lossy();
+        golden(&format!("models/examples/{name}.txt"), &output_of(&name));
+    }
+}
+
+/// These cover transition systems and recovery in the quick suite. Their modules check the details.
+#[test]
+fn protocol_examples_print_their_verdicts() {
+    let holds = "holds exhaustively";
+    for (name, expected) in [
+        ("die_hard", &["big: 5 → 4"][..]),
+        ("one_value", &[holds]),
+        ("unfair_lock", &[holds, "the last client waits"]),
+    ] {
+        let output = output_of(name);
+        for text in expected {
+            assert!(output.contains(text), "{name} does not print `{text}`:\n{output}");
+        }
     }
 }

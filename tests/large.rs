@@ -198,6 +198,7 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
     true
 }
 
+#[cfg(thorough)]
 #[test]
 fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
     with_each(splitbrain_models::catalog().models(), |model| {
@@ -212,8 +213,7 @@ fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
         });
-        let (most, most_bugs) = if thorough() { (usize::MAX, 2) } else { (1, 1) };
-        let compared = scenarios.take(most).count() + bugs.take(most_bugs).count();
+        let compared = scenarios.count() + bugs.take(2).count();
         // If all are too large, the first levels of one are compared.
         let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
         let mut depths = (3..=6).rev();
@@ -260,6 +260,7 @@ fn kept_in(folder: &Path) -> Limits {
     Limits { checkpoint: Some(folder.to_path_buf()), ..Limits::default() }
 }
 
+#[cfg(thorough)]
 #[test]
 fn states_that_outgrow_memory_go_to_disk() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -395,6 +396,7 @@ fn workers_with_different_searches_are_refused() {
 
 /// The test runs itself in a child process, under the limit.
 #[cfg(target_os = "linux")]
+#[cfg(thorough)]
 #[test]
 fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     if std::env::var_os("UNDER_ULIMIT").is_some() {

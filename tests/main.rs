@@ -1,12 +1,19 @@
-//! Whole systems: the engine on small protocols that can be counted by hand and on random ones,
-//! every model, every known bug and saved counterexample, the examples, and what the pages of the
-//! repository say of them. One program, so that it is compiled once and uses all cores while it
-//! runs.
+//! Integration tests of the engine, the models, the examples and the docs. They are one program, so
+//! that generic code is compiled once and the tests share all cores.
+//!
+//! Modules under `cfg(thorough)` are compiled only by `THOROUGH=1 cargo test`. Put a new test there
+//! unless it is the only one of its feature: each protocol type adds about a second to the build.
+
+// Helpers in the quick modules also serve the thorough ones.
+#![cfg_attr(not(thorough), allow(dead_code, unused_imports))]
 
 mod architecture;
+#[cfg(thorough)]
 mod assertions;
 mod bugs;
+#[cfg(thorough)]
 mod caspaxos;
+#[cfg(thorough)]
 mod conformance;
 mod counterexamples;
 mod determinism;
@@ -15,33 +22,40 @@ mod effort;
 mod engine;
 mod example;
 mod examples;
+mod features;
 mod golden;
 mod large;
 mod models;
+#[cfg(thorough)]
 mod monitor_search;
+#[cfg(thorough)]
 mod packed;
+#[cfg(thorough)]
 mod parts;
+#[cfg(thorough)]
 mod protocols;
+#[cfg(thorough)]
 mod random_protocols;
 mod readme;
+#[cfg(thorough)]
 mod recovery;
+#[cfg(thorough)]
 mod symmetry;
+#[cfg(thorough)]
 mod transitions;
 
 use effort::{deep, most_states, thorough};
 use splitbrain_models::catalog;
 
-/// Where the files of the repository lie.
+/// The root of the repository.
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.
 const BUGS: &str = include_str!("../docs/bugs.md");
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples");
 
-/// How many random cases are tried: as many as `PROPTEST_CASES` says, or `all` of them where the
-/// tests are thorough, or else a third. They are the same in each run, and the first of a larger
-/// number.
-fn cases(all: u32) -> u32 {
-    let asked = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok());
-    asked.unwrap_or(if thorough() { all } else { all / 3 })
+/// Returns the number of random cases to try: `PROPTEST_CASES` if it is set, or else `usual`. The
+/// cases are the same in every run, and a larger number starts with the same ones.
+fn cases(usual: u32) -> u32 {
+    std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(usual)
 }

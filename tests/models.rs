@@ -22,7 +22,8 @@ fn every_model_has_the_same_states_in_both_searches() {
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Explore);
         assert!(!requests.is_empty(), "{} has something to explore", model.name());
-        let compared = requests.iter().filter(|request| agrees(model, request)).count();
+        let most = if thorough() { usize::MAX } else { 1 };
+        let compared = requests.iter().filter(|request| agrees(model, request)).take(most).count();
         assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
     });
 }
@@ -39,6 +40,7 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
         |limits: &Limits| model.explore(request, limits, &mut Undisturbed).expect("it is listed");
     let mut ours = explore(&limits);
     if ours.states >= most_states() {
+        assert!(ours.counterexamples.is_empty(), "{}: {}", model.name(), ours.verdict);
         eprintln!("{} {} is too large to compare", model.name(), request.scenario);
         return false;
     }
@@ -62,15 +64,17 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Simulate);
         assert!(!requests.is_empty(), "{} has something to simulate", model.name());
+        if !thorough() {
+            // Three runs must not fail, but need not reach every goal.
+            goals_missing(model, &requests[0], 3);
+            return;
+        }
         for request in requests {
             // A few runs suffice unless a goal is rare. For 10,000 runs each, use `splitbrain check
             // --all --runs 10000`.
-            let few = if thorough() { 40 } else { 10 };
-            let mut missing = goals_missing(model, &request, few);
-            for more in [40, 200] {
-                if !missing.is_empty() {
-                    missing = goals_missing(model, &request, more);
-                }
+            let mut missing = goals_missing(model, &request, 40);
+            if !missing.is_empty() {
+                missing = goals_missing(model, &request, 200);
             }
             assert_eq!(missing, [""; 0], "{} {}", model.name(), request.scenario);
         }

@@ -11,7 +11,7 @@ use splitbrain::{
 };
 
 use super::each::with_each;
-use super::{most_states, thorough};
+use super::most_states;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = model.explore(request, limits, &mut Undisturbed).expect("it is listed");
@@ -50,7 +50,7 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
             assert!(smaller.states <= packed.states, "{name}");
             compared += 1;
         }
-        assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
+        assert!(compared > 0, "{} has one small enough to compare", model.name());
     });
 }
 

@@ -12,16 +12,12 @@ use splitbrain::{
     Progress, Protocol, Scenario, Undisturbed, Units, Verdict, broken, data,
 };
 
+use super::deep;
 use super::each::with_each;
-use super::{deep, thorough};
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn most_states() -> usize {
-    match (deep(), thorough()) {
-        (true, _) => 20_000_000,
-        (false, true) => 120_000,
-        (false, false) => 5_000,
-    }
+    if deep() { 20_000_000 } else { 120_000 }
 }
 
 /// Enables symmetry reduction for searches of any size.
@@ -364,7 +360,7 @@ fn asymmetry_is_detected() {
     let unasked = Limits { plain: true, ..alike };
     let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("it makes sense").verdict;
     assert_eq!(unasked.exit_code(), 3, "{unasked}");
-    for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "n1 alone")] {
+    for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
         let alike = names.iter().map(|name| name.to_string()).collect();
         let refused = explore(&plain, &Limits { alike, ..Limits::default() }, &mut Undisturbed);
         assert!(refused.expect_err("it makes no sense").contains(why), "{names:?}");
@@ -418,20 +414,16 @@ fn asymmetry_is_detected() {
     let recovers =
         Invariant::recovers("n0-follows", "n0 comes to follow.", Calm::default(), n0_follows);
     for (name, scenario, why) in [
-        ("lowest wins", calls(Flaw::LowestWins), "answer"),
-        ("lowest wins late", calls(Flaw::LowestWinsLate), "answer"),
-        ("everybody calls n0", calls(Flaw::CallFirst), "answer"),
+        ("lowest wins", calls(Flaw::LowestWins), "behave"),
+        ("lowest wins late", calls(Flaw::LowestWinsLate), "behave"),
+        ("everybody calls n0", calls(Flaw::CallFirst), "behave"),
         ("only n0 defers", calls(Flaw::FirstDefers), "defers"),
         ("only n0 ignores", few(calls(Flaw::FirstIgnores)), "ignores"),
-        (
-            "an invariant names n2",
-            plain.clone().invariant(names_n2),
-            "`not-n2` is not symmetric",
-        ),
-        ("a monitor prefers low names", plain.clone().invariant(prefers_low), "remembers"),
-        ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "answer"),
+        ("an invariant names n2", plain.clone().invariant(names_n2), "`not-n2` is not symmetric"),
+        ("a monitor prefers low names", plain.clone().invariant(prefers_low), "the monitors are"),
+        ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "behave"),
         ("an invariant orders nodes", few(plain.clone()).invariant(in_order), "`in-order`"),
-        ("a monitor names n2", few(plain.clone()).invariant(watches_n2), "remembers"),
+        ("a monitor names n2", few(plain.clone()).invariant(watches_n2), "the monitors are"),
         ("a goal orders nodes", few(plain.clone()).goal(follows_lower), "reaches other goals"),
         ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
         (
@@ -445,7 +437,7 @@ fn asymmetry_is_detected() {
         let limits = Limits { alike: all_three(), ..Limits::default() };
         let alike = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
         // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
-        let nodes_differ = ["answer", "defers"].contains(&why);
+        let nodes_differ = ["behave", "defers"].contains(&why);
         match alike.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
                 assert!(nodes_differ && reason.contains(why), "{name}: {reason}");

@@ -107,7 +107,10 @@ fn an_unreadable_line_is_refused_with_its_line_number() {
         (Log::new("log", "{\"msg\":\"hello\"}\n"), "no line of log has a field `receive`"),
         (Log::new("log", ELECTED).names(["a", "b"]), "the model has 3 nodes, and is given 2 names"),
         (Log::new("log", ELECTED).names(["a", "b", "A"]), "two nodes are called `A`"),
-        (Log::new("log", ELECTED).always("sends"), "`sends` is not a type of line; perhaps you mean `send`"),
+        (
+            Log::new("log", ELECTED).always("sends"),
+            "`sends` is not a type of line; perhaps you mean `send`",
+        ),
     ] {
         let error = followed(log).expect_err(why);
         assert!(error.contains(why), "{error}");

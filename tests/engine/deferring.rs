@@ -129,7 +129,10 @@ fn play_shows_why_a_message_is_not_delivered() {
         (
             Links::Fifo,
             [2, 1],
-            vec![("Number(1)", "queued after earlier messages"), ("Number(2)", "n1 defers for now")],
+            vec![
+                ("Number(1)", "queued after earlier messages"),
+                ("Number(2)", "n1 defers for now"),
+            ],
         ),
     ] {
         let play = Play::new(&scenario(links, &numbers), &[]);

@@ -199,7 +199,11 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
         ];
         for untested in all {
             assert_eq!(untested.len(), named, "{untested:?}");
-            assert!(untested.iter().all(|what| what.starts_with("calm is checked only in quiescent states")));
+            assert!(
+                untested
+                    .iter()
+                    .all(|what| what.starts_with("calm is checked only in quiescent states"))
+            );
         }
     }
 }

@@ -138,14 +138,16 @@ fn a_rule_for_all_timers_does_not_silence_byzantine_nodes() {
     let bounded = lied_to(three(true)).timer("guesses", |_| true, Firing::Times(0));
     assert_eq!(counts(&explored(&bounded)), all);
     let asked = || lied_to(three(false).client([(To::Node(NodeId(1)), 5)]));
-    let waiting = asked().timers_wait_for("timers wait for messages in flight", |_| true, |_, _| true);
+    let waiting =
+        asked().timers_wait_for("timers wait for messages in flight", |_| true, |_, _| true);
     assert_eq!(counts(&explored(&waiting)), counts(&explored(&asked())));
 }
 
 #[test]
 fn an_input_for_a_byzantine_node_is_refused() {
     let scenario = lied_to(three(false).client([(To::Node(LIAR), 5), (To::Any, 6)]));
-    let why = explore(&scenario, &Limits::default(), &mut Undisturbed).expect_err("a Byzantine node");
+    let why =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect_err("a Byzantine node");
     assert!(why.contains("a Byzantine node takes none"), "{why}");
 }
 

@@ -1,35 +1,56 @@
 //! Tests of the engine on protocols that are small enough to reason about by hand.
 
+#[cfg(thorough)]
 mod allowed;
 mod beacon;
+#[cfg(thorough)]
 mod campaigns;
+#[cfg(thorough)]
 mod commit;
+#[cfg(thorough)]
 mod counting;
 mod deferring;
+#[cfg(thorough)]
 mod disks;
+#[cfg(thorough)]
 mod evidence;
+#[cfg(thorough)]
 mod exploration;
+#[cfg(thorough)]
 mod exposed;
 mod faults;
 #[cfg(unix)]
 mod files;
+#[cfg(thorough)]
 mod guidance;
+#[cfg(thorough)]
 mod interrupts;
 mod liars;
+#[cfg(thorough)]
 mod measures;
+#[cfg(thorough)]
 mod mishaps;
+#[cfg(thorough)]
 mod mistakes;
 mod networks;
+#[cfg(thorough)]
 mod noting;
+#[cfg(thorough)]
 mod offering;
+#[cfg(thorough)]
 mod plans;
 mod puppet;
+#[cfg(thorough)]
 mod regressions;
 mod replays;
+#[cfg(thorough)]
 mod settling;
+#[cfg(thorough)]
 mod shrinking;
 mod simulation;
+#[cfg(thorough)]
 mod stalling;
 mod starts;
+#[cfg(thorough)]
 mod workloads;
 mod world;

@@ -219,7 +219,7 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
 }
 
 #[test]
-#[should_panic(expected = "still breaks `answered`")]
+#[should_panic(expected = "still violates `answered`")]
 fn a_run_that_still_stalls_is_not_fixed() {
     let scenario = callers(3, false);
     let folder = tempfile::tempdir().expect("a folder");

@@ -270,7 +270,10 @@ fn a_loop_that_ends_at_a_higher_term_is_no_violation() {
     let mut scenario = ping_pong(true, false);
     scenario.invariants.clear();
     let answer = said(&recovers(scenario, |_, nodes| when(nodes[0].state >= 50, "it is low")));
-    assert!(answer.contains("within at most") || answer.contains("their absolute values"), "{answer}");
+    assert!(
+        answer.contains("within at most") || answer.contains("their absolute values"),
+        "{answer}"
+    );
 }
 
 #[test]

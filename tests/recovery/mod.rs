@@ -150,7 +150,10 @@ fn elections_recover_or_loop_forever() {
         ("3 nodes, a crash and a restart", votes(GOOD, 3, AND_BACK)),
         ("candidates never retry", votes(once, 2, Faults::NONE)),
         ("n1 is behind, others wait on", votes(behind(Behind::RunsOn), 3, Faults::NONE)),
-        ("n1 is behind, others reset their timers", votes(behind(Behind::SetAnew), 3, Faults::NONE)),
+        (
+            "n1 is behind, others reset their timers",
+            votes(behind(Behind::SetAnew), 3, Faults::NONE),
+        ),
         (
             "the same, terms unknown",
             votes(Vote { shows: false, ..behind(Behind::SetAnew) }, 3, Faults::NONE),

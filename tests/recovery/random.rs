@@ -244,7 +244,9 @@ impl System {
         let mut work = vec![first];
         while let Some(world) = work.pop() {
             work.extend(
-                self.faulty_successors(&world).into_iter().filter(|next| reached.insert(next.clone())),
+                self.faulty_successors(&world)
+                    .into_iter()
+                    .filter(|next| reached.insert(next.clone())),
             );
         }
         for world in reached {
@@ -305,7 +307,7 @@ fn loops_fairly(waiting: &BTreeMap<World, Vec<Move>>, duties: usize) -> bool {
     }
 }
 
-/// The number of random protocols in the thorough suite.
+/// The number of random protocols, unless `PROPTEST_CASES` is set.
 const ALL: u32 = 1_000;
 
 #[test]

@@ -263,7 +263,12 @@ pub(super) fn faults() -> Vec<Row> {
             through(Link { loss: Loss::Independent(48_000), ..one() }),
             parcels(),
         ),
-        given("loss", "messages are lost independently", Plan { loss: 500_000, ..calm() }, parcels()),
+        given(
+            "loss",
+            "messages are lost independently",
+            Plan { loss: 500_000, ..calm() },
+            parcels(),
+        ),
         given(
             "duplication",
             "messages arrive twice",
@@ -364,11 +369,6 @@ pub(super) fn kinds() -> Vec<Row> {
             FaultKinds { networks: true, ..none },
             hasty(),
         ),
-        drawn(
-            "power",
-            "nodes lose power",
-            FaultKinds { power: true, ..none },
-            never_syncs(),
-        ),
+        drawn("power", "nodes lose power", FaultKinds { power: true, ..none }, never_syncs()),
     ]
 }
