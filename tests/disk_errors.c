@@ -1,5 +1,5 @@
-// Makes calls of the C library fail, for a program that is started with LD_PRELOAD. Each variable holds
-// the errno to return:
+// Makes C library calls fail in a program that loads this with LD_PRELOAD. Each variable holds the
+// errno to return:
 //
 //   FAIL_CREATE       creating a new file with O_EXCL
 //   FAIL_WRITE        making a regular file longer; half of the first such write succeeds

@@ -155,7 +155,7 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         "`once` is violated: the till takes coin",
         "repeats its inputs",
         "(Storm::repeats)",
-        "with pauses, slow nodes and links",
+        ": pauses, slow nodes and links",
     ] {
         assert!(told.contains(part), "`{part}` is missing in:\n{told}");
     }

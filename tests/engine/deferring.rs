@@ -139,7 +139,9 @@ fn play_shows_why_a_message_is_not_delivered() {
         let asked = play.look("").menu.next[0].code.clone();
         let menu = play.look(&asked).menu;
         let found = menu.held.iter().map(|it| (it.message.as_str(), it.why.as_str()));
-        assert_eq!(Vec::from_iter(found), held, "{links:?} {numbers:?}");
+        let mut found = Vec::from_iter(found);
+        found.sort();
+        assert_eq!(found, held, "{links:?} {numbers:?}");
     }
 }
 

@@ -388,8 +388,8 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
         (&plain, "clients = 1, mix = { read = 1 }", "neither keys nor operations"),
         (&plain, &format!("clients = 1, {three}"), "need 4 sessions, but the scenario has 2"),
         (&laned, three, "follow fixed scripts"),
-        (&silent, "retries = { same = { fixed = \"1s\" } }", "wait for no answer"),
-        (&silent, "gives_up = 1, waits = \"1s\"", "wait for no answer"),
+        (&silent, "retries = { same = { fixed = \"1s\" } }", "do not wait for responses"),
+        (&silent, "gives_up = 1, waits = \"1s\"", "do not wait for responses"),
     ] {
         let text = format!("stormy = \"9s\"\n\nworkload = {{ {workload} }}");
         let error = Plan::from_toml_for(&text, scenario).expect_err(workload);
