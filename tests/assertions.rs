@@ -51,7 +51,7 @@ fn said(work: impl FnOnce()) -> String {
 
 #[test]
 fn a_failing_assertion_prints_the_trace_and_saves_it() {
-    let told = said(|| scenario(2).explore().assert_holds());
+    let reported = said(|| scenario(2).explore().assert_holds());
     for part in [
         "`one-leader` is violated: term 1 has two leaders: n0, then n2",
         "At most one node is ever elected.",
@@ -59,15 +59,20 @@ fn a_failing_assertion_prints_the_trace_and_saves_it() {
         "n0: timeout ()",
         "replay it: splitbrain::testing::assert_reproduces(",
     ] {
-        assert!(told.contains(part), "`{part}` is missing in:\n{told}");
+        assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
     }
-    let saved = told.lines().find_map(|line| line.strip_prefix("saved as ")).expect("its path");
-    let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a sound file");
+    let saved = reported.lines().find_map(|line| line.strip_prefix("saved as ")).expect("its path");
+    let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a valid file");
     assert_eq!(file.invariant, "one-leader");
-    assert_eq!(told.matches("timeout ()").count(), 2, "once for each of two elections:\n{told}");
-    let drawn = told.lines().find_map(|line| line.strip_prefix("diagram:   ")).expect("its path");
+    assert_eq!(
+        reported.matches("timeout ()").count(),
+        2,
+        "once for each of two elections:\n{reported}"
+    );
+    let drawn =
+        reported.lines().find_map(|line| line.strip_prefix("diagram:   ")).expect("its path");
     assert!(std::fs::read_to_string(drawn).expect("a picture").starts_with("<svg"));
-    let played = told.lines().find_map(|line| line.strip_prefix("play it:")).expect("its page");
+    let played = reported.lines().find_map(|line| line.strip_prefix("play it:")).expect("its page");
     let (page, _) = played.trim().split_once(',').expect("a path");
     let page = std::fs::read_to_string(page).expect("a page");
     assert!(page.contains("id=\"recording\">{\"model\":\"") && page.contains("timeout ()"));
@@ -75,24 +80,27 @@ fn a_failing_assertion_prints_the_trace_and_saves_it() {
 
 #[test]
 fn asserting_the_wrong_invariant_names_the_violated_one() {
-    let told = said(|| {
+    let reported = said(|| {
         scenario(2).explore().assert_violates("no-panic");
     });
-    assert!(told.starts_with("`no-panic` should be violated, but another invariant is"), "{told}");
-    let told = said(|| {
+    assert!(
+        reported.starts_with("`no-panic` should be violated, but another invariant is"),
+        "{reported}"
+    );
+    let reported = said(|| {
         scenario(3).explore().assert_violates("one-leader");
     });
-    assert!(told.contains("holds exhaustively within these bounds"), "{told}");
+    assert!(reported.contains("holds exhaustively within these bounds"), "{reported}");
 }
 
 #[test]
 fn an_unknown_invariant_name_does_not_pass() {
-    let told = said(|| {
+    let reported = said(|| {
         scenario(2).explore().assert_violates("one-leeder");
     });
     let expected = "`election` has no invariant `one-leeder`; perhaps you mean `one-leader`; choose \
                     one of: one-leader, no-panic, deterministic";
-    assert_eq!(told, expected);
+    assert_eq!(reported, expected);
     let only = Some("one-leeder".to_string());
     let limits = Limits { only: only.clone(), ..Limits::default() };
     let campaign = Campaign { only, ..Campaign::new(1, 1) };
@@ -123,12 +131,12 @@ impl Protocol for Forgetful {
 
 #[test]
 fn a_missing_handler_is_reported() {
-    let told = said(|| Scenario::new("forgetful", Forgetful, 1).explore().assert_holds());
+    let reported = said(|| Scenario::new("forgetful", Forgetful, 1).explore().assert_holds());
     for part in [
         "the timer 7 fired at n0, which has no handler: write `fn on_timeout(&self, state: &mut ",
         "in `impl Protocol for all::assertions::Forgetful`",
     ] {
-        assert!(told.contains(part), "`{part}` is missing in:\n{told}");
+        assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
     }
 }
 
@@ -142,8 +150,8 @@ fn a_folder_of_counterexamples_reproduces_until_it_is_fixed() {
     // The file replays with its saved configuration, and with the scenario's.
     assert_reproduces(&folder, &[scenario(3)]);
     assert_fixed(&folder, &[scenario(3)]);
-    let told = said(|| assert_fixed(&folder, &[scenario(2)]));
-    assert!(told.contains("still violates `one-leader` after step 6"), "{told}");
+    let reported = said(|| assert_fixed(&folder, &[scenario(2)]));
+    assert!(reported.contains("still violates `one-leader` after step 6"), "{reported}");
 }
 
 #[test]
@@ -162,19 +170,19 @@ fn a_file_whose_steps_no_longer_replay_does_not_prove_a_fix() {
     ] {
         let folder = folder(name);
         file.save(&folder.join("one.json")).expect("saved");
-        let told = said(|| assert_fixed(&folder, &[scenario(2)]));
-        assert!(told.contains(words), "{name}: {told}");
+        let reported = said(|| assert_fixed(&folder, &[scenario(2)]));
+        assert!(reported.contains(words), "{name}: {reported}");
     }
 }
 
 #[test]
 fn a_folder_without_a_matching_counterexample_fails() {
     let folder = folder("empty");
-    let told = said(|| assert_reproduces(&folder, &[scenario(2)]));
-    assert!(told.contains("no counterexamples (*.json)"), "{told}");
+    let reported = said(|| assert_reproduces(&folder, &[scenario(2)]));
+    assert!(reported.contains("no counterexamples (*.json)"), "{reported}");
     std::fs::write(folder.join("one.json"), "{}").expect("written");
-    let told = said(|| assert_reproduces(&folder, &[scenario(2)]));
-    assert!(told.contains("missing field `format`"), "{told}");
+    let reported = said(|| assert_reproduces(&folder, &[scenario(2)]));
+    assert!(reported.contains("missing field `format`"), "{reported}");
 }
 
 #[test]

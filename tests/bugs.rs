@@ -70,7 +70,7 @@ fn page() -> BTreeMap<(String, String), Row> {
         let cells: Vec<&str> = rest.split('|').map(str::trim).collect();
         let number = |text: &str| -> usize {
             let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-            digits.parse().unwrap_or_else(|_| panic!("{bug}: `{text}` is no number"))
+            digits.parse().unwrap_or_else(|_| panic!("{bug}: `{text}` is not a number"))
         };
         let (shortest, minimality) = cells[3].split_once(' ').expect("a length and how short");
         let simulated = cells[9].split_once('→').map(|(found, shrunk)| Simulated {
@@ -124,10 +124,10 @@ fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
         .expect("it is listed");
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     let found = found.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
-    let told = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
+    let reported = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
     let (shortest, minimality) = (row.shortest, &row.minimality[..]);
-    assert_eq!(told, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
-    assert!(report.marks.contains_key(bug.name), "{}: its line is marked", bug.name);
+    assert_eq!(reported, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
+    assert!(report.marks.contains_key(bug.name), "{}: the buggy line did not run", bug.name);
 }
 
 /// Asserts that the listed run is the first to fail, and that it replays and shrinks to the listed
@@ -158,7 +158,7 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let (line_ran_in, _) = report.marks.get(bug.name).copied().unwrap_or_default();
     match before + 1 == row.runs {
         true => assert_eq!(line_ran_in, row.line_ran_in, "{}", bug.name),
-        false => assert!(line_ran_in > 0, "{}: its line ran", bug.name),
+        false => assert!(line_ran_in > 0, "{}: the buggy line did not run", bug.name),
     }
     let replayed = failure.counterexample.unwrap_or_else(|| panic!("{}: no replay", bug.name));
     assert_eq!(replayed.invariant, bug.invariant, "{}", bug.name);

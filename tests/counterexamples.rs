@@ -41,7 +41,7 @@ fn each_reproduces_with_its_bug_and_not_without_it() {
     for (index, (path, text)) in files().into_iter().enumerate() {
         let place = path.display().to_string();
         let model = catalog.model_of(&text, &place).expect("a model of the catalog");
-        let recorded = model.replay(&text, &place, false).expect("a sound file");
+        let recorded = model.replay(&text, &place, false).expect("a valid file");
         let as_recorded =
             matches!(recorded.outcome, ReplayOutcome::Breaks { as_recorded: true, .. });
         assert!(as_recorded, "{place}: {:?}", recorded.outcome);
@@ -49,7 +49,7 @@ fn each_reproduces_with_its_bug_and_not_without_it() {
         if index > 0 && !thorough() {
             continue;
         }
-        let fixed = model.replay(&text, &place, true).expect("a sound file");
+        let fixed = model.replay(&text, &place, true).expect("a valid file");
         let still_breaks = matches!(fixed.outcome, ReplayOutcome::Breaks { .. });
         assert!(!still_breaks, "{place}: {:?}", fixed.outcome);
         let parted = matches!(fixed.outcome, ReplayOutcome::WentAnotherWay { .. });
@@ -69,7 +69,7 @@ fn loading_and_saving_one_again_gives_the_same_bytes() {
     for (path, text) in files() {
         let place = path.display().to_string();
         let model = catalog.model_of(&text, &place).expect("a model of the catalog");
-        let again = model.saved_again(&text, &place).expect("a sound file");
+        let again = model.saved_again(&text, &place).expect("a valid file");
         assert_eq!(again, text, "{place}");
     }
 }

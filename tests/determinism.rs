@@ -15,7 +15,7 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
 fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> serde_json::Value {
     let effort = Effort { tries: 100, states: 500, runs: 0 };
     let report = model.simulate(request, campaign, Some(effort), &mut Undisturbed);
-    serde_json::to_value(report.expect("it is listed")).expect("plain data")
+    serde_json::to_value(report.expect("it is listed")).expect("serializable")
 }
 
 #[cfg(thorough)]
@@ -89,7 +89,7 @@ fn exploration_finds_the_same_counterexample_byte_for_byte() {
             let report = model.explore(&request, &Limits::default(), &mut Undisturbed);
             let report = report.expect("it is listed");
             assert!(!report.counterexamples.is_empty(), "{name} {bug}");
-            serde_json::to_string(&report).expect("plain data")
+            serde_json::to_string(&report).expect("serializable")
         };
         assert_eq!(explored(), explored(), "{name} {bug}");
     }

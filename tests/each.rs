@@ -8,7 +8,9 @@ pub fn with_each<T>(all: impl IntoIterator<Item = T, IntoIter: Send>, check: imp
     let rest = Mutex::new(all.into_iter());
     let work = || {
         loop {
-            let Some(next) = rest.lock().expect("taking one does not panic").next() else { return };
+            let Some(next) = rest.lock().expect("the iterator does not panic").next() else {
+                return;
+            };
             check(next);
         }
     };

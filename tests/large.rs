@@ -267,7 +267,7 @@ fn states_that_outgrow_memory_go_to_disk() {
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
     let search = |spill: Option<&Path>| {
         let limits = Limits { spill: spill.map(Path::to_path_buf), ..limits.clone() };
-        explore(&counting(10), &limits, &mut Undisturbed).expect("sound")
+        explore(&counting(10), &limits, &mut Undisturbed).expect("a valid scenario")
     };
     assert!(!search(None).exhausted);
     let Exploration { states, transitions, searched, .. } = search(Some(folder.path()));
@@ -291,7 +291,7 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn every_damaged_byte_is_refused_and_changes_nothing() {
     let folder = tempfile::tempdir().expect("a folder");
     let search = || explore(&counting(1), &kept_in(folder.path()), &mut Undisturbed);
-    search().expect("sound");
+    search().expect("a valid scenario");
     let file = folder.path().join("by-name.states");
     let sound = fs::read(&file).expect("the archive");
     // An archive that the search would open later, or never, is also verified first.
@@ -340,7 +340,7 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     let search = |bytes| {
         let limits = Limits { bytes, ..kept_in(folder.path()) };
         let limits = Limits { by_name: Some(usize::MAX), ..limits };
-        explore(&counting(8), &limits, &mut Undisturbed).expect("sound")
+        explore(&counting(8), &limits, &mut Undisturbed).expect("a valid scenario")
     };
     assert!(search(None).exhausted);
     let before = contents(folder.path());
@@ -355,7 +355,7 @@ fn the_checkpoint_of_another_search_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = kept_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
-    explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
     archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");

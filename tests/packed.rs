@@ -138,18 +138,18 @@ fn counters(claim: Claim) -> Scenario<Counter> {
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .invariant(Invariant::history(
             "three-once",
-            "Three is told once.",
+            "Three is emitted once.",
             false,
-            |told, observed| match observed {
-                Observed::Event { event: 3, .. } if *told => broken("three is told again"),
+            |reported, observed| match observed {
+                Observed::Event { event: 3, .. } if *reported => broken("three is emitted again"),
                 Observed::Event { event: 3, .. } => {
-                    *told = true;
+                    *reported = true;
                     Ok(())
                 }
                 _ => Ok(()),
             },
         ))
-        .goal(Goal::seen("three", "Three is told.", |_, observed| {
+        .goal(Goal::seen("three", "Three is emitted.", |_, observed| {
             matches!(observed, Observed::Event { event: 3, .. })
         }))
 }
@@ -158,8 +158,9 @@ fn counters(claim: Claim) -> Scenario<Counter> {
 fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     let scenario = counters(Claim::True);
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&scenario, &full, &mut Undisturbed).expect("sound");
-    let smaller = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let full = explore(&scenario, &full, &mut Undisturbed).expect("a valid scenario");
+    let smaller =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert!(full.verdict.holds() && smaller.verdict.holds());
     assert!(smaller.states < full.states, "{} and {}", smaller.states, full.states);
     let DeadMail::Forgotten { letters, checks } = smaller.searched.dead_mail else {
@@ -175,8 +176,8 @@ fn a_false_claim_is_refuted_with_its_message_and_state() {
         (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, although Protocol::ignores says so"),
         (Claim::NotOverRestarts, "but after `n1: restart` no longer does, in 0"),
     ] {
-        let explored =
-            explore(&counters(claim), &Limits::default(), &mut Undisturbed).expect("sound");
+        let explored = explore(&counters(claim), &Limits::default(), &mut Undisturbed)
+            .expect("a valid scenario");
         let Verdict::Inconclusive { why: said, .. } = &explored.verdict else {
             panic!("{claim:?}: {}", explored.verdict);
         };
@@ -188,9 +189,9 @@ fn a_false_claim_is_refuted_with_its_message_and_state() {
 #[test]
 fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
     let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
-    let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("sound");
+    let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&bug, &full, &mut Undisturbed).expect("sound");
+    let full = explore(&bug, &full, &mut Undisturbed).expect("a valid scenario");
     assert!(matches!(explored.searched.dead_mail, DeadMail::Refuted { .. }));
     assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
 }
@@ -203,7 +204,8 @@ fn obsolete_messages_are_kept_if_something_else_reads_them() {
         counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
         counters(Claim::True).invariant(quiet),
     ] {
-        let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+        let explored =
+            explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
         assert!(matches!(explored.searched.dead_mail, DeadMail::Kept { .. }));
         assert!(explored.verdict.holds(), "{}", explored.verdict);
     }
@@ -241,7 +243,7 @@ impl Protocol for Alone {
 }
 
 /// Describes an exploration, without the details of how it searched.
-fn told(explored: &Exploration<Alone>) -> String {
+fn reported(explored: &Exploration<Alone>) -> String {
     let (searched, evidence) = Default::default();
     format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
@@ -272,13 +274,15 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         for threads in [1, 2] {
             let limits = Limits { states: Some(states), threads, ..Limits::default() };
             let limits = Limits { all_invariants: true, ..limits };
-            let explored = explore(&many(nodes, sends), &limits, &mut Undisturbed).expect("sound");
+            let explored =
+                explore(&many(nodes, sends), &limits, &mut Undisturbed).expect("a valid scenario");
             assert_eq!(explored.searched.fallback, None, "{nodes} nodes");
             let key_bits = explored.searched.key_bits;
             assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
             let plain = Limits { plain: true, ..limits };
-            let plain = explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("sound");
-            assert_eq!(told(&explored), told(&plain), "{nodes} nodes");
+            let plain =
+                explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("a valid scenario");
+            assert_eq!(reported(&explored), reported(&plain), "{nodes} nodes");
         }
     }
 }
@@ -310,25 +314,26 @@ impl Protocol for Drawing {
 fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() {
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let why = explored.searched.fallback.clone().expect("the plain search stood in");
     assert!(why.contains("512 bits"), "{why}");
     let plain = Limits { plain: true, ..limits };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("sound");
+    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));
 }
 
 #[test]
 fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
     let limits = Limits { states: Some(6_000), all_invariants: true, ..Limits::default() };
-    let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("sound");
+    let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
     for fingerprint in [Fingerprint::BITS_64, Fingerprint::BITS_128] {
         let limits = Limits { fingerprint: Some(fingerprint), ..limits.clone() };
-        let printed = explore(&many(80, false), &limits, &mut Undisturbed).expect("sound");
+        let printed =
+            explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
         assert_eq!(printed.searched.fingerprint, Some(fingerprint.bits()));
-        assert_eq!(told(&printed), told(&exact));
+        assert_eq!(reported(&printed), reported(&exact));
         let alone = Scenario::new("many", Alone { sends: false }, 80);
-        let printed = explore(&alone, &limits, &mut Undisturbed).expect("sound");
+        let printed = explore(&alone, &limits, &mut Undisturbed).expect("a valid scenario");
         let said = format!("{}", printed.verdict);
         let odds = format!(
             "; states compared by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
@@ -341,11 +346,11 @@ fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
 #[test]
 fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
-    let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert_eq!(exact.states, 4_usize.pow(5));
     for (bits, odds) in [(8, "are high"), (40, "at most 1 in 2.0e6")] {
         let limits = Limits { fingerprint: Some(Fingerprint::narrow(bits)), ..Limits::default() };
-        let printed = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+        let printed = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         assert_eq!(printed.states < exact.states, bits == 8, "{} states", printed.states);
         let Verdict::Holds { covered } = &printed.verdict else {
             panic!("{}", printed.verdict);
@@ -359,7 +364,7 @@ fn narrow_fingerprints_lose_states_and_report_it() {
 fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(explored.searched.fingerprint, None);
     assert!(explored.verdict.to_string().contains("exhaustively"), "{}", explored.verdict);
     let plain = Limits { plain: true, ..limits };
@@ -403,9 +408,10 @@ fn a_single_node_is_checked_again_once_it_is_quiescent() {
             if nodes[0].state == 2 { broken("it has") } else { Ok(()) }
         }),
     );
-    let packed = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let packed =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let plain = Limits { plain: true, ..Limits::default() };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("sound");
+    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
     assert!(matches!(plain.verdict, Verdict::Violated { .. }), "{}", plain.verdict);
     assert_eq!((packed.states, &packed.verdict), (plain.states, &plain.verdict));
 }
@@ -414,7 +420,7 @@ fn a_single_node_is_checked_again_once_it_is_quiescent() {
 fn a_search_ends_at_its_memory_limit() {
     let scenario = Scenario::new("some", Alone { sends: true }, 8);
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let Verdict::Inconclusive { why, .. } = &explored.verdict else {
         panic!("{}", explored.verdict);
     };

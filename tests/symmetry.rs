@@ -331,15 +331,15 @@ fn few(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
 
 /// Asserts that symmetry reduction does not change the result, and returns the reduced search.
 fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
-    let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("it makes sense");
+    let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let by_name = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
     let found = explored(by_all_names());
-    let told = |explored: &Exploration<Calls>| {
+    let reported = |explored: &Exploration<Calls>| {
         let found = explored.found.iter();
         let found = found.map(|found| (found.invariant.clone(), found.trace.len()));
         (explored.verdict.exit_code(), found.collect::<Vec<_>>(), explored.goals.clone())
     };
-    assert_eq!(told(&found), told(&by_name), "{name}");
+    assert_eq!(reported(&found), reported(&by_name), "{name}");
     if by_name.found.is_empty() {
         let counts = |it: &Exploration<Calls>| (it.states, it.transitions, it.levels.clone());
         assert_eq!(counts(&found), counts(&by_name), "{name}");
@@ -356,14 +356,14 @@ fn asymmetry_is_detected() {
     };
     assert_eq!(*nodes, [["n0", "n1", "n2"]]);
     let alike = Limits { alike: all_three(), ..Limits::default() };
-    assert!(explore(&plain, &alike, &mut Undisturbed).expect("it makes sense").verdict.holds());
+    assert!(explore(&plain, &alike, &mut Undisturbed).expect("a valid scenario").verdict.holds());
     let unasked = Limits { plain: true, ..alike };
-    let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("it makes sense").verdict;
+    let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("a valid scenario").verdict;
     assert_eq!(unasked.exit_code(), 3, "{unasked}");
     for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
         let alike = names.iter().map(|name| name.to_string()).collect();
         let refused = explore(&plain, &Limits { alike, ..Limits::default() }, &mut Undisturbed);
-        assert!(refused.expect_err("it makes no sense").contains(why), "{names:?}");
+        assert!(refused.expect_err("it is invalid").contains(why), "{names:?}");
     }
     assert!(states * 5 < found.states, "{states} of {}", found.states);
 
@@ -435,7 +435,7 @@ fn asymmetry_is_detected() {
     ] {
         let explored = explored_both_ways(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
-        let alike = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+        let alike = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
         let nodes_differ = ["behave", "defers"].contains(&why);
         match alike.verdict {
@@ -448,7 +448,9 @@ fn asymmetry_is_detected() {
             other => assert!(!explored.found.is_empty(), "{name}: {other}"),
         }
         match explored.searched.symmetry {
-            Symmetry::None { why: told } => assert!(told.contains(why), "{name}: {told}"),
+            Symmetry::None { why: reported } => {
+                assert!(reported.contains(why), "{name}: {reported}")
+            }
             // Two of the three may still be symmetric.
             Symmetry::Found { interchangeable: nodes, .. } => {
                 assert_eq!(nodes[0].len(), 2, "{name}: {nodes:?}")
@@ -482,6 +484,6 @@ fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without
         calls(Flaw::None).invariant(Invariant::nodes("one-is-left", "One is left.", all_follow));
     let limits = Limits { by_name: Some(1), ..Limits::default() };
     let mut observer = OnlyOne::default();
-    let found = explore(&scenario, &limits, &mut observer).expect("it makes sense");
+    let found = explore(&scenario, &limits, &mut observer).expect("a valid scenario");
     assert_eq!((observer.begun, found.found.len()), (2, 1), "{}", found.verdict);
 }

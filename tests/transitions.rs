@@ -37,7 +37,7 @@ const ONE_MANAGER: paxos_commit::PaxosCommit =
 /// Explores the whole space, even after a violation.
 fn whole<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
@@ -47,9 +47,9 @@ fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         let found = checked.assert_violates("unsolved");
         assert_eq!(found.steps.len(), 6);
-        let told = checked.story().expect("a violation").steps_in_words();
-        assert_eq!(told[0], "  1  fill the big jug — big: 0 → 5");
-        assert_eq!(told[5], "  6  pour big into small — small: 2 → 3; big: 5 → 4");
+        let reported = checked.story().expect("a violation").steps_in_words();
+        assert_eq!(reported[0], "  1  fill the big jug — big: 0 → 5");
+        assert_eq!(reported[5], "  6  pour big into small — small: 2 → 3; big: 5 → 4");
     }
     die_hard::main();
 }
@@ -101,10 +101,10 @@ fn distinct_counterexamples_are_reported_on_request() {
     assert_eq!(whole(&scenario).found.len(), 1, "a search ends with the first");
     for (most, expected) in [(9, &["by 1", "by 2", "by 3"][..]), (2, &["by 1", "by 2"])] {
         let found = ways(&scenario, "not-four", most, &Limits::default(), &mut Undisturbed);
-        let found = found.expect("it makes sense");
+        let found = found.expect("a valid scenario");
         let first = |trace| tell(&scenario, trace, Some("not-four")).steps[0].label.clone();
-        let told: Vec<String> = found.iter().map(|found| first(&found.trace)).collect();
-        assert_eq!(told, expected);
+        let reported: Vec<String> = found.iter().map(|found| first(&found.trace)).collect();
+        assert_eq!(reported, expected);
         assert!(found.iter().all(|found| found.trace.len() == 2));
     }
 }
@@ -141,12 +141,12 @@ fn smaller_rings_and_commits_hold_and_stateright_counts_the_same() {
     let explored = whole(&ring);
     assert_eq!((explored.levels[0], explored.states), (32, 6_876));
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(oracle::count(ring).expect("it makes sense").states, explored.states);
+    assert_eq!(oracle::count(ring).expect("a valid scenario").states, explored.states);
 
     let commit = paxos_commit::scenario(ONE_MANAGER);
     let explored = whole(&commit);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(oracle::count(commit).expect("it makes sense").states, explored.states);
+    assert_eq!(oracle::count(commit).expect("a valid scenario").states, explored.states);
 }
 
 /// Counts down by one or two from one of its initial numbers. It stays at 9.
@@ -182,12 +182,12 @@ fn deadlocks_can_be_checked_and_an_action_may_have_several_successors() {
     let found = &explored.found[0];
     assert_eq!((found.invariant.as_str(), found.trace.len()), ("no-deadlock", 3));
     let story = splitbrain::explain::tell(&scenario, &found.trace, None);
-    let told = [
+    let reported = [
         "  0  start — state: 3",
         "  1  down (choosing [0]) — state: 3 → 2",
         "  2  down (choosing [1]) — state: 2 → 0",
     ];
-    assert_eq!(story.steps_in_words(), told);
+    assert_eq!(story.steps_in_words(), reported);
 }
 
 #[test]
@@ -241,14 +241,14 @@ fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         Limits { states: Some(5), ..all.clone() },
         Limits { states: Some(5), plain: true, ..all },
     ];
-    let told = searches.map(|limits| {
-        let explored = explore(scenario, &limits, &mut Undisturbed).expect("it makes sense");
+    let reported = searches.map(|limits| {
+        let explored = explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         let explored = Exploration { searched: Searched::default(), coverage: None, ..explored };
         format!("{explored:#?}")
     });
-    assert_eq!(told[0], told[1], "packed");
-    assert_eq!(told[0], told[2], "plain");
-    assert_eq!(told[3], told[4], "of five states");
+    assert_eq!(reported[0], reported[1], "packed");
+    assert_eq!(reported[0], reported[2], "plain");
+    assert_eq!(reported[3], reported[4], "of five states");
     whole(scenario)
 }
 
@@ -502,7 +502,7 @@ fn an_impure_system_is_detected_early_and_late() {
     for impure_from in [3, 10_010] {
         let scenario = Scenario::of("doubling", Doubling { impure_from }).depth(14);
         let explored = explore(&scenario, &Limits::default(), &mut Undisturbed);
-        assert_eq!(explored.expect("it makes sense").found[0].invariant, "deterministic");
+        assert_eq!(explored.expect("a valid scenario").found[0].invariant, "deterministic");
     }
 }
 
@@ -518,7 +518,7 @@ fn a_memory_limit_or_an_observer_ends_an_infinite_search() {
     let limits = Limits { bytes: Some(1 << 20), ..Limits::default() };
     let observers: [&mut dyn Observer; 2] = [&mut Undisturbed, &mut Impatient];
     for (observer, why) in observers.into_iter().zip(["may take 1 MiB", "enough"]) {
-        let explored = explore(&scenario, &limits, observer).expect("it makes sense");
+        let explored = explore(&scenario, &limits, observer).expect("a valid scenario");
         assert!(explored.verdict.to_string().contains(why), "{}", explored.verdict);
         assert!((1..=1 << 20).contains(&explored.searched.bytes));
     }

@@ -52,11 +52,11 @@ fn a_report_uses_the_node_names_of_the_log() {
     let wrong = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
     let renamed = wrong.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
     let log = Log::new("log", renamed).names(["n1", "n2", "n3"]).always("all");
-    let told = followed(log).expect("a log").to_string();
+    let reported = followed(log).expect("a log").to_string();
     for part in
         ["n2 receives RequestVote", "} from n1; then", "to is n3 in the system, n1 in the model"]
     {
-        assert!(told.contains(part), "{part} is not in:\n{told}");
+        assert!(reported.contains(part), "{part} is not in:\n{reported}");
     }
 }
 
@@ -228,7 +228,7 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
     let found = followed(Log::new("log", asked + restart).always("all")).expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(found.to_string().contains("several writes for one step"), "{found}");
-    assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are told");
+    assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are rendered");
 }
 
 #[test]

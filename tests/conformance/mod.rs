@@ -3,10 +3,10 @@
 mod byzantine;
 mod diary;
 mod formats;
+mod generated_tests;
 mod lines;
-mod made_tests;
 mod random;
-mod storms;
+mod simulated_runs;
 mod verdicts;
 
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ fn text_of(lines: &[Value]) -> String {
 }
 
 /// Reduces a complete log to the `kept` verbs, `state` and `clock`. Restarts are always kept.
-fn thinned(whole: &str, kept: &[&str]) -> Vec<Value> {
+fn reduced(whole: &str, kept: &[&str]) -> Vec<Value> {
     let verbs = ["receive", "timeout", "input", "send", "event"];
     let thin = |mut line: Value| {
         let fields = line.as_object_mut().expect("an object");

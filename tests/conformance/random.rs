@@ -12,7 +12,7 @@ use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
 use splitbrain::counterexample::Counterexample;
 use splitbrain::{Replay, Scenario, Step, Verdict, replay, walk};
 
-use super::{by_node, lines_of, text_of, thinned};
+use super::{by_node, lines_of, reduced, text_of};
 use crate::random_protocols::table::{Table, scenarios};
 
 const ALL: [&str; 7] = ["receive", "timeout", "input", "send", "event", "state", "clock"];
@@ -108,7 +108,7 @@ fn its_run_writes(
     prop_assert!(followed.notes.iter().all(|note| note.contains("lacks lines")), "{followed}");
     let run = Counterexample::<Table>::parse(&followed.run, "run").expect("a file").steps;
     prop_assert_eq!(replay(scenario, &run, None), Replay::RanToEnd, "{}", followed);
-    let mut written = thinned(&log_of(scenario, &run).expect("a run"), kept);
+    let mut written = reduced(&log_of(scenario, &run).expect("a run"), kept);
     let is_step = |line: &&Value| ALL[..5].iter().any(|verb| line.get(verb).is_some());
     for line in lines.iter().filter(is_step) {
         let place = written.iter().position(|own| own == line);
@@ -218,7 +218,7 @@ proptest! {
     fn a_partial_log_is_never_refuted(
         walked in any_walks(), kept in subsequence(&ALL[..], 1..7), apart: bool,
     ) {
-        let lines = thinned(&walked.log, &kept);
+        let lines = reduced(&walked.log, &kept);
         let lines = if apart { by_node(lines) } else { lines };
         let followed = followed(&walked.scenario, &lines);
         is_true_of(&walked, &followed)?;
@@ -253,7 +253,7 @@ proptest! {
     fn a_changed_log_conforms_only_to_a_run_that_writes_it(
         walked in any_walks(), kept in subsequence(&ALL[..], 3..=7), place: Index,
     ) {
-        let mut lines = thinned(&walked.log, &kept);
+        let mut lines = reduced(&walked.log, &kept);
         change(&mut lines, place)?;
         let followed = followed(&walked.scenario, &lines);
         if followed.verdict.holds() {
@@ -268,7 +268,7 @@ proptest! {
     #[test]
     fn a_protocol_passes_the_tests_generated_from_it(scenario in scenarios()) {
         let covering = cover(std::slice::from_ref(&scenario), 200, &mut |_, _| None);
-        let suite = covering.expect("a scenario that makes sense").suite;
+        let suite = covering.expect("a valid scenario").suite;
         prop_assume!(!suite.tests.is_empty());
         suite.assert_passes(|test| Handlers::new(scenario.protocol.clone(), test.nodes));
     }

@@ -26,11 +26,11 @@ fn paxos_commit_holds_in_every_small_scenario() {
 fn with_one_acceptor_it_blocks_until_the_coordinator_is_back() {
     let stays_down = common::scenario(&PaxosCommitModel, "down", None, &[("acceptors", 1)]);
     let found = common::explored(&stays_down, &common::up_to(ROOM)).found;
-    let told: Vec<_> =
+    let reported: Vec<_> =
         found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
     let reason =
         "after faults stop, a run can loop for ever (2 steps): n1 does not know the outcome";
-    assert_eq!(told, [("outcome-known", 3, reason)]);
+    assert_eq!(reported, [("outcome-known", 3, reason)]);
     let returns = common::scenario(&PaxosCommitModel, "crash", None, &[("acceptors", 1)]);
     common::holds(&returns, &common::up_to(ROOM));
 }

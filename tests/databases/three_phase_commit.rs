@@ -43,10 +43,10 @@ fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
         let scenario = common::scenario(&ThreePhaseCommitModel, name, None, &[setting]);
         let report = common::explored(&scenario, &common::up_to(ROOM));
         assert!(report.exhausted, "{name} is explored to the end");
-        let told: Vec<_> =
+        let reported: Vec<_> =
             report.found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
         let reason = format!("after faults stop{reason}");
-        assert_eq!(told, [("outcome-known", steps, &*reason)]);
+        assert_eq!(reported, [("outcome-known", steps, &*reason)]);
     }
 }
 

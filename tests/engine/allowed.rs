@@ -45,7 +45,7 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
             with(Faults { restarts: 0, wipes: 1, ..back }),
             FaultKinds { wipes: true, ..slow },
         ),
-        ("crashes that lose mail", with(back).links(Links::Fifo), slow),
+        ("crashes that lose messages", with(back).links(Links::Fifo), slow),
         ("crashes that bring rest", with(back).invariant(quiet()), slow),
         (
             "kinds that are named",
@@ -85,15 +85,16 @@ impl Observer for Keeps {
 fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
     let mut observer = Keeps::default();
-    let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("sound");
+    let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
     let saved = observer.0.expect("its saved state");
-    let text = serde_json::to_string(&saved).expect("plain data");
+    let text = serde_json::to_string(&saved).expect("serializable");
     assert!(!text.contains("as_allowed"), "as older ones are: {text}");
 
     let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
-    let told = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
-    assert_eq!((told.runs, told.digest), (40, whole.digest));
-    let refused = simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("others are drawn");
+    let reported = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
+    assert_eq!((reported.runs, reported.digest), (40, whole.digest));
+    let refused =
+        simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("new runs would differ");
     let why = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
                allows (pauses, slow nodes and links): request no more runs than it has";
     assert!(refused.starts_with(why), "{refused}");
@@ -149,15 +150,16 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         assert!((50..=60).contains(&requests), "{how}: {requests}");
     }
 
-    let told = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
-    let told = *told.expect_err("it does not hold").downcast::<String>().expect("a sentence");
+    let reported = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
+    let reported =
+        *reported.expect_err("it does not hold").downcast::<String>().expect("a message");
     for part in [
         "`once` is violated: the till takes coin",
         "repeats its inputs",
         "(Storm::repeats)",
         ": pauses, slow nodes and links",
     ] {
-        assert!(told.contains(part), "`{part}` is missing in:\n{told}");
+        assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
     }
 }
 

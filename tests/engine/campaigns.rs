@@ -13,7 +13,7 @@ use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
 
 fn made<P: splitbrain::Protocol>(scenario: &Scenario<P>, campaign: &Campaign) -> Simulation<P> {
-    simulate(scenario, campaign, &mut Undisturbed).expect("it makes sense")
+    simulate(scenario, campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
@@ -67,13 +67,13 @@ fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let scenario = shop();
     let open = Campaign { until: Until::Enough, ..Campaign::new(1, 5) };
     let mut observer = Sated { enough_after: 3, ..Sated::default() };
-    let ended = simulate(&scenario, &open, &mut observer).expect("it makes sense");
+    let ended = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert_eq!((ended.runs, observer.last.get()), (96, 1));
     let Verdict::Holds { covered } = ended.verdict else { panic!("{}", ended.verdict) };
     assert!(covered.starts_with("in 96 runs"), "{covered}");
 
     let mut observer = Sated { breaks_off_after: 2, ..Sated::default() };
-    let broken = simulate(&scenario, &open, &mut observer).expect("it makes sense");
+    let broken = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert!(matches!(&broken.verdict, Verdict::Inconclusive { why, .. } if why == "told to"));
     assert_eq!(made(&scenario, &open).runs, 32, "who does not know has enough at once");
 }
@@ -135,7 +135,7 @@ fn the_campaign_file_of_a_changed_model_is_refused() {
     };
     let mut observer = Sated::default();
     let asked = Campaign::new(40, 1);
-    simulate(&beating(3), &asked, &mut observer).expect("it makes sense");
+    simulate(&beating(3), &asked, &mut observer).expect("a valid scenario");
     let saved = observer.kept.pop().expect("the last ones");
     let more = Campaign { from: Some(Box::new(saved)), ..Campaign::new(80, 1) };
     assert_eq!(made(&beating(3), &more).runs, 80);
@@ -151,7 +151,11 @@ fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> 
         .chain(&simulation.others)
         .map(|one| (one.run, one.alike))
         .collect();
-    format!("{} {runs:?} {}", simulation.verdict, serde_json::to_string(last).expect("plain data"))
+    format!(
+        "{} {runs:?} {}",
+        simulation.verdict,
+        serde_json::to_string(last).expect("serializable")
+    )
 }
 
 /// Runs a campaign in one piece, and again by stopping after each batch and resuming from its
@@ -161,18 +165,18 @@ fn in_parts<P: splitbrain::Protocol>(
     campaign: &Campaign,
 ) -> (String, String) {
     let mut observer = Sated::default();
-    let whole = simulate(scenario, campaign, &mut observer).expect("it makes sense");
+    let whole = simulate(scenario, campaign, &mut observer).expect("a valid scenario");
     let whole = totals(&whole, observer.kept.last().expect("its saved state"));
     let mut from: Option<Box<Books>> = None;
     loop {
         let mut observer = Sated { breaks_off_after: 1, ..Sated::default() };
         let part = Campaign { from: from.clone(), ..campaign.clone() };
-        let made = simulate(scenario, &part, &mut observer).expect("it makes sense");
+        let made = simulate(scenario, &part, &mut observer).expect("a valid scenario");
         let last = observer.kept.pop().expect("its saved state");
         if from.as_deref() == Some(&last) {
             return (whole, totals(&made, &last));
         }
-        let text = serde_json::to_string(&last).expect("plain data");
+        let text = serde_json::to_string(&last).expect("serializable");
         from = Some(Box::new(serde_json::from_str(&text).expect("its own text")));
     }
 }
@@ -197,7 +201,7 @@ fn a_resumed_campaign_gives_the_same_result_as_an_uninterrupted_one() {
 fn the_file_of_another_campaign_is_refused() {
     let campaign = Campaign { keep_going: true, ..Campaign::new(40, 1) };
     let mut observer = Sated::default();
-    simulate(&shop(), &campaign, &mut observer).expect("it makes sense");
+    simulate(&shop(), &campaign, &mut observer).expect("a valid scenario");
     let sound = observer.kept.pop().expect("its saved state");
     let refused = |change: fn(&mut Books), words: &str| {
         let mut saved = sound.clone();
@@ -242,7 +246,7 @@ fn runs_for_shrinking_do_not_update_the_campaign_state() {
         Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
     scenario.least_nodes = 1;
     let mut listens = Listens::default();
-    let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("it makes sense");
+    let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("a valid scenario");
     let trace = found.failure.expect("they beat").trace;
     assert_eq!(std::mem::take(&mut listens.saved), 2, "after its batch, and at its end");
     // No subsequence of the trace fails, so the shrinker looks for the failure in new runs with

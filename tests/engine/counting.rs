@@ -54,11 +54,11 @@ fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
             (counter(first).invariant(comes_back.clone()), timed),
             (counter(first).keep_timer_delays(), timed),
         ] {
-            let found = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+            let found = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
             let plainly = reference::explore(&scenario, &limits, &mut Undisturbed);
             assert_eq!((found.states, found.found.len()), (states, 1), "from {first}");
-            assert_eq!(plainly.expect("it makes sense").states, states);
-            assert_eq!(oracle::count(scenario).expect("it makes sense").states, states);
+            assert_eq!(plainly.expect("a valid scenario").states, states);
+            assert_eq!(oracle::count(scenario).expect("a valid scenario").states, states);
         }
     }
 }
@@ -74,11 +74,11 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let bounded = below(counter(1.ms()), by_world);
         bounded.explore().assert_holds();
         let campaign = Campaign::new(20, 1);
-        let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("it makes sense");
+        let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("a valid scenario");
         assert!(made.verdict.holds(), "{}", made.verdict);
         assert_eq!((made.at_boundary, made.tally.steps), (20, 40), "two steps lead there");
-        let told = "20 of 20 runs ended at the state constraint: below two";
-        assert!(made.untested.iter().any(|note| note == told), "{:?}", made.untested);
+        let reported = "20 of 20 runs ended at the state constraint: below two";
+        assert!(made.untested.iter().any(|note| note == reported), "{:?}", made.untested);
     }
 }
 
@@ -91,6 +91,7 @@ fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     checked.assert_violates("ends-at-zero");
     let (scenario, file) = checked.counterexample.as_ref().expect("it breaks");
     let hint = CounterexampleReport::of(scenario, file).hint.expect("a hint");
-    let told = "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
-    assert!(hint.starts_with(told), "{hint}");
+    let reported =
+        "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
+    assert!(hint.starts_with(reported), "{hint}");
 }

@@ -89,7 +89,7 @@ fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
     let search = |plain| {
         let limits = Limits { plain, full: true, all_invariants: true, ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert!(packed.searched.packed);
@@ -97,7 +97,7 @@ fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
     assert_eq!((packed.states, packed.transitions), (plain.states, plain.transitions));
     assert_eq!(packed.quiet, plain.quiet);
     assert_eq!(format!("{:?}", packed.found), format!("{:?}", plain.found));
-    let counted = oracle::count(scenario.clone()).expect("it makes sense");
+    let counted = oracle::count(scenario.clone()).expect("a valid scenario");
     assert_eq!((packed.states, packed.transitions), (counted.states, counted.transitions as u64));
     packed
 }
@@ -194,7 +194,7 @@ fn a_deferred_message_is_not_obsolete() {
 fn coverage_names_messages_that_always_waited() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = scenario(Links::Unordered, &[2]);
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let never = explored.coverage.expect("it was asked for").never;
     let number = never.iter().find(|never| never.name == "Number").expect("no number arrives");
     assert_eq!(number.why, "sent, and never delivered");

@@ -25,7 +25,7 @@ enum Mistake {
 /// One node appends numbers to a journal, syncs it periodically, and acknowledges what is synced.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Journal {
-    mistake: Option<Mistake>,
+    bug: Option<Mistake>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -64,7 +64,7 @@ impl Protocol for Journal {
     }
     fn on_input(&self, page: &mut Page, number: u8, out: &mut Outbox<Self>) {
         out.persist(&mut page.disk, number);
-        if self.mistake == Some(Mistake::AnswersFirst) {
+        if self.bug == Some(Mistake::AnswersFirst) {
             let all = page.disk.len();
             Journal::answer(page, all);
         }
@@ -76,7 +76,7 @@ impl Protocol for Journal {
     fn on_timeout(&self, page: &mut Page, (): (), out: &mut Outbox<Self>) {
         let upto = page.syncing.take().expect("a sync is under way");
         out.sync_to(&mut page.disk, upto);
-        let answers = match self.mistake {
+        let answers = match self.bug {
             Some(Mistake::AnswersAll) => page.disk.len(),
             _ => page.disk.synced(),
         };
@@ -89,7 +89,7 @@ impl Protocol for Journal {
     fn restart(&self, crashed: &Page, out: &mut Outbox<Self>) -> Page {
         let mut disk = out.recover(&crashed.disk);
         if let Some(torn) = disk.torn()
-            && self.mistake != Some(Mistake::WritesBehindTorn)
+            && self.bug != Some(Mistake::WritesBehindTorn)
         {
             disk.truncate(torn);
         }
@@ -98,14 +98,14 @@ impl Protocol for Journal {
     }
 }
 
-fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
+fn scenario(bug: Option<Mistake>) -> Scenario<Journal> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
         .clients(3, |_, ClientId(client), asked| {
             (asked < 80).then(|| (To::Node(A), 3 * asked as u8 + client))
         })
         .lasts(5.s(), 1.s());
-    Scenario::new("journal", Journal { mistake }, 1)
+    Scenario::new("journal", Journal { bug }, 1)
         .client([(To::Node(A), 1), (To::Node(A), 2), (To::Node(A), 3)])
         .faults(Faults { crashes: 2, restarts: 2, ..Faults::NONE })
         .storm(storm)
@@ -123,11 +123,11 @@ fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
 }
 
 /// Explores with both searches, which must agree.
-fn explored(mistake: Option<Mistake>) -> Exploration<Journal> {
-    let scenario = scenario(mistake);
+fn explored(bug: Option<Mistake>) -> Exploration<Journal> {
+    let scenario = scenario(bug);
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
-        explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert_eq!(packed.verdict, plain.verdict);
@@ -135,9 +135,9 @@ fn explored(mistake: Option<Mistake>) -> Exploration<Journal> {
     packed
 }
 
-fn simulated(mistake: Option<Mistake>, plans: Plans) -> Simulation<Journal> {
+fn simulated(bug: Option<Mistake>, plans: Plans) -> Simulation<Journal> {
     let campaign = Campaign { plans, ..Campaign::new(300, 1) };
-    simulate(&scenario(mistake), &campaign, &mut Undisturbed).expect("it makes sense")
+    simulate(&scenario(bug), &campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
@@ -145,12 +145,12 @@ fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
     let held = explored(None);
     assert!(held.verdict.holds(), "{}", held.verdict);
     // A write, a crash and a restart without the record; the torn record takes a second crash.
-    for (mistake, steps) in
+    for (bug, steps) in
         [(Mistake::AnswersFirst, 3), (Mistake::AnswersAll, 5), (Mistake::WritesBehindTorn, 5)]
     {
-        let found = explored(Some(mistake));
-        let first = found.found.first().unwrap_or_else(|| panic!("{mistake:?}: {}", found.verdict));
-        assert_eq!(first.trace.len(), steps, "{mistake:?}: {:?}", first.trace);
+        let found = explored(Some(bug));
+        let first = found.found.first().unwrap_or_else(|| panic!("{bug:?}: {}", found.verdict));
+        assert_eq!(first.trace.len(), steps, "{bug:?}: {:?}", first.trace);
     }
 }
 
@@ -219,19 +219,19 @@ fn a_power_cut_loses_unsynced_data_and_a_crash_does_not() {
 
 #[test]
 fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
-    for mistake in [Mistake::AnswersFirst, Mistake::AnswersAll, Mistake::WritesBehindTorn] {
-        let found = simulated(Some(mistake), Plans::Drawn);
+    for bug in [Mistake::AnswersFirst, Mistake::AnswersAll, Mistake::WritesBehindTorn] {
+        let found = simulated(Some(bug), Plans::Drawn);
         assert!(
             matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "durable"),
-            "{mistake:?}: {}",
+            "{bug:?}: {}",
             found.verdict
         );
         let failure = found.failure.expect("a run that failed");
-        assert!(failure.replays, "{mistake:?}: {}", failure.violation.reason);
-        let mut mild = scenario(Some(mistake));
+        assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
+        let mut mild = scenario(Some(bug));
         mild.storm.kinds.power = false;
         let held = simulate(&mild, &Campaign::new(50, 1), &mut Undisturbed).expect("sense");
-        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{mistake:?}: {}", held.verdict);
+        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{bug:?}: {}", held.verdict);
     }
 }
 

@@ -122,7 +122,8 @@ fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
     let scenario = puppets().invariant(calm());
     let hint = "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
     assert_eq!(explored(&scenario, false).untested, [hint]);
-    let simulated = simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("sound");
+    let simulated =
+        simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, [hint]);
     assert_eq!(explored(&scenario.goal(begins()), false).untested, [""; 0]);
 }
@@ -139,12 +140,12 @@ fn a_monitor_that_recorded_nothing_is_reported() {
     assert_eq!(explored(&scenario, false).untested, named);
     assert_eq!(explored(&scenario, true).untested, named);
     let campaign = Campaign::new(20, 1);
-    let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("sound");
+    let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, named);
     let with_a_timer = scenario.client([(To::Node(A), Order::Set(1))]);
     assert_eq!(explored(&with_a_timer, false).untested, [""; 0]);
     assert_eq!(explored(&with_a_timer, true).untested, [""; 0]);
-    let simulated = simulate(&with_a_timer, &campaign, &mut Undisturbed).expect("sound");
+    let simulated = simulate(&with_a_timer, &campaign, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, [""; 0]);
 }
 
@@ -191,7 +192,8 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
             .goal(begins())
             .storm(storm)
             .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
-        let simulated = simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("sound");
+        let simulated =
+            simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
         let all = [
             explored(&scenario, false).untested,
             explored(&scenario, true).untested,
@@ -257,7 +259,8 @@ fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
         "Nobody minds.",
         |_, _, _| Ok(()),
     ));
-    let ended = explore(&scenario, &Limits::default(), &mut Full(10_000)).expect("sound");
+    let ended =
+        explore(&scenario, &Limits::default(), &mut Full(10_000)).expect("a valid scenario");
     let Verdict::Inconclusive { why, .. } = ended.verdict else { panic!("{}", ended.verdict) };
     let words = "out of memory; what varies most is the field `term` of the nodes (0 to ";
     assert!(why.starts_with(words) && why.contains("Scenario::timer"), "{why}");
@@ -272,7 +275,7 @@ fn stateright_checks_the_deepest_states_too() {
     };
     let scenario = puppets().invariant(Invariant::node("deaf", "None hears.", heard));
     for (depth, holds) in [(1, true), (2, false), (3, false)] {
-        let counted = oracle::count(scenario.clone().depth(depth)).expect("sound");
+        let counted = oracle::count(scenario.clone().depth(depth)).expect("a valid scenario");
         assert_eq!(counted.holds, holds, "depth {depth}");
         assert_eq!(counted.holds, explored(&scenario.clone().depth(depth), false).found.is_empty());
     }

@@ -131,7 +131,7 @@ fn a_search_for_one_invariant_skips_the_others_and_a_default_search_stops_at_the
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(1)).invariant(keeps_below(2));
     for (only, violated, steps) in [(None, "below-1", 1), (Some("below-2"), "below-2", 2)] {
         let limits = Limits { only: only.map(str::to_string), ..Limits::default() };
-        let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+        let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         let Verdict::Violated { invariant, reason } = &explored.verdict else {
             panic!("{}", explored.verdict)
         };
@@ -203,20 +203,15 @@ fn a_verdict_says_no_more_than_what_was_covered() {
         ),
         (goal().goal(reaches(9)), &none, 0, "vacuous: never reached keeps-9"),
     ] {
-        let explored = explore(&scenario, limits, observers[observer]).expect("sound");
+        let explored = explore(&scenario, limits, observers[observer]).expect("a valid scenario");
         assert_eq!(explored.verdict.to_string(), expected);
     }
 }
 
 #[test]
 fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
-    let calm = || {
-        Invariant::quiescent(
-            "calm",
-            "When nothing is on its way, all is well.",
-            |_: &Chatter, _| Ok(()),
-        )
-    };
+    let calm =
+        || Invariant::quiescent("calm", "Every quiescent state is good.", |_: &Chatter, _| Ok(()));
     let explored = all(&Scenario::new("chatter", Chatter, 2).invariant(calm()));
     assert_eq!(explored.quiet, 0);
     let missing = "a quiescent state, where `calm` is checked".to_string();
@@ -296,7 +291,7 @@ fn states_beyond_the_constraint_are_checked_but_not_expanded() {
 fn a_goal_is_reached_even_if_its_local_states_were_first_seen_beyond_the_constraint() {
     let scenario = puppets(2, &[&[(A, Order::Send(B, 1)), (A, Order::Keep(1))]])
         .faults(Faults { drops: 1, ..Faults::NONE })
-        .constraint("n0 keeps nothing while its message is on its way", |_, world| {
+        .constraint("n0 keeps nothing while its message is in flight", |_, world| {
             world.nodes[0].state.kept == 0 || world.mail[1].is_empty()
         })
         .goal(Goal::nodes("kept-unheard", "n0 keeps 1, and n1 has heard nothing.", |_, nodes| {
@@ -474,11 +469,11 @@ fn a_nondeterministic_handler_is_reported_with_both_results() {
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
         let explored = explore(&Scenario::new("impure", Impure, 2), &limits, &mut Undisturbed);
-        let found = &explored.expect("sound").found[0];
+        let found = &explored.expect("a valid scenario").found[0];
         assert_eq!(found.invariant, DETERMINISTIC);
-        let (told, values) = found.reason.split_once(": state: ").expect("what differs");
+        let (reported, values) = found.reason.split_once(": state: ").expect("what differs");
         assert_eq!(
-            told,
+            reported,
             "the handler of `n0: deliver () from n1` answered differently the second time"
         );
         let (first, second) = values.split_once(" → ").expect("both answers");
@@ -509,7 +504,7 @@ fn an_invalid_scenario_is_refused_with_advice() {
         ),
     ] {
         let why = explore(&scenario, &Limits::default(), &mut Undisturbed).map(|_| ());
-        let why = why.expect_err("it makes no sense");
+        let why = why.expect_err("it is invalid");
         assert!(why.ends_with(expected), "{why}");
     }
 }

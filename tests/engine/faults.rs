@@ -2,7 +2,7 @@
 //! or corrected clocks. Each must take effect and end on time.
 
 use super::beacon::{beacons, calm};
-use super::simulation::{Made, made, with_clocks, with_faults};
+use super::simulation::{Executed, executed, with_clocks, with_faults};
 use splitbrain::simulate::{Fault, Latency, Plan};
 use splitbrain::{Act, NodeId, Span, Units};
 
@@ -20,14 +20,14 @@ fn a_minority_and_a_ring_of_majorities_cut_their_links_and_no_others() {
     let far = [(0, 2), (0, 3), (1, 3), (1, 4), (2, 4)];
     let minority = [(4, 1), (4, 2), (4, 3), (0, 1), (0, 2), (0, 3)];
     for (fault, cut) in [(circle(5), &far[..]), (Fault::minority(5, NodeId(4)), &minority[..])] {
-        let made = made(&beacons(5), &with_faults(&[(95, 210, fault.clone())]), 1);
+        let executed = executed(&beacons(5), &with_faults(&[(95, 210, fault.clone())]), 1);
         for (from, to) in (0..5).flat_map(|from| (0..5).map(move |to| (from, to))) {
             let is_cut = cut.contains(&(from, to)) || cut.contains(&(to, from));
             let expected = if is_cut { vec![(10, 30)] } else { vec![] };
-            let missing = made.missing(NodeId(from), NodeId(to));
+            let missing = executed.missing(NodeId(from), NodeId(to));
             assert!(from == to || missing == expected, "{fault}: {from} to {to}: {missing:?}");
         }
-        let tally = made.outcome.tally;
+        let tally = executed.outcome.tally;
         assert_eq!((tally.partitions, tally.cut), (1, 2 * 21 * cut.len() as u64));
     }
 }
@@ -41,18 +41,18 @@ fn a_flapping_link_is_cut_repeatedly_and_overlaps_with_other_cuts() {
         (flapping().fault(125.ms(), 100.ms(), Fault::Isolate(A)), vec![(10, 24), (30, 34)]),
         (flapping().fault(325.ms(), 100.ms(), circle(4)), flaps.to_vec()),
     ] {
-        let made = made(&beacons(4), &plan, 1);
-        assert_eq!(made.missing(A, B), gaps, "{plan}");
-        assert_eq!(made.outcome.tally.partitions, plan.faults.len() as u64);
+        let executed = executed(&beacons(4), &plan, 1);
+        assert_eq!(executed.missing(A, B), gaps, "{plan}");
+        assert_eq!(executed.outcome.tally.partitions, plan.faults.len() as u64);
     }
-    let made = made(&beacons(4), &flapping().fault(325.ms(), 100.ms(), circle(4)), 1);
-    assert_eq!(made.missing(B, NodeId(3)), [flaps[0], flaps[1], (30, 42)], "across the circle");
+    let executed = executed(&beacons(4), &flapping().fault(325.ms(), 100.ms(), circle(4)), 1);
+    assert_eq!(executed.missing(B, NodeId(3)), [flaps[0], flaps[1], (30, 42)], "across the circle");
 }
 
-fn late(made: &Made, from: NodeId, to: NodeId, numbers: [u32; 2]) -> Vec<u32> {
+fn late(executed: &Executed, from: NodeId, to: NodeId, numbers: [u32; 2]) -> Vec<u32> {
     let among = |(number, _): &(u32, u32)| (numbers[0]..=numbers[1]).contains(number);
     let mut late: Vec<u32> =
-        made.beats_late(from, to).into_iter().filter(among).map(|(_, late)| late).collect();
+        executed.beats_late(from, to).into_iter().filter(among).map(|(_, late)| late).collect();
     late.dedup();
     late
 }
@@ -63,15 +63,15 @@ fn slow_nodes_and_links_delay_messages_and_their_factors_multiply() {
         (95, 210, Fault::SlowNode { node: B, times: 15 }),
         (195, 210, Fault::SlowLink { from: A, to: B, times: 3 }),
     ]);
-    let made = made(&beacons(3), &plan, 1);
+    let executed = executed(&beacons(3), &plan, 1);
     // 15 times a millisecond is a beat and a half; three times that, four and a half.
     for (numbers, beats) in [([1, 9], 0), ([10, 19], 1), ([20, 30], 4), ([31, 90], 0)] {
-        assert_eq!(late(&made, A, B, numbers), [beats], "{numbers:?} from n0 to n1");
+        assert_eq!(late(&executed, A, B, numbers), [beats], "{numbers:?} from n0 to n1");
         let back = u32::from(beats > 0);
-        assert_eq!(late(&made, B, A, numbers), [back], "{numbers:?} from n1 to n0");
-        assert_eq!(late(&made, A, C, numbers), [0], "{numbers:?} from n0 to n2");
+        assert_eq!(late(&executed, B, A, numbers), [back], "{numbers:?} from n1 to n0");
+        assert_eq!(late(&executed, A, C, numbers), [0], "{numbers:?} from n0 to n2");
     }
-    assert_eq!((made.outcome.tally.slowed, made.missing(A, B)), (2, vec![]));
+    assert_eq!((executed.outcome.tally.slowed, executed.missing(A, B)), (2, vec![]));
 }
 
 #[test]
@@ -82,16 +82,16 @@ fn a_slowdown_delays_a_message_to_at_most_five_seconds_or_its_normal_latency() {
         scenario.protocol.beats = 1_000;
         let latency = Latency::Constant(latency);
         let plan = Plan { latency, stormy: 10.s(), ..with_faults(&[(0, 10_000, slow.clone())]) };
-        let made = made(&scenario, &plan, 1);
+        let executed = executed(&scenario, &plan, 1);
         // It arrives at the same time as a beat, and is handled first.
-        assert_eq!(late(&made, A, B, [1, 200]), [seconds * 100 - 1], "{plan}");
+        assert_eq!(late(&executed, A, B, [1, 200]), [seconds * 100 - 1], "{plan}");
     }
 }
 
 /// Returns the largest number of nodes that were down at once, and the number down at the end.
-fn down(made: &Made) -> (usize, usize) {
+fn down(executed: &Executed) -> (usize, usize) {
     let (mut down, mut most) = (0, 0);
-    for step in &made.steps {
+    for step in &executed.steps {
         match step.act {
             Act::Crash => down += 1,
             Act::Restart | Act::Wiped => down -= 1,
@@ -115,22 +115,22 @@ fn nodes_crash_together_in_turn_and_repeatedly() {
         (loops().fault(200.ms(), 120.ms(), Fault::Crash(B)), 1, [0, 2, 0]),
         (loops().rolling_restart(295.ms(), &[A, C], 30.ms(), 40.ms()), 2, [1, 3, 1]),
     ] {
-        let made = made(&beacons(3), &plan, 1);
-        assert_eq!(down(&made), (most_down, 0), "{plan}");
-        assert_eq!(all.map(|node| made.memory(node).lives), lives, "{plan}");
+        let executed = executed(&beacons(3), &plan, 1);
+        assert_eq!(down(&executed), (most_down, 0), "{plan}");
+        assert_eq!(all.map(|node| executed.memory(node).lives), lives, "{plan}");
         let restarts: u32 = lives.iter().sum();
-        let tally = made.outcome.tally;
+        let tally = executed.outcome.tally;
         assert_eq!((tally.crashes, tally.restarts), (restarts.into(), restarts.into()), "{plan}");
     }
 }
 
 /// Returns n0's clock reading at each beat.
 fn readings(apart: u64, plan: &Plan) -> Vec<u64> {
-    let made = made(&with_clocks(apart), plan, 1);
-    assert_eq!(made.outcome.tally.jumps, plan.faults.len() as u64, "{plan}");
+    let executed = executed(&with_clocks(apart), plan, 1);
+    assert_eq!(executed.outcome.tally.jumps, plan.faults.len() as u64, "{plan}");
     let exact: Vec<u64> = (1..=100).map(|beat| beat * 10).collect();
-    assert_eq!(made.memory(B).readings, exact, "{plan}: the other clock is left alone");
-    let readings = made.memory(A).readings.clone();
+    assert_eq!(executed.memory(B).readings, exact, "{plan}: the other clock is left alone");
+    let readings = executed.memory(A).readings.clone();
     assert!(readings.is_sorted(), "{plan}: no clock ever goes back");
     readings
 }
@@ -177,8 +177,8 @@ fn a_smeared_correction_makes_a_clock_and_its_timers_faster_while_it_lasts() {
     let smear =
         |by| Plan { stormy: 500.ms(), ..with_faults(&[(95, 200, Fault::Smear { node: A, by })]) };
     for (by, beats) in [(40_000, 54), (-40_000, 46)] {
-        let made = made(&with_clocks(1_000), &smear(by), 1);
-        let (own, exact) = (made.memory(A), made.memory(B));
+        let executed = executed(&with_clocks(1_000), &smear(by), 1);
+        let (own, exact) = (executed.memory(A), executed.memory(B));
         assert_eq!((own.beats, exact.beats), (beats, 50), "{by}");
         let steps: Vec<u64> = own.readings.windows(2).map(|pair| pair[1] - pair[0]).collect();
         assert!(steps.iter().all(|step| (8..=12).contains(step)), "{by}: {steps:?}");
@@ -190,7 +190,7 @@ fn a_smeared_correction_makes_a_clock_and_its_timers_faster_while_it_lasts() {
     // then.
     let both =
         smear(20_000).fault(395.ms(), Span::seconds(9), Fault::Smear { node: A, by: 21_000 });
-    let made = made(&with_clocks(1_000), &both, 1);
-    let last = *made.memory(A).readings.last().expect("some beats");
+    let executed = executed(&with_clocks(1_000), &both, 1);
+    let last = *executed.memory(A).readings.last().expect("some beats");
     assert!((531..=541).contains(&last), "{last}");
 }

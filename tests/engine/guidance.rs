@@ -86,7 +86,7 @@ fn made(scenario: &Scenario<Ladder>, campaign: &Campaign) -> Simulation<Ladder> 
     simulate(scenario, campaign, &mut Undisturbed).expect("a sound scenario")
 }
 
-fn told(simulation: Simulation<Ladder>) -> Guided {
+fn reported(simulation: Simulation<Ladder>) -> Guided {
     simulation.guided.expect("it was guided")
 }
 
@@ -95,7 +95,7 @@ fn a_guided_campaign_is_the_same_for_any_number_of_threads() {
     let scenario = ladders(Rung::Ground);
     let with = |threads| {
         let simulation = made(&scenario, &Campaign { threads, ..guided(200, 3) });
-        (simulation.digest, simulation.tally, told(simulation))
+        (simulation.digest, simulation.tally, reported(simulation))
     };
     let one = with(1);
     assert_eq!(one, with(2));
@@ -109,7 +109,7 @@ fn the_report_says_where_each_plan_came_from() {
     let simulation = made(&scenario, &guided(300, 1));
     assert_eq!(simulation.runs, 300);
     let digest = simulation.digest;
-    let all = told(simulation);
+    let all = reported(simulation);
     assert_eq!((all.blind + all.mutated, all.known), (300, 0));
     // A fifth of the runs are unguided, as are those before anything rare was seen.
     assert!((60..270).contains(&all.blind), "{} are blind", all.blind);
@@ -125,7 +125,11 @@ fn the_report_says_where_each_plan_came_from() {
     let blind = Guidance { blind: 1_000_000, ..Guidance::default() };
     let blind = Campaign { guided: Some(blind), ..Campaign::new(300, 1) };
     let blind = made(&scenario, &blind);
-    assert_eq!(blind.digest, made(&scenario, &Campaign::new(300, 1)).digest, "the same draws");
+    assert_eq!(
+        blind.digest,
+        made(&scenario, &Campaign::new(300, 1)).digest,
+        "the same random choices"
+    );
     assert_ne!(blind.digest, digest, "and other ones with guidance");
 }
 
@@ -149,15 +153,15 @@ fn a_failing_run_can_be_repeated_from_its_plan() {
 #[test]
 fn a_campaign_continues_from_an_earlier_corpus() {
     let scenario = ladders(Rung::Ground);
-    let first = told(made(&scenario, &guided(100, 1)));
+    let first = reported(made(&scenario, &guided(100, 1)));
     let known = first.corpus.len() as u64;
     let guidance = Guidance { corpus: first.corpus.clone(), ..Guidance::default() };
     let second = Campaign { guided: Some(guidance), ..Campaign::new(200, 1) };
-    let second = told(made(&scenario, &second));
+    let second = reported(made(&scenario, &second));
     assert_eq!((second.known, second.blind + second.mutated), (known, 200 - known));
     let last = first.corpus.iter().map(|entry| entry.run).max();
     let new = second.corpus.iter().filter(|entry| !first.corpus.contains(entry));
-    assert!(new.clone().all(|entry| Some(entry.run) > last), "no run is drawn twice");
+    assert!(new.clone().all(|entry| Some(entry.run) > last), "no run is repeated");
     assert_eq!(
         second.grew.iter().find(|(runs, _)| *runs == 1).map(|(_, features)| *features > 0),
         Some(true)
@@ -171,7 +175,7 @@ fn every_kept_plan_is_valid_under_every_preset() {
     scenario.storm.kinds = FaultKinds { power: true, wipes: true, ..FaultKinds::ALL };
     for preset in [Preset::Clocks, Preset::Crashes, Preset::Jepsen, Preset::Storm] {
         let campaign = Campaign { plans: Plans::Preset(preset), ..guided(300, 1) };
-        let all = told(made(&scenario, &campaign));
+        let all = reported(made(&scenario, &campaign));
         assert_eq!((all.blind + all.mutated, all.known), (300, 0));
         for Entry { plan, .. } in &all.corpus {
             let mine = scenario.clone();
@@ -190,7 +194,7 @@ fn preset_of(mut scenario: Scenario<Ladder>, preset: Preset) -> Scenario<Ladder>
 #[test]
 fn a_corpus_entry_round_trips_and_an_invalid_one_is_refused() {
     let scenario = ladders(Rung::Ground);
-    let entry = told(made(&scenario, &guided(10, 7))).corpus.remove(0);
+    let entry = reported(made(&scenario, &guided(10, 7))).corpus.remove(0);
     let text = entry.to_toml();
     assert_eq!(Entry::from_toml_for(&text, &scenario), Ok(entry.clone()));
     let older = text.replacen('\n', ", made as run 90\n", 1);

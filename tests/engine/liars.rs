@@ -95,13 +95,13 @@ fn all_believe(_: &System, nodes: &Nodes<System>) -> Held {
 fn explored(scenario: &Scenario<System>) -> Exploration<System> {
     let search = |plain| {
         let limits = Limits { plain, full: true, ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert!(packed.searched.packed);
     assert_eq!(packed.verdict, plain.verdict);
     if packed.found.is_empty() {
-        let counted = oracle::count(scenario.clone()).expect("it makes sense");
+        let counted = oracle::count(scenario.clone()).expect("a valid scenario");
         assert_eq!(counts(&packed), counts(&plain));
         assert_eq!(counts(&packed), (counted.states, counted.transitions as u64));
     }
@@ -230,7 +230,7 @@ fn a_file_records_the_byzantine_nodes_and_replays_only_their_allowed_messages() 
     let packed: String = text.split_whitespace().collect();
     assert!(packed.contains(r#""liars":{"n0":[1,2]}"#), "{text}");
     assert!(packed.contains(r#"{"timeout":{"lie":{"from":"n0","message":2}}}"#), "{text}");
-    let file = Counterexample::<System>::parse(&text, "the file").expect("a sound file");
+    let file = Counterexample::<System>::parse(&text, "the file").expect("a valid file");
     assert!(matches!(file.replay(&scenario), Replay::Breaks { steps: 2, .. }));
     let consistent = three(false).with_liars([(LIAR, vec![1])]).invariant(agreement());
     assert!(matches!(file.replay(&consistent), Replay::WentAnotherWay(_)));
@@ -282,7 +282,7 @@ fn honest_nodes_stay_symmetric() {
     let scenario = lied_to(three(true)).invariant(recovers);
     let alike = |nodes: [&str; 2]| {
         let limits = Limits { alike: nodes.map(String::from).to_vec(), ..Limits::default() };
-        explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let honest = alike(["n1", "n2"]);
     assert!(honest.verdict.holds(), "{}", honest.verdict);
@@ -337,7 +337,7 @@ fn invalid_byzantine_nodes_are_reported() {
     for (mistake, expected) in table {
         let panic = std::panic::catch_unwind(mistake).expect_err(expected);
         let literal = panic.downcast_ref::<&str>().copied();
-        let told = literal.or(panic.downcast_ref::<String>().map(String::as_str));
-        assert!(told.is_some_and(|told| told.contains(expected)), "{told:?}");
+        let reported = literal.or(panic.downcast_ref::<String>().map(String::as_str));
+        assert!(reported.is_some_and(|reported| reported.contains(expected)), "{reported:?}");
     }
 }

@@ -118,17 +118,17 @@ fn an_abandoned_request_is_not_counted_as_answered() {
     assert_eq!((seen.given_up, seen.answered, seen.asked), (6, 0, 8), "three each, and one open");
     assert_eq!(seen.latency.count(), 0);
     let simulated = campaign(&patience, Campaign::new(3, 1));
-    let told = Measured::of(&shop().storm, &simulated.measures).expect("it is measured");
-    let requests = told.requests.expect("clients wait");
+    let reported = Measured::of(&shop().storm, &simulated.measures).expect("it is measured");
+    let requests = reported.requests.expect("clients wait");
     assert_eq!((requests.given_up, requests.answered), (18, 0));
     assert_eq!((requests.latency, requests.tenths_of_messages_each), (None, None));
-    assert_eq!(told.counts, [("first orders", 0), ("orders", 0)]);
+    assert_eq!(reported.counts, [("first orders", 0), ("orders", 0)]);
 }
 
 /// Clients that get no answers violate no invariant, but the verdict must not read as a plain pass.
 #[test]
 fn a_verdict_says_that_clients_were_hardly_ever_answered() {
-    let told = |closes: u64| {
+    let reported = |closes: u64| {
         let faults = [(closes, 100_000 - closes, Fault::Isolate(STORE))];
         let simulated = campaign(&Plan { stormy: 100.s(), ..plan(&faults) }, Campaign::new(3, 1));
         assert!(simulated.verdict.holds(), "{}", simulated.verdict);
@@ -137,20 +137,20 @@ fn a_verdict_says_that_clients_were_hardly_ever_answered() {
     };
     let expected = "in 3 of 3 runs clients were answered in less than a tenth of the seconds in \
                     which they waited";
-    assert_eq!(told(5_000), [expected]);
-    assert_eq!(told(50_000), [""; 0], "half of the time they were");
+    assert_eq!(reported(5_000), [expected]);
+    assert_eq!(reported(50_000), [""; 0], "half of the time they were");
 }
 
 fn campaign(plan: &Plan, campaign: Campaign) -> Simulation<Shop> {
     let campaign = Campaign { plans: Plans::Given(Box::new(plan.clone())), ..campaign };
-    simulate(&shop(), &campaign, &mut Undisturbed).expect("it makes sense")
+    simulate(&shop(), &campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
 fn runs_add_up_to_the_same_measures_for_any_number_of_threads() {
     let made = |threads, first, runs| {
         let campaign = Campaign { threads, first, ..Campaign::new(runs, 3) };
-        simulate(&shop(), &campaign, &mut Undisturbed).expect("it makes sense").measures
+        simulate(&shop(), &campaign, &mut Undisturbed).expect("a valid scenario").measures
     };
     let whole = made(1, 0, 100);
     assert_eq!(made(3, 0, 100), whole);

@@ -77,7 +77,7 @@ pub fn copies(never_goes_back: bool) -> Scenario<Copies> {
         .storm(any_fault())
         .invariant(Invariant::node(
             "no-gap",
-            "Who has a number has all before it.",
+            "A node with a number has all earlier ones.",
             |_, me, node| {
                 let held = &node.state.held;
                 match held.last() {
@@ -139,7 +139,7 @@ pub fn lives(stores_late: bool) -> Scenario<Lives> {
 }
 
 fn lives_rise<P: Protocol<Event = u32>>() -> Invariant<P> {
-    let sentence = "No life has a count that was told before.";
+    let sentence = "No restart count is announced twice.";
     Invariant::history("lives-rise", sentence, 0_u32, |last, observed| {
         let Observed::Event { event: life, .. } = observed else { return Ok(()) };
         match std::mem::replace(last, **life) {

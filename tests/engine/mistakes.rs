@@ -160,9 +160,9 @@ pub fn probes(asks_on: bool, suspects_after: u32) -> Scenario<Probes> {
     Scenario::new("probes", Probes { asks_on, suspects_after }, 2).storm(any_fault()).invariant(
         Invariant::node(
             "no-suspicion",
-            "Nobody is suspected who is there.",
+            "No live node is suspected.",
             |_, me, node: &Node<Probes>| match node.state.suspects {
-                true => broken(format!("{me} suspects who is there")),
+                true => broken(format!("{me} suspects a live node")),
                 false => Ok(()),
             },
         ),

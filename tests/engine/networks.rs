@@ -1,7 +1,7 @@
 //! The effect of each kind of network, measured by what beacons receive and how late.
 
 use super::beacon::{Beacon, beacons, calm};
-use super::simulation::{Made, hears_on, made, with_faults};
+use super::simulation::{Executed, executed, hears_on, with_faults};
 use splitbrain::simulate::{
     Fault, Latency, Link, Loss, Network, Plan, SpecialLink, TimedFault, Topology, run,
 };
@@ -23,8 +23,8 @@ fn through(network: Network, plan: Plan) -> Plan {
 }
 
 /// Returns the delay of the first forty numbers, which must all be equally late.
-fn late(made: &Made, from: u8, to: u8) -> u32 {
-    let late = made.beats_late(NodeId(from), NodeId(to));
+fn late(executed: &Executed, from: u8, to: u8) -> u32 {
+    let late = executed.beats_late(NodeId(from), NodeId(to));
     let first = late.first().expect("something was heard").1;
     assert!(late.iter().take(40).all(|(_, late)| *late == first), "{from} to {to}: {late:?}");
     first
@@ -40,11 +40,11 @@ fn messages_take_as_many_links_as_there_are_on_a_shortest_path() {
         (Topology::Tree(2), 7, vec![(0, 2, 1), (3, 4, 2), (5, 0, 2), (3, 6, 4)]),
     ] {
         let plan = through(network(topology, link(12)), calm());
-        let made = made(&beacons(nodes), &plan, 1);
+        let executed = executed(&beacons(nodes), &plan, 1);
         for (from, to, links) in expected {
-            assert_eq!(late(&made, from, to), links, "{plan}: {from} to {to}");
+            assert_eq!(late(&executed, from, to), links, "{plan}: {from} to {to}");
         }
-        assert_eq!(made.outcome.tally.cut + made.outcome.tally.lost, 0);
+        assert_eq!(executed.outcome.tally.cut + executed.outcome.tally.lost, 0);
     }
 }
 
@@ -61,9 +61,9 @@ fn racks_regions_and_special_links_have_latencies_of_their_own() {
         (slow_way, 3, vec![(0, 1, 4), (1, 0, 0), (0, 2, 0)]),
     ] {
         let plan = through(network, calm());
-        let made = made(&beacons(nodes), &plan, 1);
+        let executed = executed(&beacons(nodes), &plan, 1);
         for (from, to, beats) in expected {
-            assert_eq!(late(&made, from, to), beats, "{plan}: {from} to {to}");
+            assert_eq!(late(&executed, from, to), beats, "{plan}: {from} to {to}");
         }
     }
 }
@@ -82,11 +82,11 @@ fn a_cut_on_its_route_drops_a_message_but_a_crashed_node_does_not() {
         (Topology::Tree(2), Fault::Split(vec![A]), vec![(3, 2, &cut), (0, 1, &cut), (5, 3, &cut)]),
     ] {
         let plan = through(five(topology), with_faults(&[(95, 210, fault)]));
-        let made = made(&beacons(6), &plan, 1);
+        let executed = executed(&beacons(6), &plan, 1);
         for (from, to, gap) in expected {
-            assert_eq!(&made.missing(NodeId(from), NodeId(to)), gap, "{plan}: {from} to {to}");
+            assert_eq!(&executed.missing(NodeId(from), NodeId(to)), gap, "{plan}: {from} to {to}");
         }
-        assert_eq!(made.outcome.tally.lost, 0);
+        assert_eq!(executed.outcome.tally.lost, 0);
     }
     for (topology, fault, whole) in [
         (Topology::Ring, Fault::Isolate(B), (0, 4)),
@@ -99,8 +99,8 @@ fn a_cut_on_its_route_drops_a_message_but_a_crashed_node_does_not() {
         (Topology::Ring, Fault::Pause(B), (0, 2)),
     ] {
         let plan = through(five(topology), with_faults(&[(95, 210, fault)]));
-        let made = made(&beacons(6), &plan, 1);
-        assert_eq!(made.missing(NodeId(whole.0), NodeId(whole.1)), [], "{plan}");
+        let executed = executed(&beacons(6), &plan, 1);
+        assert_eq!(executed.missing(NodeId(whole.0), NodeId(whole.1)), [], "{plan}");
     }
 }
 
@@ -109,11 +109,12 @@ fn a_link_with_low_bandwidth_queues_what_it_cannot_carry() {
     // The link carries 50 messages a second and gets 100, so each is 10 ms later than the one
     // before.
     let narrow = Link { per_second: 50, ..link(1) };
-    let made_with = |link| made(&beacons(2), &through(network(Topology::Mesh, link), calm()), 1);
-    let made = made_with(narrow);
+    let made_with =
+        |link| executed(&beacons(2), &through(network(Topology::Mesh, link), calm()), 1);
+    let executed = made_with(narrow);
     let expected: Vec<(u32, u32)> = (1..=40).map(|number| (number, number + 1)).collect();
-    assert_eq!(made.beats_late(A, B)[..40], expected);
-    assert_eq!(made.missing(A, B).len(), 1, "the last ones are still in the queue");
+    assert_eq!(executed.beats_late(A, B)[..40], expected);
+    assert_eq!(executed.missing(A, B).len(), 1, "the last ones are still in the queue");
     let wide = made_with(Link { per_second: 500, ..link(1) });
     assert_eq!((late(&wide, 0, 1), wide.missing(A, B)), (0, vec![]));
 }
@@ -130,13 +131,13 @@ fn bursts_lose_many_in_a_row_and_independent_loss_one_by_one() {
     for (loss, lost_in_a_row) in [(bursty, 4.0..7.0), (Loss::Independent(91_000), 1.0..1.3)] {
         let lossy = network(Topology::Mesh, Link { loss, ..link(1) });
         let plan = through(lossy, Plan { stormy: 21.s(), ..calm() });
-        let made = made(&talkative(), &plan, 1);
-        let gaps = made.missing(A, B);
+        let executed = executed(&talkative(), &plan, 1);
+        let gaps = executed.missing(A, B);
         let lost: u32 = gaps.iter().map(|(first, last)| last - first + 1).sum();
         assert!((120..250).contains(&lost), "one in eleven of 2000 on average, not {lost}");
         let in_a_row = f64::from(lost) / gaps.len() as f64;
         assert!(lost_in_a_row.contains(&in_a_row), "{in_a_row} in a row: {gaps:?}");
-        assert!(made.outcome.tally.lost >= u64::from(lost) && made.outcome.tally.cut == 0);
+        assert!(executed.outcome.tally.lost >= u64::from(lost) && executed.outcome.tally.cut == 0);
     }
 }
 
@@ -148,13 +149,13 @@ fn links_duplicate_and_reorder_messages_unless_they_are_fifo() {
             let link = Link { duplication: 200_000, fifo, ..Link::taking(latency.clone()) };
             let plan = through(network(topology.clone(), link), calm());
             for links in [Links::Unordered, Links::Set, Links::Fifo] {
-                let made = made(&beacons(4).links(links), &plan, 1);
-                let heard = made.heard(NodeId(2), A);
-                let doubled = made.outcome.tally.duplicated;
+                let executed = executed(&beacons(4).links(links), &plan, 1);
+                let heard = executed.heard(NodeId(2), A);
+                let doubled = executed.outcome.tally.duplicated;
                 let in_order = fifo || links == Links::Fifo;
                 assert_eq!(heard.is_sorted(), in_order, "{plan}, {links:?}: {heard:?}");
                 assert_eq!(doubled == 0, in_order, "{plan}, {links:?}: {doubled} doubled");
-                assert_eq!(made.missing(A, NodeId(2)), [], "what arrives twice arrives");
+                assert_eq!(executed.missing(A, NodeId(2)), [], "what arrives twice arrives");
             }
         }
     }
@@ -168,7 +169,7 @@ fn a_run_on_each_network_is_the_same_whether_it_is_recorded_or_not() {
         let plan = through(network, with_faults(&faults));
         for links in [Links::Unordered, Links::Set, Links::Fifo] {
             let scenario = beacons(5).links(links);
-            let recorded = made(&scenario, &plan, 5).outcome;
+            let recorded = executed(&scenario, &plan, 5).outcome;
             assert_eq!(run(&scenario, &plan, 5), recorded, "{name}");
             assert_ne!(run(&scenario, &plan, 6).digest, recorded.digest, "{name}");
         }
@@ -181,10 +182,10 @@ fn a_network_that_loses_everything_loses_nothing_after_faults_stop() {
     let mut scenario = beacons(2);
     scenario.storm = scenario.storm.lasts(500.ms(), 400.ms()).progress(hears_on());
     let plan = through(network(Topology::Mesh, lossy), Plan { stormy: 500.ms(), ..calm() });
-    let made = made(&scenario, &plan, 1);
-    assert_eq!(made.outcome.violation, None);
-    assert_eq!(made.missing(A, B)[0], (1, 49));
-    assert!(made.outcome.lasted < 520.ms(), "the first beat after it is heard");
+    let executed = executed(&scenario, &plan, 1);
+    assert_eq!(executed.outcome.violation, None);
+    assert_eq!(executed.missing(A, B)[0], (1, 49));
+    assert!(executed.outcome.lasted < 520.ms(), "the first beat after it is heard");
 }
 
 #[test]
@@ -199,9 +200,9 @@ fn slow_faults_slow_each_link_of_a_route() {
     ] {
         let faults = vec![TimedFault { at: Span::ZERO, lasts: 2.s(), fault }];
         let plan = through(network(Topology::Ring, link(1)), Plan { faults, ..calm() });
-        let made = made(&beacons(6), &plan, 1);
+        let executed = executed(&beacons(6), &plan, 1);
         for (from, to, beats) in expected {
-            assert_eq!(late(&made, from, to), beats, "{plan}: {from} to {to}");
+            assert_eq!(late(&executed, from, to), beats, "{plan}: {from} to {to}");
         }
     }
 }

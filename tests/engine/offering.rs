@@ -76,12 +76,12 @@ fn a_guarded_input_is_offered_once_all_messages_are_sent() {
         let scenario = scenario(links);
         for plain in [true, false] {
             let limits = Limits { plain, ..Limits::default() };
-            let explored = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+            let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
             assert_eq!((explored.states, explored.transitions), (5, 5), "{links:?}");
             assert!(matches!(explored.verdict, Verdict::Holds { .. }), "{}", explored.verdict);
             assert_eq!(explored.searched.packed, !plain);
         }
-        let counted = oracle::count(scenario.clone()).expect("it makes sense");
+        let counted = oracle::count(scenario.clone()).expect("a valid scenario");
         assert_eq!((counted.states, counted.transitions), (5, 5));
         let simulated =
             simulate(&scenario, &Campaign::new(20, 1), &mut Undisturbed).expect("sense");

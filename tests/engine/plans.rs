@@ -120,7 +120,7 @@ fn a_preset_samples_each_of_its_fault_kinds() {
     ] {
         let text = drawn(preset);
         for kind in kinds {
-            assert!(text.contains(kind), "{preset} never draws {kind}");
+            assert!(text.contains(kind), "{preset} never samples {kind}");
         }
     }
 }

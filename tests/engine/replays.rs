@@ -159,7 +159,7 @@ fn a_file_that_is_no_counterexample_is_refused_and_nothing_panics() {
     }
     for end in (0..text.len() - 2).step_by(7) {
         let error = Counterexample::<Puppet>::parse(&text[..end], "f").map(|_| ());
-        assert!(error.is_err(), "cut off behind {end} bytes");
+        assert!(error.is_err(), "truncated after {end} bytes");
     }
 }
 

@@ -89,7 +89,7 @@ fn scenario(retries: bool) -> Scenario<Caller> {
 fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert_eq!(packed.verdict, plain.verdict);
@@ -153,7 +153,7 @@ fn simulation_checks_convergence_after_faults_stop() {
         .lasts(5.s(), 5.s());
     let run = |retries| {
         let scenario = scenario(retries).storm(storm.clone());
-        simulate(&scenario, &Campaign::new(2_000, 1), &mut Undisturbed).expect("it makes sense")
+        simulate(&scenario, &Campaign::new(2_000, 1), &mut Undisturbed).expect("a valid scenario")
     };
     let held = run(true);
     assert!(matches!(held.verdict, Verdict::Holds { .. }), "{}", held.verdict);
@@ -224,7 +224,7 @@ fn an_ignored_message_is_still_in_flight() {
             if nodes[1].state { broken("n1 hears the bell") } else { Ok(()) }
         }));
     let found = both(&scenario);
-    assert_eq!(found.found[0].trace.len(), 3, "who rings, the ring, and its echo");
+    assert_eq!(found.found[0].trace.len(), 3, "the sender, the ring, and its echo");
 }
 
 /// A node that counts one number per millisecond up to a last one. Each count postpones a deadline,
@@ -274,7 +274,7 @@ fn a_continuation_runs_for_twenty_thousand_events() {
                     if nodes[0].state < it.last { broken("it counts") } else { Ok(()) }
                 },
             ));
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("it makes sense")
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario")
     };
     let found = explored(20_000);
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);

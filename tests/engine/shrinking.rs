@@ -27,9 +27,9 @@ fn deliver(message: u8) -> Step<Puppet> {
 }
 
 fn puppets(nodes: usize, orders: &[(NodeId, Order)]) -> Scenario<Puppet> {
-    let lane = orders.iter().map(|(node, order)| (To::Node(*node), order.clone()));
+    let script = orders.iter().map(|(node, order)| (To::Node(*node), order.clone()));
     // Two ways to violate one invariant: a node receives 8 first, or 8 right after 7.
-    Scenario::new("puppets", Puppet, nodes).client(lane).invariant(Invariant::node(
+    Scenario::new("puppets", Puppet, nodes).client(script).invariant(Invariant::node(
         "unheard",
         "None hears an eight.",
         |_, me, node| {
@@ -38,7 +38,7 @@ fn puppets(nodes: usize, orders: &[(NodeId, Order)]) -> Scenario<Puppet> {
                 Note::Fired(_) | Note::Read(_) | Note::Chose(_) => None,
             });
             match &heard.collect::<Vec<u8>>()[..] {
-                [.., 7, 8] => broken(format!("{me} heard an eight behind a seven")),
+                [.., 7, 8] => broken(format!("{me} heard an eight after a seven")),
                 [.., 8] => broken(format!("{me} heard an eight")),
                 _ => Ok(()),
             }
@@ -70,7 +70,7 @@ fn shrunk(scenario: &Scenario<Puppet>, steps: &[Step<Puppet>], effort: Effort) -
 fn shrinking_does_not_switch_to_a_shorter_failure_of_another_kind() {
     let (scenario, steps) = noisy();
     let shrunk = shrunk(&scenario, &steps, EFFORT);
-    assert_eq!(shrunk.violation.reason, "n1 heard an eight behind a seven");
+    assert_eq!(shrunk.violation.reason, "n1 heard an eight after a seven");
     assert_eq!((shrunk.before, shrunk.trace.len()), (10, 4));
     let other = [ask(A, Order::Send(B, 8)), deliver(8)];
     let breaks = replay(&scenario, &other, Some("unheard"));
@@ -163,7 +163,7 @@ fn a_trace_of_more_steps_than_a_budget_can_count_is_shrunk_like_any_other() {
     let effort = Effort { tries: 1, states: 10, runs: 0 };
     let shrunk = shrunk(&scenario, &long, effort);
     assert_eq!(shrunk.minimality, Minimality::LocallyMinimal);
-    assert_eq!(shrunk.violation.reason, "n1 heard an eight behind a seven");
+    assert_eq!(shrunk.violation.reason, "n1 heard an eight after a seven");
 }
 
 fn wild() -> Plan {
@@ -239,10 +239,11 @@ fn the_plan_is_shrunk_before_the_steps() {
 #[test]
 fn a_failing_campaign_can_be_shrunk_from_the_run_it_names() {
     let scenario = once().faults(Faults { duplicates: 1, ..Faults::NONE });
-    let simulated = simulate(&scenario, &Campaign::new(40, 1), &mut Undisturbed).expect("sound");
+    let simulated =
+        simulate(&scenario, &Campaign::new(40, 1), &mut Undisturbed).expect("a valid scenario");
     let failure = simulated.failure.expect("some run doubles a message");
     let origin = Origin::drawn(&scenario, failure.seed, failure.run);
-    assert_eq!(origin.plan, failure.plan, "what a run draws can be drawn again");
+    assert_eq!(origin.plan, failure.plan, "a run's plan can be sampled again");
     let shrunk = shrink(&scenario, &failure.trace, "once", Some(&origin), EFFORT, &mut Undisturbed);
     assert_eq!(shrunk.expect("a trace that fails").trace.len(), 4);
 }
@@ -257,11 +258,11 @@ fn a_double_vote_among_five_nodes_shrinks_to_three() {
     let campaign = Campaign { threads: 2, ..Campaign::new(2_000, 1) };
     let report = raft.simulate(&request, &campaign, Some(effort), &mut Undisturbed);
     let failure = report.expect("it is listed").failure.expect("it is caught");
-    let told = failure.counterexample.expect("it replays");
-    assert_eq!((&told.invariant[..], told.nodes), ("election-safety", 3));
-    assert_eq!(told.steps, 6, "as short as exploration's");
-    let agrees = told.file.contains(r#""nodes": 3,"#) && told.file.contains(r#""nodes":3"#);
-    assert!(agrees, "the file says three, too: {}", told.file);
+    let reported = failure.counterexample.expect("it replays");
+    assert_eq!((&reported.invariant[..], reported.nodes), ("election-safety", 3));
+    assert_eq!(reported.steps, 6, "as short as exploration's");
+    let agrees = reported.file.contains(r#""nodes": 3,"#) && reported.file.contains(r#""nodes":3"#);
+    assert!(agrees, "the file says three, too: {}", reported.file);
 }
 
 /// Node 1 takes requests and passes them on, and node 0 must not see a third. Node 0 would count

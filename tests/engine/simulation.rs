@@ -19,13 +19,13 @@ const B: NodeId = NodeId(1);
 const C: NodeId = NodeId(2);
 
 /// The result of a run: its outcome, its steps, and the nodes after replaying them on `World`.
-pub struct Made {
+pub struct Executed {
     pub outcome: Outcome,
     pub steps: Vec<Step<Beacon>>,
     nodes: Vec<Shared<Node<Beacon>>>,
 }
 
-impl Made {
+impl Executed {
     pub fn memory(&self, node: NodeId) -> &Memory {
         &self.nodes[node.index()].state
     }
@@ -67,10 +67,10 @@ impl Made {
 }
 
 /// Simulates a run and replays it on `World`, which must accept every step.
-pub fn made(scenario: &Scenario<Beacon>, plan: &Plan, seed: u64) -> Made {
+pub fn executed(scenario: &Scenario<Beacon>, plan: &Plan, seed: u64) -> Executed {
     let (outcome, steps) = record(scenario, plan, (seed, 0), None);
     let there = follow_all(scenario, &steps).expect("every recorded step happens on World");
-    Made { outcome, steps, nodes: there.world.nodes }
+    Executed { outcome, steps, nodes: there.world.nodes }
 }
 
 pub fn with_faults(faults: &[(u64, u64, Fault)]) -> Plan {
@@ -84,22 +84,22 @@ pub fn with_faults(faults: &[(u64, u64, Fault)]) -> Plan {
 
 #[test]
 fn nothing_goes_wrong_without_faults() {
-    let made = made(&beacons(3), &calm(), 1);
+    let executed = executed(&beacons(3), &calm(), 1);
     let all: Vec<u32> = (1..=100).collect();
     for (from, to) in [(A, B), (B, C), (C, A)] {
-        assert_eq!(made.heard(to, from), all);
+        assert_eq!(executed.heard(to, from), all);
     }
-    assert_eq!(made.outcome.tally, Tally { steps: 900, delivered: 600, ..Tally::default() });
-    assert_eq!((made.outcome.lasted, made.outcome.violation), (2.s(), None));
+    assert_eq!(executed.outcome.tally, Tally { steps: 900, delivered: 600, ..Tally::default() });
+    assert_eq!((executed.outcome.lasted, executed.outcome.violation), (2.s(), None));
 }
 
 #[test]
 fn loss_leaves_gaps_and_duplication_repeats() {
-    let lossy = made(&beacons(2), &Plan { loss: 200_000, ..calm() }, 1);
+    let lossy = executed(&beacons(2), &Plan { loss: 200_000, ..calm() }, 1);
     let lost = (100 - lossy.memory(A).heard.len()) + (100 - lossy.memory(B).heard.len());
     assert_eq!(lossy.outcome.tally.lost, lost as u64);
     assert!((20..60).contains(&lost), "a fifth of 200 on average, not {lost}");
-    let doubled = made(&beacons(2), &Plan { duplication: 200_000, ..calm() }, 1);
+    let doubled = executed(&beacons(2), &Plan { duplication: 200_000, ..calm() }, 1);
     let twice = (doubled.memory(A).heard.len() - 100) + (doubled.memory(B).heard.len() - 100);
     assert_eq!(doubled.outcome.tally.duplicated, twice as u64);
     assert!((20..60).contains(&twice), "a fifth of 200 on average, not {twice}");
@@ -116,12 +116,12 @@ fn each_partition_cuts_its_links_while_it_lasts_and_no_others() {
         (Fault::Bridge { side: vec![A], bridge: B }, vec![(A, C), (C, A)]),
         (Fault::OneWay { from: C, to: A }, vec![(C, A)]),
     ] {
-        let made = made(&beacons(3), &with_faults(&[(95, 210, fault.clone())]), 1);
+        let executed = executed(&beacons(3), &with_faults(&[(95, 210, fault.clone())]), 1);
         for (from, to) in all {
             let expected = if cut.contains(&(from, to)) { vec![(10, 30)] } else { vec![] };
-            assert_eq!(made.missing(from, to), expected, "{fault}: {from} to {to}");
+            assert_eq!(executed.missing(from, to), expected, "{fault}: {from} to {to}");
         }
-        let tally = made.outcome.tally;
+        let tally = executed.outcome.tally;
         assert_eq!((tally.partitions, tally.cut, tally.lost), (1, 21 * cut.len() as u64, 0));
     }
 }
@@ -134,38 +134,42 @@ fn equal_overlapping_partitions_heal_independently() {
         (vec![(95, 310, isolate()), (195, 10, isolate())], vec![(10, 40)]),
         (vec![(95, 10, isolate()), (195, 10, isolate())], vec![(10, 10), (20, 20)]),
     ] {
-        let made = made(&beacons(2), &with_faults(&faults), 1);
-        assert_eq!(made.missing(A, B), gaps, "{faults:?}");
-        assert_eq!(made.outcome.tally.partitions, 2);
+        let executed = executed(&beacons(2), &with_faults(&faults), 1);
+        assert_eq!(executed.missing(A, B), gaps, "{faults:?}");
+        assert_eq!(executed.outcome.tally.partitions, 2);
     }
 }
 
 #[test]
 fn a_paused_node_stands_still_and_then_handles_old_messages() {
-    let made = made(&beacons(2), &with_faults(&[(95, 210, Fault::Pause(B))]), 1);
-    assert_eq!(made.outcome.tally.pauses, 1);
-    assert_eq!((made.missing(A, B), made.missing(B, A)), (vec![], vec![]), "nothing is lost");
+    let executed = executed(&beacons(2), &with_faults(&[(95, 210, Fault::Pause(B))]), 1);
+    assert_eq!(executed.outcome.tally.pauses, 1);
+    assert_eq!(
+        (executed.missing(A, B), executed.missing(B, A)),
+        (vec![], vec![]),
+        "nothing is lost"
+    );
     let beat_of_a = |number: usize| {
-        let beats = made.steps.iter().enumerate();
+        let beats = executed.steps.iter().enumerate();
         let mut beats =
             beats.filter(|(_, step)| step.node == A && matches!(step.act, Act::Timeout(_)));
         beats.nth(number - 1).expect("a hundred beats").0
     };
-    let meanwhile = &made.steps[beat_of_a(11)..beat_of_a(30)];
+    let meanwhile = &executed.steps[beat_of_a(11)..beat_of_a(30)];
     assert!(meanwhile.iter().all(|step| step.node == A), "nothing happens at n1");
-    let late = &made.steps[beat_of_a(30)..beat_of_a(31)];
+    let late = &executed.steps[beat_of_a(30)..beat_of_a(31)];
     assert!(late.iter().filter(|step| step.node == B).count() >= 21, "all of it at the end");
 }
 
 #[test]
 fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
     for (fault, lives) in [(Fault::Crash(B), 1), (Fault::Wipe(B), 0)] {
-        let made = made(&beacons(2), &with_faults(&[(95, 210, fault.clone())]), 1);
-        let (tally, memory) = (made.outcome.tally, made.memory(B));
+        let executed = executed(&beacons(2), &with_faults(&[(95, 210, fault.clone())]), 1);
+        let (tally, memory) = (executed.outcome.tally, executed.memory(B));
         let back = (tally.crashes, tally.restarts, tally.wipes);
         assert_eq!(back, (1, u64::from(lives), 1 - u64::from(lives)), "{fault}");
         assert_eq!(memory.lives, lives, "{fault}");
-        assert_eq!(made.heard(B, A).first(), Some(&31), "{fault}: it heard nothing before");
+        assert_eq!(executed.heard(B, A).first(), Some(&31), "{fault}: it heard nothing before");
         assert_eq!(tally.cut, 21, "{fault}: what comes to a node that is down is lost");
     }
 }
@@ -173,9 +177,9 @@ fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
 #[test]
 fn a_node_that_crashes_twice_at_once_comes_back_at_the_later_end() {
     let twice = [(95, 210, Fault::Crash(B)), (195, 210, Fault::Crash(B))];
-    let made = made(&beacons(2), &with_faults(&twice), 1);
-    assert_eq!((made.outcome.tally.crashes, made.outcome.tally.restarts), (1, 1));
-    assert_eq!(made.heard(B, A).first(), Some(&41));
+    let executed = executed(&beacons(2), &with_faults(&twice), 1);
+    assert_eq!((executed.outcome.tally.crashes, executed.outcome.tally.restarts), (1, 1));
+    assert_eq!(executed.heard(B, A).first(), Some(&41));
 }
 
 pub fn with_clocks(apart: u64) -> Scenario<Beacon> {
@@ -200,20 +204,20 @@ fn clocks_skew_drift_and_jump_as_planned_and_within_the_assumed_bound() {
         (jump(-4_000), 10, [10, 96, 1_000]),
         (jump(90_000), 10, [10, 105, 1_000]),
     ] {
-        let made = made(&with_clocks(apart), &plan, 1);
-        let readings = &made.memory(A).readings;
+        let executed = executed(&with_clocks(apart), &plan, 1);
+        let readings = &executed.memory(A).readings;
         assert_eq!([readings[0], readings[9], readings[99]], expected, "{plan}");
         assert!(readings.is_sorted(), "{plan}: no clock ever goes back");
         let exact: Vec<u64> = (1..=100).map(|beat| beat * u64::from(BEAT)).collect();
-        assert_eq!(made.memory(B).readings, exact, "{plan}: the other clock is left alone");
+        assert_eq!(executed.memory(B).readings, exact, "{plan}: the other clock is left alone");
     }
 }
 
 #[test]
 fn a_clock_that_drifts_gains_on_the_others_and_its_timers_run_fast() {
     let clocks = vec![ClockError { node: A, offset: 0, drift: 200_000 }];
-    let made = made(&with_clocks(100), &Plan { clocks, stormy: 500.ms(), ..calm() }, 1);
-    let (fast, exact) = (made.memory(A), made.memory(B));
+    let executed = executed(&with_clocks(100), &Plan { clocks, stormy: 500.ms(), ..calm() }, 1);
+    let (fast, exact) = (executed.memory(A), executed.memory(B));
     assert_eq!((fast.beats, exact.beats), (60, 50));
     assert!(fast.readings.windows(2).all(|pair| (8..=10).contains(&(pair[1] - pair[0]))));
     let last = *fast.readings.last().expect("sixty beats");
@@ -226,11 +230,11 @@ fn clocks_that_are_clamped_are_never_further_apart_than_assumed() {
     let clocks = vec![error(A, 500_000), error(B, -500_000)];
     for apart in [1, 7, 10] {
         let scenario = with_clocks(apart);
-        let made = made(&scenario, &Plan { clocks: clocks.clone(), ..calm() }, 1);
-        let last = |node| *made.memory(node).readings.last().expect("a hundred beats");
+        let executed = executed(&scenario, &Plan { clocks: clocks.clone(), ..calm() }, 1);
+        let last = |node| *executed.memory(node).readings.last().expect("a hundred beats");
         assert_eq!(last(A) - last(B), apart, "as far as they may");
         // `World` accepted every step, and it refuses a tick beyond the assumed skew.
-        assert!(made.steps.iter().any(|step| step.act == Act::Tick));
+        assert!(executed.steps.iter().any(|step| step.act == Act::Tick));
     }
 }
 
@@ -248,8 +252,8 @@ fn messages_overtake_each_other_unless_latency_is_constant_or_links_are_fifo() {
             [(Links::Unordered, 0), (Links::Fifo, 0), (Links::Set, 0), (Links::Fifo, 200_000)]
         {
             let plan = Plan { latency: latency.clone(), duplication, ..calm() };
-            let made = made(&beacons(2).links(links), &plan, 3);
-            let heard = made.heard(B, A);
+            let executed = executed(&beacons(2).links(links), &plan, 3);
+            let heard = executed.heard(B, A);
             let in_order = links == Links::Fifo || matches!(latency, Latency::Constant(_));
             assert_eq!(heard.is_sorted(), in_order, "{links:?}, {latency}: {heard:?}");
         }
@@ -268,19 +272,19 @@ fn fifo_links_keep_their_order_through_loss_pauses_cuts_and_crashes() {
     for latency in LATENCIES {
         for seed in 0..5 {
             let plan = Plan { latency: latency.clone(), loss: 200_000, ..with_faults(&faults) };
-            let made = made(&beacons(3).links(Links::Fifo), &plan, seed);
+            let executed = executed(&beacons(3).links(Links::Fifo), &plan, seed);
             for (from, to) in [(A, B), (B, A), (A, C), (C, B)] {
-                let heard = made.heard(to, from);
+                let heard = executed.heard(to, from);
                 assert!(heard.is_sorted(), "{latency}, {from} to {to}: {heard:?}");
             }
-            assert!(made.outcome.tally.lost > 0 && made.outcome.tally.pauses == 3);
+            assert!(executed.outcome.tally.lost > 0 && executed.outcome.tally.pauses == 3);
         }
     }
 }
 
 fn patient() -> Scenario<Beacon> {
     beacons(2).timers_wait_for(
-        "a beacon beats only where all it was told has arrived",
+        "a beacon beats only after all its messages have arrived",
         |_| true,
         |me, flight| flight.to == me,
     )
@@ -289,10 +293,10 @@ fn patient() -> Scenario<Beacon> {
 #[test]
 fn runs_respect_timing_assumptions() {
     let plan = Plan { latency: LATENCIES[2].clone(), ..calm() };
-    let hasty = made(&beacons(2), &plan, 1);
+    let hasty = executed(&beacons(2), &plan, 1);
     let refused = follow_all(&patient(), &hasty.steps).expect_err("it beats too early");
     assert!(refused.contains("is held back at"), "{refused}");
-    let held = made(&patient(), &plan, 1);
+    let held = executed(&patient(), &plan, 1);
     assert!(held.memory(A).beats < hasty.memory(A).beats, "it takes its time");
     assert!(held.memory(A).beats > 10, "and goes on");
 }
@@ -304,7 +308,7 @@ fn a_run_is_the_same_whether_it_is_recorded_or_not() {
     for latency in LATENCIES {
         let plan = Plan { latency, loss: 100_000, duplication: 100_000, ..with_faults(&faults) };
         for scenario in [beacons(3), with_clocks(10), patient()] {
-            let recorded = made(&scenario, &plan, 5).outcome;
+            let recorded = executed(&scenario, &plan, 5).outcome;
             assert_eq!(run(&scenario, &plan, 5), recorded);
             assert_ne!(run(&scenario, &plan, 6).digest, recorded.digest);
         }
@@ -393,13 +397,9 @@ fn fragile() -> Vec<Invariant<Beacon>> {
         Invariant::nodes("nodes", "They beat less than 5 times together.", |_, nodes| {
             few(nodes.iter().map(|node| node.state.beats).sum())
         }),
-        Invariant::world(
-            "world",
-            "Less than 5 numbers are on their way.",
-            |_, world: &World<_>| {
-                few(world.mail.iter().map(|mail| mail.letters().len() as u32).sum())
-            },
-        ),
+        Invariant::world("world", "Fewer than 5 numbers are in flight.", |_, world: &World<_>| {
+            few(world.mail.iter().map(|mail| mail.letters().len() as u32).sum())
+        }),
         Invariant::quiescent("quiet", "Where all is quiet, no beat was the fifth.", |_, nodes| {
             few(nodes[0].state.beats)
         }),
@@ -417,11 +417,11 @@ fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
         // On a slow network, numbers pile up and are never all received.
         let latency = if calm { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
         let mut scenario = beacons(3).invariant(invariant);
-        let made = made(&scenario, &Plan { latency, ..with_faults(&[]) }, 1);
-        let violation = made.outcome.violation.expect(name);
+        let executed = executed(&scenario, &Plan { latency, ..with_faults(&[]) }, 1);
+        let violation = executed.outcome.violation.expect(name);
         assert_eq!((&violation.invariant[..], &violation.reason[1..]), (name, " numbers"));
-        let steps = made.steps.len();
-        let replayed = replay(&scenario, &made.steps, Some(name));
+        let steps = executed.steps.len();
+        let replayed = replay(&scenario, &executed.steps, Some(name));
         assert_eq!(replayed, Replay::Breaks { steps, violation }, "at its last step");
         scenario.storm = scenario.storm.lasts(5.s(), 0.s());
         let failure = storms(&scenario, 40).failure.expect(name);
@@ -439,8 +439,8 @@ fn a_quiescent_invariant_is_not_checked_while_messages_are_in_flight() {
         })
     };
     for (loss, holds) in [(0, true), (100_000, false)] {
-        let made = made(&beacons(2).invariant(heard()), &Plan { loss, ..calm() }, 1);
-        assert_eq!(made.outcome.violation.is_none(), holds, "loss {loss}");
+        let executed = executed(&beacons(2).invariant(heard()), &Plan { loss, ..calm() }, 1);
+        assert_eq!(executed.outcome.violation.is_none(), holds, "loss {loss}");
     }
 }
 
@@ -540,22 +540,23 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let twice = Campaign { twice: true, ..once.clone() };
     let calm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(5.s(), 0.s());
     let moody = Scenario::new("moody", Moody, 2).storm(calm);
-    let made = |campaign| simulate(&moody, campaign, &mut Undisturbed).expect("it makes sense");
-    assert!(made(&once).verdict.holds(), "whoever looks once sees nothing");
-    let found = made(&twice);
+    let executed =
+        |campaign| simulate(&moody, campaign, &mut Undisturbed).expect("a valid scenario");
+    assert!(executed(&once).verdict.holds(), "whoever looks once sees nothing");
+    let found = executed(&twice);
     let failure = found.failure.expect("a run that went otherwise");
     assert_eq!(failure.violation.invariant, DETERMINISTIC);
     assert!(failure.violation.reason.contains("when it was made again"), "{failure:?}");
 
     let tickets = simulate(&Scenario::new("tickets", Tickets, 2), &twice, &mut Undisturbed);
-    let failure = tickets.expect("it makes sense").failure.expect("other tickets each time");
+    let failure = tickets.expect("a valid scenario").failure.expect("other tickets each time");
     for part in ["its nodes said something else", "answered differently the second time: sends[0]"]
     {
         assert!(failure.violation.reason.contains(part), "{failure:?}");
     }
 
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
-    let beacons = simulate(&beacons(3), &steady, &mut Undisturbed).expect("it makes sense");
+    let beacons = simulate(&beacons(3), &steady, &mut Undisturbed).expect("a valid scenario");
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
     assert!(covered.contains("50 runs, each executed twice"), "{covered}");
 }

@@ -194,7 +194,7 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     let Verdict::Violated { invariant, reason } = verdict else { panic!("{verdict}") };
     let waited = "not within 2s after the storm: A call is answered.";
     assert_eq!((invariant.as_str(), reason.as_str()), ("answered", waited));
-    let file = Counterexample::<Caller>::parse(&text, "file").expect("a sound file");
+    let file = Counterexample::<Caller>::parse(&text, "file").expect("a valid file");
     assert_eq!(file.to_json(), text, "it is saved as it was");
     assert!(file.steps.is_empty() && file.length() > 0);
     assert!(matches!(file.found_by, FoundBy::Simulate { seed: 1, .. }));
@@ -270,16 +270,16 @@ fn bad_files_are_refused() {
         *bad.pointer_mut(place).expect("a place in the file") = value;
         let path = folder.path().join("bad.json");
         std::fs::write(&path, bad.to_string()).expect("a file");
-        let told = refused(folder.path());
-        assert!(told.contains(why), "{place}: {told}");
+        let reported = refused(folder.path());
+        assert!(reported.contains(why), "{place}: {reported}");
     }
     // A list of steps cannot show that a progress goal was missed.
     let mut bad = good.clone();
     bad.as_object_mut().expect("an object").remove("run");
     bad["steps"] = step;
     std::fs::write(folder.path().join("bad.json"), bad.to_string()).expect("a file");
-    let told = refused(folder.path());
-    assert!(told.contains("expected a field `run`"), "{told}");
+    let reported = refused(folder.path());
+    assert!(reported.contains("expected a field `run`"), "{reported}");
 }
 
 #[test]
@@ -377,13 +377,13 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
     let folder = folder.path().to_path_buf();
-    let told = std::panic::catch_unwind(move || {
+    let reported = std::panic::catch_unwind(move || {
         let mut panics = callers(2, false);
         panics.protocol.panics = true;
         assert_fixed(&folder, &[panics]);
     });
-    let told = *told.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    assert!(told.contains("does not come to `answered`"), "{told}");
+    let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
+    assert!(reported.contains("does not come to `answered`"), "{reported}");
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
     long.storm.steps = 10;
@@ -433,10 +433,10 @@ fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
     let folder = folder.path().to_path_buf();
-    let told = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
-    let told = *told.expect_err("it is not fixed").downcast::<String>().expect("a text");
+    let reported = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
+    let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
     let expected = format!("its plan still fails `answered` with the draws of run {unlucky}:");
-    assert!(told.contains(&expected), "{told}");
+    assert!(reported.contains(&expected), "{reported}");
 }
 
 #[test]

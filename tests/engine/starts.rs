@@ -66,7 +66,7 @@ fn every_start_is_an_initial_state_and_all_searches_count_the_same() {
     let mut scenario = scenario(4);
     scenario.invariants.clear();
     let limits = Limits::default();
-    let packed = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+    let packed = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let plain = reference::explore(&scenario, &limits, &mut Undisturbed).expect("it does");
     let counted = oracle::count(scenario).expect("it does");
     assert_eq!(packed.levels[0], 16);
@@ -136,7 +136,7 @@ fn a_goal_that_only_some_starts_show_is_reached_even_if_their_states_are_equal()
         .goal(goal("last", |lot| *lot == 2));
     scenario.explore().assert_holds();
     let plain = reference::explore(&scenario, &Limits::default(), &mut Undisturbed);
-    assert!(plain.expect("it makes sense").verdict.holds());
+    assert!(plain.expect("a valid scenario").verdict.holds());
 }
 
 /// Sets a chosen number of timers, and records the last one that fired.
@@ -177,7 +177,7 @@ fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constr
         }));
     let ours = scenario.explore();
     assert_eq!(ours.assert_violates("never-2").steps.len(), 2);
-    assert!(!oracle::count(scenario).expect("it makes sense").holds);
+    assert!(!oracle::count(scenario).expect("a valid scenario").holds);
 }
 
 #[test]

@@ -322,7 +322,7 @@ fn a_storm_with_operations_samples_every_valid_workload_and_no_other() {
         "waits",
         "mix = { read = 10",
     ] {
-        assert!(text.contains(part), "{part} is never drawn");
+        assert!(text.contains(part), "{part} is never sampled");
     }
     for plan in &plans {
         assert_eq!(plan.fits(&scenario), Ok(()), "{plan}");
@@ -344,7 +344,7 @@ fn a_storm_with_only_requests_samples_the_same_workloads_as_before() {
         let Workload { clients, think, gives_up, .. } = plan.workload.clone();
         assert_eq!(plan.workload, Workload { clients, think, gives_up, ..Workload::default() });
         let cut = Workload { clients, think, gives_up, ..Workload::default() };
-        assert_eq!(Plan { workload: cut, ..rich }, plan, "the others are drawn as they were");
+        assert_eq!(Plan { workload: cut, ..rich }, plan, "the others are sampled as before");
     }
     // An explicit plan may set everything except keys and operations.
     let arrivals = Some(Arrivals::Poisson { every: 20.ms(), outstanding: 3 });
@@ -369,9 +369,9 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
     let rich = desk(None);
     let mut plain = desk(None);
     plain.storm.operations = None;
-    let mut laned = plain.clone();
+    let mut scripted = plain.clone();
     plain.storm = plain.storm.clients(2, |_, _, _| None);
-    laned.storm.request = None;
+    scripted.storm.request = None;
     let mut silent = desk(None);
     silent.storm.answered = None;
     let three = "arrivals = { poisson = { every = \"1s\", outstanding = 4 } }";
@@ -387,7 +387,7 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
         (&plain, "clients = 1, keys = \"one\"", "neither keys nor operations"),
         (&plain, "clients = 1, mix = { read = 1 }", "neither keys nor operations"),
         (&plain, &format!("clients = 1, {three}"), "need 4 sessions, but the scenario has 2"),
-        (&laned, three, "follow fixed scripts"),
+        (&scripted, three, "follow fixed scripts"),
         (&silent, "retries = { same = { fixed = \"1s\" } }", "do not wait for responses"),
         (&silent, "gives_up = 1, waits = \"1s\"", "do not wait for responses"),
     ] {

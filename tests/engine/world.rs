@@ -14,8 +14,8 @@ const B: NodeId = NodeId(1);
 const C: NodeId = NodeId(2);
 
 /// Three puppets, and one client for each list of orders; each order is bound to a node.
-fn puppets(lanes: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
-    lanes.iter().fold(Scenario::new("puppets", Puppet, 3), |scenario, orders| {
+fn puppets(scripts: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
+    scripts.iter().fold(Scenario::new("puppets", Puppet, 3), |scenario, orders| {
         scenario.client(orders.iter().map(|(node, order)| (To::Node(*node), order.clone())))
     })
 }
@@ -85,7 +85,7 @@ fn links_deliver_what_they_promise() {
         (Links::Set, vec![two, two, two, one, two], vec![one, two]),
     ] {
         let scenario = letters(links);
-        assert_eq!(next(&scenario, &sent(&taken)), expected, "{links:?} behind {taken:?}");
+        assert_eq!(next(&scenario, &sent(&taken)), expected, "{links:?} after {taken:?}");
     }
 }
 
@@ -116,12 +116,12 @@ fn drops_and_duplicates_use_up_their_budgets_and_are_then_disabled() {
         (vec![twice, lost], vec![Bound::Drops, Bound::Duplicates], 3),
     ] {
         let words = sent(&taken);
-        assert_eq!(cut(&scenario, &words), cuts, "behind {taken:?}");
+        assert_eq!(cut(&scenario, &words), cuts, "after {taken:?}");
         let mail = there(&scenario, &words).world.mail[B.index()].letters().len();
-        assert_eq!(mail, left, "behind {taken:?}");
+        assert_eq!(mail, left, "after {taken:?}");
     }
     let heard = there(&scenario, &sent(&[twice, "n1: deliver 2", "n1: deliver 2"]));
-    assert_eq!(notes(&heard, B), vec![Note::Heard(A, 2); 2], "the copy comes right behind");
+    assert_eq!(notes(&heard, B), vec![Note::Heard(A, 2); 2], "the copy comes right after");
 }
 
 #[test]
@@ -155,9 +155,9 @@ fn timers_fire_as_often_as_their_rule_says() {
             firing.clone(),
         );
         let words: Vec<&str> = ["n0: input", "n1: input"].into_iter().chain(taken).collect();
-        assert_eq!(next(&scenario, &words), expected, "{firing} behind {words:?}");
+        assert_eq!(next(&scenario, &words), expected, "{firing} after {words:?}");
         let cuts = cut(&scenario, &words);
-        assert_eq!(cuts.contains(&Bound::Timer(0)), is_cut, "{firing} behind {words:?}");
+        assert_eq!(cuts.contains(&Bound::Timer(0)), is_cut, "{firing} after {words:?}");
     }
 }
 
@@ -276,7 +276,8 @@ fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
 #[test]
 fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
     let scenario = puppets(&[&[(C, Order::Keep(1)), (C, Order::Read)]]);
-    let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let explored =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let reason = "n2's handler panicked: n2 read its clock, but the scenario gives it none \
                   (Scenario::clocks)";
     let (invariant, reason) = (NO_PANIC.to_string(), reason.to_string());
@@ -288,7 +289,8 @@ fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
 #[test]
 fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     let scenario = puppets(&[&[(A, Order::Choose(3))]]);
-    let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let explored =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert_eq!((explored.states, explored.transitions), (4, 3));
     for (choices, expected) in [
         (vec![0], Ok(Note::Chose(0))),
@@ -358,8 +360,8 @@ fn crashes_restarts_and_wiped_disks_have_separate_budgets() {
         ),
     ] {
         let scenario = puppets(&[]).faults(faults).may_crash([A, B]);
-        assert_eq!(next(&scenario, &taken), expected, "{faults} behind {taken:?}");
-        assert_eq!(cut(&scenario, &taken), cuts, "{faults} behind {taken:?}");
+        assert_eq!(next(&scenario, &taken), expected, "{faults} after {taken:?}");
+        assert_eq!(cut(&scenario, &taken), cuts, "{faults} after {taken:?}");
     }
 }
 

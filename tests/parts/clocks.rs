@@ -12,7 +12,7 @@ fn stamp(physical: u64, counter: u32) -> HybridStamp {
 #[test]
 fn a_lamport_clock_exceeds_its_own_time_and_the_time_received() {
     let table = [
-        ("a message from the future takes it along", 1, 5, 6),
+        ("a later message advances it", 1, 5, 6),
         ("a message of the same time counts as an event", 3, 3, 4),
         ("an old message does, too", 7, 2, 8),
     ];

@@ -26,7 +26,7 @@ fn a_repeated_report_changes_nothing() {
     let mut one = suspects(&[1]);
     assert!(one.suspect(Suspect(NodeId(0))), "a first report is news");
     assert!(!one.suspect(Suspect(NodeId(0))), "a second is not");
-    assert!(one.trust(NodeId(0)), "who comes back is trusted");
+    assert!(one.trust(NodeId(0)), "a restarted node is trusted");
     assert!(!one.trust(NodeId(0)), "who was never suspected already was");
     assert_eq!(one, suspects(&[1]), "and nothing is left of it");
 }
@@ -40,9 +40,9 @@ fn a_report_is_missing_while_a_crashed_node_is_not_suspected() {
         (&[1], &[1, 2], true),
         (&[1, 2], &[1], false),
     ];
-    for (told, down, lacks) in table {
+    for (reported, down, lacks) in table {
         let nodes = down.iter().map(|&node| NodeId(node));
-        assert_eq!(suspects(told).lacks(nodes), lacks, "told of {told:?}, down {down:?}");
+        assert_eq!(suspects(reported).lacks(nodes), lacks, "told of {reported:?}, down {down:?}");
     }
 }
 

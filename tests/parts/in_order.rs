@@ -9,7 +9,7 @@ fn items_are_delivered_in_the_order_of_their_numbers() {
     let table: &[Row<'_>] = &[
         ("in order, each is taken as it comes", &[1, 2, 3], &[1, 1, 1], &[1, 2, 3]),
         ("what is early waits", &[2, 3], &[0, 0], &[]),
-        ("what it waited for takes it along", &[3, 2, 1], &[0, 0, 3], &[1, 2, 3]),
+        ("the missing item releases it", &[3, 2, 1], &[0, 0, 3], &[1, 2, 3]),
         ("a gap further on stays one", &[4, 2, 1], &[0, 0, 2], &[1, 2]),
         ("what comes again is known", &[1, 1, 3, 3, 2, 2], &[1, 0, 0, 0, 2, 0], &[1, 2, 3]),
     ];

@@ -26,7 +26,7 @@ fn merged(records: &[Record]) -> Record {
 fn which_record_supersedes_which() {
     let table = [
         ("a refutation ends a suspicion", at(Alive, 2), at(Suspect, 1), true),
-        ("an old word does not", at(Alive, 1), at(Suspect, 1), false),
+        ("an old record does not", at(Alive, 1), at(Suspect, 1), false),
         ("nor an older one", at(Alive, 1), at(Suspect, 2), false),
         ("a new word is news of its kind", at(Alive, 2), at(Alive, 1), true),
         ("the same word is not", at(Alive, 1), at(Alive, 1), false),
@@ -36,7 +36,7 @@ fn which_record_supersedes_which() {
         ("a death ends a suspicion", at(Dead, 1), at(Suspect, 1), true),
         ("a death of this incarnation counts", at(Dead, 1), at(Alive, 1), true),
         ("one of an earlier one does not", at(Dead, 1), at(Alive, 2), false),
-        ("a death is no more suspected", at(Suspect, 1), at(Dead, 1), false),
+        ("a suspicion does not replace a death", at(Suspect, 1), at(Dead, 1), false),
         ("nor taken back by old words", at(Alive, 1), at(Dead, 1), false),
         ("but by the member's next", at(Alive, 2), at(Dead, 1), true),
         ("a later death is news", at(Dead, 10), at(Dead, 1), true),

@@ -26,7 +26,7 @@ fn a_window_has_the_latest_samples() {
         ("the first brings an estimate", &[7], &[750, 1_250]),
         ("each brings its interval", &[7, 907], &[750, 1_250, 900]),
         ("the oldest goes", &[7, 907, 1_907], &[1_250, 900, 1_000]),
-        ("an outage is no sample", &[7, 9_007, 10_007], &[750, 1_250, 1_000]),
+        ("an outage is not a sample", &[7, 9_007, 10_007], &[750, 1_250, 1_000]),
         ("the longest sample is one", &[0, 4_000], &[750, 1_250, 4_000]),
         ("a clock that went back measures nothing", &[100, 50, 1_050], &[750, 1_250, 1_000]),
     ];

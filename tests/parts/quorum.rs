@@ -27,8 +27,8 @@ fn quorums() {
     let table: &[(&str, QuorumSystem, &[u8], bool)] = &[
         ("two of three are enough", Count { of: 3, least: 2 }, &[2, 0], true),
         ("one of three is not", Count { of: 3, least: 2 }, &[1], false),
-        ("who is named twice counts once", Count { of: 3, least: 2 }, &[1, 1], false),
-        ("who is not of the system does not count", Count { of: 3, least: 2 }, &[1, 7], false),
+        ("a repeated node counts once", Count { of: 3, least: 2 }, &[1, 1], false),
+        ("an outside node does not count", Count { of: 3, least: 2 }, &[1, 7], false),
         ("nobody is enough where none is asked for", Count { of: 3, least: 0 }, &[], true),
         ("weights add up", weights(&[2, 1, 1, 1], 3), &[0, 3], true),
         ("the light ones need each other", weights(&[2, 1, 1, 1], 3), &[1, 2, 3], true),
@@ -37,9 +37,9 @@ fn quorums() {
         ("weights do not overflow", weights(&[u32::MAX, 1], u32::MAX), &[0, 1], true),
         ("a whole row", ROWS, &[5, 4, 3], true),
         ("a row with a gap", ROWS, &[0, 1, 3, 4], false),
-        ("a column is no row", ROWS, &[1, 4], false),
+        ("a column is not a row", ROWS, &[1, 4], false),
         ("a whole column", COLUMNS, &[1, 4], true),
-        ("a row is no column", COLUMNS, &[0, 1, 2], false),
+        ("a row is not a column", COLUMNS, &[0, 1, 2], false),
         ("more than a quorum is one", COLUMNS, &[0, 1, 2, 5], true),
     ];
     for (sentence, system, votes, is_quorum) in table {

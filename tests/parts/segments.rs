@@ -48,7 +48,7 @@ fn lists_agree_up_to_where_they_first_differ() {
             assert_eq!(others.agreeing(0, &numbers.behind(place), PartialEq::eq), agreeing);
         }
     }
-    assert_eq!(numbers.agreeing(150, &numbers, |_, _| true), 0, "nothing is behind its end");
+    assert_eq!(numbers.agreeing(150, &numbers, |_, _| true), 0, "nothing comes after its end");
     assert_eq!(numbers.agreeing(3, &numbers, |_, _| true), 147);
 }
 

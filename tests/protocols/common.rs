@@ -60,7 +60,7 @@ pub fn only(invariant: &str, states: usize) -> Limits {
 
 /// Explores a scenario.
 pub fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
-    explore(scenario, limits, &mut Undisturbed).expect("a scenario that makes sense")
+    explore(scenario, limits, &mut Undisturbed).expect("a valid scenario")
 }
 
 /// Returns the length of a shortest violation of `limits.only`, if the search finds one. Asserts
@@ -73,7 +73,7 @@ pub fn shortest<M: Model>(
     limits: &Limits,
 ) -> Option<usize> {
     let report = explored(&scenario(model, name, Some(bug), settings), limits);
-    assert!(report.marks.contains_key(bug), "{name}: the line of {bug} ran");
+    assert!(report.marks.contains_key(bug), "{name}: the line of {bug} did not run");
     let found = report.found.iter().find(|found| Some(&found.invariant) == limits.only.as_ref());
     found.map(|found| found.trace.len())
 }
@@ -88,7 +88,7 @@ pub fn holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploratio
     let (name, report) = (&scenario.name, explored(scenario, limits));
     assert!(report.verdict.holds(), "{name}: {}", report.verdict);
     assert!(report.exhausted, "{name} is explored to the end");
-    assert!(report.marks.is_empty(), "{name}: no faulty line runs");
+    assert!(report.marks.is_empty(), "{name}: a buggy line ran");
     let unreached: Vec<_> = report.goals.iter().filter(|(_, at)| at.is_none()).collect();
     assert!(unreached.is_empty(), "{name} never reaches {unreached:?}");
     report
@@ -166,7 +166,7 @@ pub fn protocol_holds_where_bugs_show<M: Model>(
             explored(&scenario(model, scenario_name, None, settings), &up_to(states))
         });
         assert!(report.found.is_empty(), "{name}: {}", report.verdict);
-        assert!(report.marks.is_empty(), "{name}: no faulty line runs");
+        assert!(report.marks.is_empty(), "{name}: a buggy line ran");
         if to_the_end(name) {
             assert!(report.exhausted, "{name}: its scenario is explored to the end");
             assert!(report.verdict.holds(), "{name}: {}", report.verdict);
@@ -182,7 +182,7 @@ pub fn simulated<P: Protocol>(
 ) -> Simulation<P> {
     let only = invariant.map(str::to_string);
     let campaign = Campaign { threads: 2, only, ..Campaign::new(runs, 1) };
-    simulate(scenario, &campaign, &mut Undisturbed).expect("a storm makes sense")
+    simulate(scenario, &campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 /// Asserts that no simulated run of the scenario fails.
@@ -207,7 +207,7 @@ pub fn protocol_holds_in_storms_where_bugs_show<M: Model>(model: &M, runs: u64) 
     let storms: BTreeSet<_> = model.bugs().iter().map(|info| info.simulated).collect();
     for (name, settings) in storms {
         let found = storm_breaks_nothing(model, name, settings, runs);
-        assert!(found.marks.is_empty(), "{name} with {settings:?}: no faulty line runs");
+        assert!(found.marks.is_empty(), "{name} with {settings:?}: a buggy line ran");
     }
 }
 

@@ -215,7 +215,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
 fn the_state_count_is_the_published_one() {
     for (full, transitions) in [(true, 51_506), (false, 22_994)] {
         let limits = Limits { full, ..Limits::default() };
-        let report = explore(&scenario(2), &limits, &mut Undisturbed).expect("it makes sense");
+        let report = explore(&scenario(2), &limits, &mut Undisturbed).expect("a valid scenario");
         assert!(report.verdict.holds(), "{}", report.verdict);
         let counts = (report.states, report.transitions, report.depth());
         assert_eq!(counts, (3_921, transitions, 16), "in full: {full}");

@@ -107,8 +107,8 @@ fn three_ballots(highest: bool) -> Scenario<ToTheLetter> {
     let mut scenario = Scenario::new("to-the-letter", protocol, retry.nodes)
         .links(Links::Set)
         .timer("retries", |_| true, Firing::Turns(vec![NodeId(3)]));
-    for lane in retry.lanes {
-        scenario = scenario.client(lane.inputs);
+    for script in retry.lanes {
+        scenario = scenario.client(script.inputs);
     }
     for invariant in retry.invariants {
         scenario = scenario.invariant(invariant.seen_through());

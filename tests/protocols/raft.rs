@@ -60,7 +60,7 @@ fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
         let older = text.replace("once calm, a run ends: ", asked);
         assert_ne!(older, text);
         let model = catalog.model_of(&older, &place).expect("a model of the catalog");
-        let replayed = model.replay(&older, &place, false).expect("a sound file").outcome;
+        let replayed = model.replay(&older, &place, false).expect("a valid file").outcome;
         let is_as_recorded = matches!(replayed, ReplayOutcome::Breaks { as_recorded: true, .. });
         assert!(is_as_recorded, "{replayed:?}");
     }

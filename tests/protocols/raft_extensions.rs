@@ -79,7 +79,7 @@ fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
         let plan = Plan::from_toml_for(DEAF, &storm).expect("a plan that fits");
         let plans = Plans::Given(Box::new(plan));
         let campaign = Campaign { plans, ..Campaign::new(20, 1) };
-        let report = simulate(&storm, &campaign, &mut Undisturbed).expect("a storm makes sense");
+        let report = simulate(&storm, &campaign, &mut Undisturbed).expect("a valid scenario");
         assert_eq!(report.failures, 0, "{}", report.verdict);
         let slowest = report.measures.latency.most();
         assert_eq!(slowest < Span::seconds(5), served, "check-quorum {check_quorum}: {slowest}");

@@ -115,9 +115,12 @@ fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
             act => panic!("only deliveries: {act:?}"),
         })
         .collect();
-    let told = ["n1 dead@1", "n1 dead@2", "n1 alive@2"];
-    assert_eq!(heard.len(), told.len(), "{heard:?}");
-    assert!(heard.iter().zip(told).all(|(heard, told)| heard.contains(told)), "{heard:?}");
+    let reported = ["n1 dead@1", "n1 dead@2", "n1 alive@2"];
+    assert_eq!(heard.len(), reported.len(), "{heard:?}");
+    assert!(
+        heard.iter().zip(reported).all(|(heard, reported)| heard.contains(reported)),
+        "{heard:?}"
+    );
 }
 
 #[test]

@@ -21,10 +21,10 @@ fn two_phase_commit_holds_in_every_small_scenario() {
 fn all_participants_learn_the_decision_only_if_the_coordinator_restarts() {
     let stays_down = common::scenario(&TwoPhaseCommitModel, "crash", None, &[("restarts", 0)]);
     let found = common::explored(&stays_down, &common::up_to(300_000)).found;
-    let told: Vec<_> =
+    let reported: Vec<_> =
         found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
     assert_eq!(
-        told,
+        reported,
         [("outcome-known", 3, "after faults stop, a run loops for ever (4 steps): n1 is in doubt")]
     );
     let returns = common::scenario(&TwoPhaseCommitModel, "crash", None, &[]);

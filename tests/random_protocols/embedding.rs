@@ -136,14 +136,14 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         .faults(bare.faults)
         .clocks(bare.clocks.clone())
         .may_crash((0..bare.nodes).map(NodeId::at))
-        .constraint("at most 3 messages on their way", |_, world| in_flight(world) <= 3);
+        .constraint("at most 3 messages in flight", |_, world| in_flight(world) <= 3);
     for (number, rule) in (0..).zip(&bare.timers) {
         let (name, of, firing) =
             (rule.name.clone(), Timers::Exactly(Inner(number)), rule.firing.clone());
         scenario.timers.push(TimerRule { name, of, firing });
     }
-    for lane in &bare.lanes {
-        let inputs = lane.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
+    for script in &bare.lanes {
+        let inputs = script.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
         scenario.lanes.push(Lane { inputs });
     }
     if bare.links != Links::Set {
@@ -175,11 +175,11 @@ fn without_shell(step: &Step<Shell>) -> Step<Table> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, states: Some(2_000), ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a scenario that makes sense")
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
 }
 
 /// Describes an exploration, without its traces.
-fn told<P: Protocol>(found: &Exploration<P>) -> String {
+fn reported<P: Protocol>(found: &Exploration<P>) -> String {
     let broken: Vec<_> = found.found.iter().map(|one| (&one.invariant, &one.reason)).collect();
     let counts = (found.states, found.transitions, &found.levels, found.quiet, found.exhausted);
     format!("{counts:?} {broken:?} {:?} {:?}", found.goals, found.cut)
@@ -203,7 +203,7 @@ proptest! {
         bare.invariants.retain(|held| held.kind() != InvariantKind::World);
         let shell = in_a_shell(&bare, outside);
         let (bare, shell) = (explored(&bare), explored(&shell));
-        prop_assert_eq!(told(&bare), told(&shell));
+        prop_assert_eq!(reported(&bare), reported(&shell));
         for (one, other) in bare.found.iter().zip(&shell.found) {
             let steps: Vec<Step<Table>> = other.trace.iter().map(without_shell).collect();
             prop_assert_eq!(&one.trace, &steps, "{}", one.invariant);
@@ -241,6 +241,7 @@ proptest! {
 #[test]
 #[should_panic(expected = "`mail` reads the messages in flight, so it cannot be seen through")]
 fn invariants_of_the_global_state_cannot_be_embedded() {
-    let held: Invariant<Table> = Invariant::world("mail", "Any mail will do.", |_, _| Ok(()));
+    let held: Invariant<Table> =
+        Invariant::world("mail", "Any message in flight is allowed.", |_, _| Ok(()));
     let _: Invariant<Shell> = held.seen_through();
 }

@@ -34,7 +34,7 @@ fn explored(scenario: &Scenario<Table>) -> Option<Exploration<Table>> {
 
 /// Stateright counts the same.
 fn stateright_agrees(scenario: &Scenario<Table>, ours: &Exploration<Table>) -> TestCaseResult {
-    let theirs = oracle::count(scenario.clone()).expect("a scenario that makes sense");
+    let theirs = oracle::count(scenario.clone()).expect("a valid scenario");
     prop_assert_eq!(ours.states, theirs.states);
     prop_assert_eq!(ours.transitions, theirs.transitions as u64);
     // Our first trace to an invariant may end beyond the state constraint, where Stateright does
@@ -75,7 +75,7 @@ fn no_walk_is_shorter(
 }
 
 /// Describes an exploration, without the details of how it searched.
-fn told(explored: Exploration<Table>) -> String {
+fn reported(explored: Exploration<Table>) -> String {
     let evidence = splitbrain::Evidence::default();
     format!("{:#?}", Exploration { searched: Searched::default(), evidence, ..explored })
 }
@@ -191,24 +191,24 @@ proptest! {
         let states = states.or(Some(ENOUGH));
         let threads = if together { 3 } else { 1 };
         let exactly = Limits { all_invariants, states, threads, at_least_bits, ..Limits::default() };
-        let packed = explore(&scenario, &exactly, &mut Undisturbed).expect("it makes sense");
+        let packed = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
         let plain = reference::explore(&scenario, &exactly, &mut Undisturbed).expect("it does");
         prop_assert_eq!(&packed.searched.fallback, &None);
-        let plain = told(plain);
-        prop_assert_eq!(told(packed), plain.clone());
+        let plain = reported(plain);
+        prop_assert_eq!(reported(packed), plain.clone());
         let (spill, in_memory) = (Some(std::env::temp_dir()), Some(200));
         let on_disk = Limits { spill, in_memory, ..exactly.clone() };
-        let on_disk = explore(&scenario, &on_disk, &mut Undisturbed).expect("it makes sense");
-        prop_assert_eq!(told(on_disk), plain.clone());
+        let on_disk = explore(&scenario, &on_disk, &mut Undisturbed).expect("a valid scenario");
+        prop_assert_eq!(reported(on_disk), plain.clone());
         if print.is_some() && at_least_bits > 0 {
             let printed = Limits { fingerprint: print, ..exactly };
-            let printed = explore(&scenario, &printed, &mut Undisturbed).expect("it makes sense");
+            let printed = explore(&scenario, &printed, &mut Undisturbed).expect("a valid scenario");
             prop_assert_eq!(printed.searched.fingerprint, Some(64));
             if let Verdict::Holds { covered } = &printed.verdict {
                 prop_assert!(!covered.contains("exhaustively"), "{}", covered);
                 prop_assert!(covered.contains("the odds"), "{}", covered);
             }
-            prop_assert_eq!(told(without_odds(printed)), plain);
+            prop_assert_eq!(reported(without_odds(printed)), plain);
         }
     }
 
@@ -238,7 +238,7 @@ proptest! {
         let by_name = Some(if symmetric { 1 } else { usize::MAX });
         let limits = Limits { all_invariants, by_name, at_least_bits, ..Limits::default() };
         crate::large::assert_alike_in_every_way("random", states, &limits, &|limits, observer| {
-            told(explore(&scenario, limits, observer).expect("it makes sense"))
+            reported(explore(&scenario, limits, observer).expect("a valid scenario"))
         });
     }
 
@@ -252,8 +252,8 @@ proptest! {
         let threads = if together { 2 } else { 1 };
         let fingerprint = Some(Fingerprint::narrow(bits));
         let printed = Limits { fingerprint, threads, ..exactly.clone() };
-        let exact = explore(&scenario, &exactly, &mut Undisturbed).expect("it makes sense");
-        let printed = explore(&scenario, &printed, &mut Undisturbed).expect("it makes sense");
+        let exact = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
+        let printed = explore(&scenario, &printed, &mut Undisturbed).expect("a valid scenario");
         prop_assert!(printed.states <= exact.states || !exact.exhausted);
         // All initial states are kept, whatever their fingerprints.
         prop_assert!(printed.states <= exact.levels[0] + (1 << bits));
@@ -292,7 +292,7 @@ proptest! {
         scenario.depth = Some(9);
         let limits = Limits { all_invariants: true, states: Some(10_000), ..Limits::default() };
         let in_full = Limits { full: true, ..limits.clone() };
-        let full = explore(&scenario, &in_full, &mut Undisturbed).expect("it makes sense");
+        let full = explore(&scenario, &in_full, &mut Undisturbed).expect("a valid scenario");
         prop_assume!(full.exhausted);
         let smaller = explore(&scenario, &limits, &mut Undisturbed).expect("it does");
         if matches!(smaller.searched.dead_mail, DeadMail::Refuted { .. }) {
@@ -329,18 +329,18 @@ proptest! {
         let threads = if together { 3 } else { 1 };
         let limits = Limits { all_invariants: true, full, threads, ..Limits::default() };
         let few = Limits { states: Some(20_000), ..limits.clone() };
-        let by_name = explore(&scenario, &few, &mut Undisturbed).expect("it makes sense");
+        let by_name = explore(&scenario, &few, &mut Undisturbed).expect("a valid scenario");
         prop_assume!(by_name.exhausted);
         let all = Limits { by_name: Some(0), ..limits };
         let found = explore(&scenario, &all, &mut Undisturbed).expect("it does");
         traces_replay(&scenario, &found)?;
-        let told = |it: &Exploration<Table>| {
+        let reported = |it: &Exploration<Table>| {
             let found = it.found.iter().map(|one| (one.invariant.clone(), one.trace.len()));
             let found: BTreeMap<String, usize> = found.collect();
             let counted = (it.states, it.transitions, it.levels.clone(), it.quiet);
             (found, counted, it.cut.clone(), it.goals.clone(), it.marks.clone())
         };
-        prop_assert_eq!(told(&found), told(&by_name), "{:?}", found.searched.symmetry);
+        prop_assert_eq!(reported(&found), reported(&by_name), "{:?}", found.searched.symmetry);
     }
 
     #[test]
@@ -351,7 +351,7 @@ proptest! {
         let mut scenario = scenario;
         scenario.storm.kinds.wipes = true;
         let simulated = simulate(&scenario, &Campaign::new(20, seed), &mut Undisturbed)
-            .expect("a scenario that makes sense");
+            .expect("a valid scenario");
         if let Some(failure) = simulated.failure {
             prop_assert!(failure.replays, "{:?}", failure.violation);
             let effort = Effort { tries: 300, states: 300, runs: 0 };

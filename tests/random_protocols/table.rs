@@ -178,7 +178,7 @@ fn scenario(
         .timer("timers 0", |timer| *timer == 0, Firing::Times(2))
         .timer("timers 1", |timer| *timer == 1, Firing::Turns(vec![NodeId(1), NodeId(0)]))
         .timer("timers 2", |timer| *timer == 2, Firing::Times(1))
-        .constraint("at most 3 messages on their way", |_, world| {
+        .constraint("at most 3 messages in flight", |_, world| {
             world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3
         })
         .invariant(Invariant::node("node", "No node is in state 2 and down.", |_, _, node| {
@@ -228,7 +228,7 @@ fn scenario(
         .goal(Goal::nodes("some-one", "Some node is in state 1.", |_, nodes| {
             nodes.iter().any(|node| node.state == 1)
         }))
-        .goal(Goal::seen("event-one", "Event 1 is told.", |_, observed| {
+        .goal(Goal::seen("event-one", "Event 1 is emitted.", |_, observed| {
             matches!(observed, Observed::Event { event: 1, .. })
         }));
     if links != Links::Set {
@@ -252,9 +252,9 @@ fn scenario(
         let of = (0..nodes).map(NodeId::at).collect();
         scenario = scenario.clocks(Clocks { of, until: 2, apart: 1, tick: 1.s() });
     }
-    for lane in lanes {
+    for script in lanes {
         let to = |node: Option<u8>| node.map_or(To::Any, |node| To::Node(NodeId(node)));
-        scenario = scenario.client(lane.into_iter().map(|(node, input)| (to(node), input)));
+        scenario = scenario.client(script.into_iter().map(|(node, input)| (to(node), input)));
     }
     scenario
 }

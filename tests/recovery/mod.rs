@@ -25,7 +25,7 @@ const AND_BACK: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
 fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool, by_name: usize| {
         let limits = Limits { plain, by_name: Some(by_name), ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
     assert_eq!(fast.verdict, plain.verdict);
@@ -259,6 +259,6 @@ fn fingerprints_cannot_check_recovery() {
     let limits =
         Limits { fingerprint: Some(Fingerprint::BITS_64), at_least_bits: 65, ..Limits::default() };
     let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut Undisturbed);
-    let verdict = explored.expect("it makes sense").verdict.to_string();
+    let verdict = explored.expect("a valid scenario").verdict.to_string();
     assert!(verdict.contains("only fingerprints of the states are kept"), "{verdict}");
 }

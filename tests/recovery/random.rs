@@ -371,8 +371,8 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
                 let story = tell(&scenario, trace, Some("well")).steps_in_words();
                 let ends = reason.contains("ends");
                 let last = if ends { "nothing happens any more" } else { "and again from step" };
-                let told = story.last().is_none_or(|line| line.contains(last));
-                assert!(told, "{story:#?}: {text}");
+                let reported = story.last().is_none_or(|line| line.contains(last));
+                assert!(reported, "{story:#?}: {text}");
                 let found = system.decide();
                 let Answer::Never { ends: can_end, loops } = found else {
                     panic!("{found:?}: {text}")

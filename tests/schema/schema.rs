@@ -42,8 +42,8 @@ fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
         "2",
     ]);
     cargo.arg("--save").arg(folder);
-    let told = cargo.output().expect("cargo runs");
-    assert_eq!(told.status.code(), Some(1), "{}", String::from_utf8_lossy(&told.stderr));
+    let reported = cargo.output().expect("cargo runs");
+    assert_eq!(reported.status.code(), Some(1), "{}", String::from_utf8_lossy(&reported.stderr));
     files(folder)
 }
 
@@ -90,7 +90,7 @@ fn the_schema_rejects_invalid_files() {
         ("two acts in a step", first, json!({"node": "n1", "act": {"timeout": 1, "input": 2}})),
         ("an unknown field of a step", first, json!({"node": "n1", "act": "crash", "at": 3})),
         (
-            "a choice that is no number",
+            "a choice that is not a number",
             first,
             json!({"node": "n1", "act": "crash", "choices": ["a"]}),
         ),

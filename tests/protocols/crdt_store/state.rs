@@ -21,11 +21,11 @@ fn a_digest_shows_which_keys_are_behind() {
         store.entries.insert(key, Arc::new(entry));
     }
     let table: [(&str, &[u32], &[u8]); 5] = [
-        ("who has seen nothing lacks all", &[], &[0, 1]),
-        ("who has seen all lacks nothing", &[1, 2, 3], &[]),
+        ("an empty replica lacks everything", &[], &[0, 1]),
+        ("a complete replica lacks nothing", &[1, 2, 3], &[]),
         ("what was seen before a gap is not sent", &[1, 3], &[1]),
         ("what is missing in a gap is", &[2, 3], &[0]),
-        ("what is unknown here is no matter", &[1, 2, 3, 4], &[]),
+        ("unknown keys are ignored", &[1, 2, 3, 4], &[]),
     ];
     for (sentence, seen, missing) in table {
         let seen: DotContext = seen.iter().map(|number| dot(*number)).collect();

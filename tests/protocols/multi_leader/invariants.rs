@@ -24,7 +24,7 @@ fn every_write_is_accounted_for() {
         ("the one was shown and replaced", [&[a], &[]], false, &[(b, &[b])], None),
         ("the one was shown and kept", [&[a], &[a]], false, &[(b, &[a, b])], None),
         ("another has kept its words", [&[a], &[]], false, &[(b, &[a, b])], None),
-        ("the one was told to be lost", [&[], &[]], true, &[(b, &[b])], None),
+        ("the one was reported lost", [&[], &[]], true, &[(b, &[b])], None),
         (
             "the one is gone",
             [&[], &[]],
@@ -50,13 +50,13 @@ fn every_write_is_accounted_for() {
             Some("n2 has n0.1 again, which n1.1 has replaced"),
         ),
     ];
-    for (sentence, [shown, kept], told, there, expected) in table {
+    for (sentence, [shown, kept], reported, there, expected) in table {
         let mut accounts = Accounts::default();
         accounts.shows((NodeId(0), 0), Shown::default());
         accounts.writes((NodeId(0), 0), a, &[]);
         accounts.shows(user, Shown { versions: shown.to_vec(), words: shown.to_vec() });
         accounts.writes(user, b, kept);
-        if told {
+        if reported {
             accounts.tells(a);
         }
         let held = accounts.balance(NodeId(2), &leader(there));

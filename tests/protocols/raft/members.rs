@@ -21,8 +21,8 @@ fn votes_decide() {
         ("nobody decides nothing", 1, &[], false),
         ("half of the members are no majority", 4, &[0, 1], false),
         ("two of three decide", 3, &[2, 0], true),
-        ("who is no member does not count", 3, &[0, 7], false),
-        ("who votes twice counts once", 3, &[1, 1], false),
+        ("a non-member does not count", 3, &[0, 7], false),
+        ("a repeated vote counts once", 3, &[1, 1], false),
     ];
     for (sentence, count, votes, decided) in table {
         let votes: Vec<NodeId> = votes.iter().copied().map(NodeId).collect();

@@ -24,7 +24,7 @@ fn changes() {
             Change::Learner(NodeId(3)),
             Some(members(&[0, 1, 2], None, &[3])),
         ),
-        ("a voter is no learner", &three, Change::Learner(NodeId(1)), None),
+        ("a voter cannot become a learner", &three, Change::Learner(NodeId(1)), None),
         (
             "a new server votes",
             &learning,
@@ -32,7 +32,7 @@ fn changes() {
             Some(members(&[0, 1, 3], None, &[2])),
         ),
         ("a learner is promoted", &learning, Change::Voter(NodeId(2)), Some(three.clone())),
-        ("who votes already stays", &three, Change::Voter(NodeId(2)), None),
+        ("an existing voter stays", &three, Change::Voter(NodeId(2)), None),
         ("a voter leaves", &three, Change::Remove(NodeId(1)), Some(members(&[0, 2], None, &[]))),
         (
             "a learner leaves",
@@ -40,7 +40,7 @@ fn changes() {
             Change::Remove(NodeId(2)),
             Some(members(&[0, 1], None, &[])),
         ),
-        ("who is no member cannot leave", &three, Change::Remove(NodeId(7)), None),
+        ("a non-member cannot leave", &three, Change::Remove(NodeId(7)), None),
         ("the last voter stays", &one, Change::Remove(NodeId(0)), None),
         (
             "others vote, and learners among them learn no more",

@@ -7,7 +7,7 @@ use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{Invariant, Undisturbed, Verdict, broken};
 
-use super::{by_node, lines_of, raft, text_of, thinned};
+use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;
 use crate::each::with_each;
 
@@ -19,7 +19,7 @@ fn simulated_log(seed: u64, things: u32) -> String {
         if *left == 0 { broken("enough") } else { Ok(()) }
     })];
     let simulated = simulate(&scenario, &Campaign::new(100, seed), &mut Undisturbed);
-    let run = simulated.expect("a scenario that makes sense").failure.expect("a long run").trace;
+    let run = simulated.expect("a valid scenario").failure.expect("a long run").trace;
     log_of(&scenario, &run).expect("a run")
 }
 
@@ -54,7 +54,7 @@ fn a_partial_log_conforms_too() {
         &["state"],
         &["timeout", "input", "event"],
     ] {
-        let found = followed(&thinned(&whole, kept));
+        let found = followed(&reduced(&whole, kept));
         assert!(found.verdict.holds(), "{kept:?}: {found}");
     }
 }
