@@ -13,7 +13,7 @@ const A: NodeId = NodeId(0);
 
 /// The bugs that a journal can have.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum Mistake {
+enum Bug {
     /// It answers before it has synced.
     AnswersFirst,
     /// A sync also acknowledges records that were written after it began.
@@ -25,7 +25,7 @@ enum Mistake {
 /// One node appends numbers to a journal, syncs it periodically, and acknowledges what is synced.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Journal {
-    bug: Option<Mistake>,
+    bug: Option<Bug>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -64,7 +64,7 @@ impl Protocol for Journal {
     }
     fn on_input(&self, page: &mut Page, number: u8, out: &mut Outbox<Self>) {
         out.persist(&mut page.disk, number);
-        if self.bug == Some(Mistake::AnswersFirst) {
+        if self.bug == Some(Bug::AnswersFirst) {
             let all = page.disk.len();
             Journal::answer(page, all);
         }
@@ -77,7 +77,7 @@ impl Protocol for Journal {
         let upto = page.syncing.take().expect("a sync is under way");
         out.sync_to(&mut page.disk, upto);
         let answers = match self.bug {
-            Some(Mistake::AnswersAll) => page.disk.len(),
+            Some(Bug::AnswersAll) => page.disk.len(),
             _ => page.disk.synced(),
         };
         Journal::answer(page, answers);
@@ -89,7 +89,7 @@ impl Protocol for Journal {
     fn restart(&self, crashed: &Page, out: &mut Outbox<Self>) -> Page {
         let mut disk = out.recover(&crashed.disk);
         if let Some(torn) = disk.torn()
-            && self.bug != Some(Mistake::WritesBehindTorn)
+            && self.bug != Some(Bug::WritesBehindTorn)
         {
             disk.truncate(torn);
         }
@@ -98,7 +98,7 @@ impl Protocol for Journal {
     }
 }
 
-fn scenario(bug: Option<Mistake>) -> Scenario<Journal> {
+fn scenario(bug: Option<Bug>) -> Scenario<Journal> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
         .clients(3, |_, ClientId(client), asked| {
@@ -123,7 +123,7 @@ fn scenario(bug: Option<Mistake>) -> Scenario<Journal> {
 }
 
 /// Explores with both searches, which must agree.
-fn explored(bug: Option<Mistake>) -> Exploration<Journal> {
+fn explored(bug: Option<Bug>) -> Exploration<Journal> {
     let scenario = scenario(bug);
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
@@ -135,7 +135,7 @@ fn explored(bug: Option<Mistake>) -> Exploration<Journal> {
     packed
 }
 
-fn simulated(bug: Option<Mistake>, plans: Plans) -> Simulation<Journal> {
+fn simulated(bug: Option<Bug>, plans: Plans) -> Simulation<Journal> {
     let campaign = Campaign { plans, ..Campaign::new(300, 1) };
     simulate(&scenario(bug), &campaign, &mut Undisturbed).expect("a valid scenario")
 }
@@ -145,9 +145,7 @@ fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
     let held = explored(None);
     assert!(held.verdict.holds(), "{}", held.verdict);
     // A write, a crash and a restart without the record; the torn record takes a second crash.
-    for (bug, steps) in
-        [(Mistake::AnswersFirst, 3), (Mistake::AnswersAll, 5), (Mistake::WritesBehindTorn, 5)]
-    {
+    for (bug, steps) in [(Bug::AnswersFirst, 3), (Bug::AnswersAll, 5), (Bug::WritesBehindTorn, 5)] {
         let found = explored(Some(bug));
         let first = found.found.first().unwrap_or_else(|| panic!("{bug:?}: {}", found.verdict));
         assert_eq!(first.trace.len(), steps, "{bug:?}: {:?}", first.trace);
@@ -219,7 +217,7 @@ fn a_power_cut_loses_unsynced_data_and_a_crash_does_not() {
 
 #[test]
 fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
-    for bug in [Mistake::AnswersFirst, Mistake::AnswersAll, Mistake::WritesBehindTorn] {
+    for bug in [Bug::AnswersFirst, Bug::AnswersAll, Bug::WritesBehindTorn] {
         let found = simulated(Some(bug), Plans::Drawn);
         assert!(
             matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "durable"),
