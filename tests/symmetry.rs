@@ -1,5 +1,6 @@
-//! States that differ only in the names of nodes are stored once, and counted as often as there are: a search says the
-//! same as one that stores them all. Where names matter, it finds that out, and says the same, too.
+//! Symmetry reduction stores one of the states that differ only in node names, but counts them all,
+//! so it gives the same result as a search without it. If names matter, the search detects that and
+//! still gives the same result.
 
 mod declared;
 
@@ -11,19 +12,15 @@ use splitbrain::{
     Progress, Protocol, Scenario, Undisturbed, Units, Verdict, broken, data,
 };
 
+use super::deep;
 use super::each::with_each;
-use super::{deep, thorough};
 
-/// Larger scenarios are left out. A search by name takes about a minute for twenty million states.
+/// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn most_states() -> usize {
-    match (deep(), thorough()) {
-        (true, _) => 20_000_000,
-        (false, true) => 120_000,
-        (false, false) => 5_000,
-    }
+    if deep() { 20_000_000 } else { 120_000 }
 }
 
-/// Looks for symmetry in a search of any size.
+/// Enables symmetry reduction for searches of any size.
 fn by_all_names() -> Limits {
     Limits { by_name: Some(0), ..Limits::default() }
 }
@@ -32,7 +29,7 @@ fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreRe
     model.explore(request, limits, &mut Undisturbed).expect("it is listed")
 }
 
-/// All that is counted.
+/// Returns all counts of a report.
 fn counts(report: &ExploreReport) -> String {
     let ExploreReport {
         states,
@@ -52,7 +49,7 @@ fn counts(report: &ExploreReport) -> String {
     )
 }
 
-/// Ends a search at so many states. [`Limits::states`] would turn symmetry off.
+/// Ends a search at the given number of states. [`Limits::states`] would turn symmetry off.
 struct UpTo(usize);
 
 impl Observer for UpTo {
@@ -62,7 +59,7 @@ impl Observer for UpTo {
     }
 }
 
-/// A search by all names and one by name, or why the scenario is left out.
+/// Searches with and without symmetry reduction, or returns why the scenario is skipped.
 fn both_searches(
     model: &dyn AnyModel,
     request: &Request,
@@ -73,7 +70,8 @@ fn both_searches(
     let up_to = |states| model.explore(request, &limits, &mut UpTo(states)).expect("it is listed");
     let most = Limits { states: Some(most_states()), full, ..Limits::default() };
     let by_name = || ended(report(model, request, &most));
-    // Of small searches the one by name gives up sooner, of large ones the other.
+    // Run first the search that reaches its limit sooner: the one without symmetry if the limit is
+    // small.
     if !deep() {
         return by_name().map(|by_name| [up_to(usize::MAX), by_name]);
     }
@@ -84,7 +82,7 @@ fn both_searches(
 }
 
 #[test]
-fn a_search_by_all_names_counts_all_states_of_every_model() {
+fn symmetry_reduction_counts_all_states_of_every_model() {
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
     with_each(splitbrain_models::catalog().models(), |model| {
@@ -103,7 +101,8 @@ fn a_search_by_all_names_counts_all_states_of_every_model() {
                     found.searched.symmetry
                 );
                 if let Symmetry::Found { states, .. } = found.searched.symmetry {
-                    // To exchange clients that have asked everything in a prefix changes no state.
+                    // Swapping clients that have finished their scripts in a prefix changes no
+                    // state.
                     assert!(states <= by_name.states, "{name}");
                     let gains = (states < by_name.states).then_some(name);
                     symmetric.lock().expect("no panic").extend(gains);
@@ -117,7 +116,7 @@ fn a_search_by_all_names_counts_all_states_of_every_model() {
 }
 
 #[test]
-fn every_bug_is_found_by_all_names_and_as_short() {
+fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
             let (scenario, name) = (bug.explored.0.to_string(), Some(bug.name.to_string()));
@@ -137,8 +136,9 @@ fn every_bug_is_found_by_all_names_and_as_short() {
     });
 }
 
-/// Bugs whose own scenarios say who acts, each with a scenario in which any server may: model, scenario,
-/// settings and bugs. The clusters are equally large, for a larger quorum takes more steps.
+/// Bugs whose scenarios fix which server acts, each with a scenario in which any server may: model,
+/// scenario, settings and bugs. The clusters have the same size, since a larger quorum takes more
+/// steps.
 type Anywhere =
     (&'static str, &'static str, &'static [(&'static str, u64)], &'static [&'static str]);
 const ANYWHERE: &[Anywhere] = &[
@@ -173,7 +173,7 @@ const ANYWHERE: &[Anywhere] = &[
 ];
 
 #[test]
-fn bugs_are_found_as_short_where_any_server_may_act() {
+fn bugs_have_equally_short_traces_if_any_server_may_act() {
     if !deep() {
         return;
     }
@@ -197,25 +197,25 @@ fn bugs_are_found_as_short_where_any_server_may_act() {
     });
 }
 
-/// Nodes call all others, and each follows whom it hears first; or whom its flaw makes it follow.
+/// Each node calls all others and follows the first that it hears, unless its flaw says otherwise.
 #[data]
 struct Calls(Flaw);
 
 #[data(Copy)]
 enum Flaw {
     None,
-    /// Of two that call, the lower is followed.
+    /// Of two callers, the lower one is followed.
     LowestWins,
     /// The same, but only from the fourth call on.
     LowestWinsLate,
-    /// Everybody calls n0 alone.
+    /// Every node calls only n0.
     CallFirst,
-    /// Only n0 lets calls wait until it has heard a yes.
+    /// Only n0 defers calls until it has received a yes.
     FirstDefers,
-    /// Everybody makes noise, too, and only n0 is said to ignore it.
+    /// Every node also sends noise, and only n0 claims to ignore it.
     FirstIgnores,
-    /// A node lists its callers as they come, and follows the first. The lists that a search meets first look
-    /// sorted, but names do not matter.
+    /// A node lists its callers in order of arrival, and follows the first. The first lists that a
+    /// search sees look sorted, but names do not matter.
     ListLooksSorted,
     /// The same with a list that is sorted, so names matter.
     ListIsSorted,
@@ -323,23 +323,23 @@ fn all_three() -> Vec<String> {
     ["n0", "n1", "n2"].map(str::to_string).to_vec()
 }
 
-/// The same with fewer calls.
+/// Reduces the number of calls.
 fn few(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
     scenario.timers[0].firing = Firing::Times(2);
     scenario
 }
 
-/// The same by all names and by each, and what became of the symmetry.
+/// Asserts that symmetry reduction does not change the result, and returns the reduced search.
 fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
-    let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("it makes sense");
+    let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let by_name = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
     let found = explored(by_all_names());
-    let told = |explored: &Exploration<Calls>| {
+    let reported = |explored: &Exploration<Calls>| {
         let found = explored.found.iter();
         let found = found.map(|found| (found.invariant.clone(), found.trace.len()));
         (explored.verdict.exit_code(), found.collect::<Vec<_>>(), explored.goals.clone())
     };
-    assert_eq!(told(&found), told(&by_name), "{name}");
+    assert_eq!(reported(&found), reported(&by_name), "{name}");
     if by_name.found.is_empty() {
         let counts = |it: &Exploration<Calls>| (it.states, it.transitions, it.levels.clone());
         assert_eq!(counts(&found), counts(&by_name), "{name}");
@@ -348,7 +348,7 @@ fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Cal
 }
 
 #[test]
-fn it_is_noticed_where_names_matter() {
+fn asymmetry_is_detected() {
     let plain = calls(Flaw::None);
     let found = explored_both_ways("all alike", &plain);
     let Symmetry::Found { interchangeable: nodes, states } = &found.searched.symmetry else {
@@ -356,14 +356,14 @@ fn it_is_noticed_where_names_matter() {
     };
     assert_eq!(*nodes, [["n0", "n1", "n2"]]);
     let alike = Limits { alike: all_three(), ..Limits::default() };
-    assert!(explore(&plain, &alike, &mut Undisturbed).expect("it makes sense").verdict.holds());
+    assert!(explore(&plain, &alike, &mut Undisturbed).expect("a valid scenario").verdict.holds());
     let unasked = Limits { plain: true, ..alike };
-    let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("it makes sense").verdict;
+    let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("a valid scenario").verdict;
     assert_eq!(unasked.exit_code(), 3, "{unasked}");
-    for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "n1 alone")] {
+    for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
         let alike = names.iter().map(|name| name.to_string()).collect();
         let refused = explore(&plain, &Limits { alike, ..Limits::default() }, &mut Undisturbed);
-        assert!(refused.expect_err("it makes no sense").contains(why), "{names:?}");
+        assert!(refused.expect_err("it is invalid").contains(why), "{names:?}");
     }
     assert!(states * 5 < found.states, "{states} of {}", found.states);
 
@@ -414,34 +414,30 @@ fn it_is_noticed_where_names_matter() {
     let recovers =
         Invariant::recovers("n0-follows", "n0 comes to follow.", Calm::default(), n0_follows);
     for (name, scenario, why) in [
-        ("lowest wins", calls(Flaw::LowestWins), "answer"),
-        ("lowest wins late", calls(Flaw::LowestWinsLate), "answer"),
-        ("everybody calls n0", calls(Flaw::CallFirst), "answer"),
+        ("lowest wins", calls(Flaw::LowestWins), "behave"),
+        ("lowest wins late", calls(Flaw::LowestWinsLate), "behave"),
+        ("everybody calls n0", calls(Flaw::CallFirst), "behave"),
         ("only n0 defers", calls(Flaw::FirstDefers), "defers"),
         ("only n0 ignores", few(calls(Flaw::FirstIgnores)), "ignores"),
-        (
-            "an invariant names n2",
-            plain.clone().invariant(names_n2),
-            "`not-n2` holds by some names",
-        ),
-        ("a monitor prefers low names", plain.clone().invariant(prefers_low), "remembers"),
-        ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "answer"),
+        ("an invariant names n2", plain.clone().invariant(names_n2), "`not-n2` is not symmetric"),
+        ("a monitor prefers low names", plain.clone().invariant(prefers_low), "the monitors are"),
+        ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "behave"),
         ("an invariant orders nodes", few(plain.clone()).invariant(in_order), "`in-order`"),
-        ("a monitor names n2", few(plain.clone()).invariant(watches_n2), "remembers"),
+        ("a monitor names n2", few(plain.clone()).invariant(watches_n2), "the monitors are"),
         ("a goal orders nodes", few(plain.clone()).goal(follows_lower), "reaches other goals"),
         ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
         (
-            "a boundary names n0",
+            "a constraint names n0",
             few(plain.clone()).node_constraint("n0 hears little", hears_little),
-            "boundary",
+            "constraint",
         ),
-        ("recovery names n0", few(plain).invariant(recovers), "depends on names"),
+        ("recovery names n0", few(plain).invariant(recovers), "depends on the names"),
     ] {
         let explored = explored_both_ways(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
-        let alike = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+        let alike = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
-        let nodes_differ = ["answer", "defers"].contains(&why);
+        let nodes_differ = ["behave", "defers"].contains(&why);
         match alike.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
                 assert!(nodes_differ && reason.contains(why), "{name}: {reason}");
@@ -452,8 +448,10 @@ fn it_is_noticed_where_names_matter() {
             other => assert!(!explored.found.is_empty(), "{name}: {other}"),
         }
         match explored.searched.symmetry {
-            Symmetry::None { why: told } => assert!(told.contains(why), "{name}: {told}"),
-            // Two of the three may still be interchangeable.
+            Symmetry::None { why: reported } => {
+                assert!(reported.contains(why), "{name}: {reported}")
+            }
+            // Two of the three may still be symmetric.
             Symmetry::Found { interchangeable: nodes, .. } => {
                 assert_eq!(nodes[0].len(), 2, "{name}: {nodes:?}")
             }
@@ -462,7 +460,7 @@ fn it_is_noticed_where_names_matter() {
     }
 }
 
-/// Ends the second search that it looks at.
+/// Ends the second search that it observes.
 #[derive(Default)]
 struct OnlyOne {
     begun: usize,
@@ -476,7 +474,7 @@ impl Observer for OnlyOne {
 }
 
 #[test]
-fn what_was_found_by_all_names_stays_found_where_no_time_is_left_to_go_by_name() {
+fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without_it() {
     let all_follow =
         |_: &Calls, nodes: &Nodes<Calls>| match nodes.iter().all(|it| it.state.follows.is_some()) {
             true => broken("nobody is left"),
@@ -486,6 +484,6 @@ fn what_was_found_by_all_names_stays_found_where_no_time_is_left_to_go_by_name()
         calls(Flaw::None).invariant(Invariant::nodes("one-is-left", "One is left.", all_follow));
     let limits = Limits { by_name: Some(1), ..Limits::default() };
     let mut observer = OnlyOne::default();
-    let found = explore(&scenario, &limits, &mut observer).expect("it makes sense");
+    let found = explore(&scenario, &limits, &mut observer).expect("a valid scenario");
     assert_eq!((observer.begun, found.found.len()), (2, 1), "{}", found.verdict);
 }

@@ -1,5 +1,5 @@
-//! What simulated runs do where their scenario names no kinds of fault: what it allows, with inputs
-//! that are asked again and again.
+//! Defaults for scenarios that list no fault kinds: runs use the faults that the scenario allows,
+//! and clients repeat their inputs.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::simulate::{
@@ -45,7 +45,7 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
             with(Faults { restarts: 0, wipes: 1, ..back }),
             FaultKinds { wipes: true, ..slow },
         ),
-        ("crashes that lose mail", with(back).links(Links::Fifo), slow),
+        ("crashes that lose messages", with(back).links(Links::Fifo), slow),
         ("crashes that bring rest", with(back).invariant(quiet()), slow),
         (
             "kinds that are named",
@@ -68,7 +68,7 @@ fn without_faults_nothing_is_lost_and_nobody_crashes() {
     assert!(refused.contains("allows no fault of the preset `crashes`"), "{refused}");
 }
 
-/// Keeps the last books.
+/// Keeps the last campaign state.
 #[derive(Default)]
 struct Keeps(Option<Books>);
 
@@ -76,30 +76,31 @@ impl Observer for Keeps {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
-    fn keep(&mut self, books: &dyn Fn() -> Books, _: bool) {
-        self.0 = Some(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+        self.0 = Some(saved());
     }
 }
 
 #[test]
-fn a_campaign_that_drew_every_kind_is_told_and_not_gone_on_with() {
+fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
     let mut observer = Keeps::default();
-    let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("sound");
-    let books = observer.0.expect("its books");
-    let text = serde_json::to_string(&books).expect("plain data");
+    let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
+    let saved = observer.0.expect("its saved state");
+    let text = serde_json::to_string(&saved).expect("serializable");
     assert!(!text.contains("as_allowed"), "as older ones are: {text}");
 
-    let from = |runs| Campaign { from: Some(Box::new(books.clone())), ..Campaign::new(runs, 1) };
-    let told = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
-    assert_eq!((told.runs, told.digest), (40, whole.digest));
-    let refused = simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("others are drawn");
-    let why = "its 40 runs drew every kind of fault, and further ones draw only what the scenario \
-               allows (pauses, slow nodes and links): ask for no more than it has";
+    let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
+    let reported = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
+    assert_eq!((reported.runs, reported.digest), (40, whole.digest));
+    let refused =
+        simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("new runs would differ");
+    let why = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
+               allows (pauses, slow nodes and links): request no more runs than it has";
     assert!(refused.starts_with(why), "{refused}");
 }
 
-/// A till takes coins; one that was told of coins only adds them up.
+/// A till that adds up the coins that it is given or notified of.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Till;
 
@@ -138,34 +139,35 @@ fn till() -> Scenario<Till> {
 }
 
 #[test]
-fn clients_ask_their_lanes_again_and_again_unless_each_input_may_come_but_once() {
+fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
     let free = Scenario { invariants: Vec::new(), ..till() };
     assert!(made(&free, 10).tally.requests > 300, "{:?}", made(&free, 10).tally);
     let once = till().storm(Storm::default().repeats(false));
     let named = till().storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false));
     for (scenario, how) in [(once, "as it says"), (named, "as it did")] {
         let requests = scenario.simulate(20, 1).covered.requests;
-        // Some runs are over before all is asked.
+        // Some runs end before all requests are made.
         assert!((50..=60).contains(&requests), "{how}: {requests}");
     }
 
-    let told = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
-    let told = *told.expect_err("it does not hold").downcast::<String>().expect("a sentence");
+    let reported = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
+    let reported =
+        *reported.expect_err("it does not hold").downcast::<String>().expect("a message");
     for part in [
         "`once` is violated: the till takes coin",
-        "asks the same inputs again",
+        "repeats its inputs",
         "(Storm::repeats)",
-        "with pauses, slow nodes and links",
+        ": pauses, slow nodes and links",
     ] {
-        assert!(told.contains(part), "`{part}` is missing in:\n{told}");
+        assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
     }
 }
 
 #[test]
-fn a_plan_says_whether_lanes_repeat() {
+fn a_plan_sets_whether_client_scripts_repeat() {
     let plan = splitbrain::simulate::plan_of(&till(), 1, 0);
     assert!(plan.workload.repeats && plan.to_toml().contains("repeats = true"), "{plan}");
-    assert!(plan.to_string().contains(", over and over"), "{plan}");
+    assert!(plan.to_string().contains(", repeating their scripts"), "{plan}");
     assert_eq!(splitbrain::simulate::Plan::from_toml_for(&plan.to_toml(), &till()), Ok(plan));
     let other = "stormy = \"9s\"\nworkload = { repeats = true }";
     let laneless: Scenario<Beacon> = beacons(2).storm(Storm::default().clients(1, |_, _, _| None));

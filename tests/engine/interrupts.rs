@@ -1,5 +1,5 @@
-//! Limits inside runs, monitors and shrinking. Interrupts fire after a number of checks, and the work that
-//! they end is endless, so nothing here depends on the speed of the machine.
+//! Limits inside runs, monitors and shrinking. Interrupts fire after a number of checks, and the
+//! work that they end is endless, so nothing here depends on the speed of the machine.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -70,17 +70,17 @@ fn failing() -> Scenario<Counter> {
     }))
 }
 
-/// Fires after a number of checks, and keeps the last campaign state that it is shown.
+/// Fires after a number of checks, and keeps the last campaign state.
 struct Fuse {
     left: Arc<AtomicU64>,
     /// Whether only interrupts that have a grace period fire.
     only_graceful: bool,
-    books: Option<Books>,
+    saved: Option<Books>,
 }
 
 impl Fuse {
     fn after(checks: u64) -> Fuse {
-        Fuse { left: Arc::new(AtomicU64::new(checks)), only_graceful: false, books: None }
+        Fuse { left: Arc::new(AtomicU64::new(checks)), only_graceful: false, saved: None }
     }
 }
 
@@ -98,8 +98,8 @@ impl Observer for Fuse {
         })
     }
 
-    fn keep(&mut self, books: &dyn Fn() -> Books, _: bool) {
-        self.books = Some(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+        self.saved = Some(saved());
     }
 }
 
@@ -126,7 +126,7 @@ fn an_endless_run_or_monitor_is_interrupted_and_not_counted() {
             let stopped = simulate(&scenario, campaign, &mut fuse).expect("a valid scenario");
             assert_stopped(&stopped.verdict, "the fuse blew");
             assert_eq!((stopped.runs, stopped.tally.steps), (0, 0));
-            assert!(fuse.books.is_none_or(|books| books.runs == 0));
+            assert!(fuse.saved.is_none_or(|saved| saved.runs == 0));
         }
     }
 }
@@ -148,7 +148,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
     for threads in [1, 3] {
         let mut campaign = Campaign { threads, ..Campaign::new(40, 7) };
         let mut interruptions = 0;
-        // The first fuses blow while a resumed campaign is still repeating its first run.
+        // The first interrupts fire while the resumed campaign is still repeating its first run.
         let resumed = (0..).find_map(|round| {
             let mut fuse = Fuse::after(if round % 2 == 0 { 90 } else { 1 });
             let part = simulate(&scenario, &campaign, &mut fuse).expect("valid");
@@ -158,7 +158,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
             assert_stopped(&part.verdict, "the fuse blew");
             let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut Undisturbed);
             assert_eq!(part.digest, prefix.expect("valid").digest, "after {} runs", part.runs);
-            campaign.from = fuse.books.map(Box::new).or(campaign.from.take());
+            campaign.from = fuse.saved.map(Box::new).or(campaign.from.take());
             interruptions += 1;
             None
         });

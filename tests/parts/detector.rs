@@ -1,4 +1,4 @@
-//! What a perfect failure detector tells.
+//! The perfect failure detector.
 
 use splitbrain::NodeId;
 use splitbrain_models::parts::detector::{Suspect, Suspects};
@@ -12,7 +12,7 @@ fn suspects(nodes: &[u8]) -> Suspects {
 }
 
 #[test]
-fn suspects_are_in_order_whatever_the_order_of_the_reports() {
+fn suspects_are_sorted_regardless_of_the_order_of_reports() {
     let table: [(&[u8], &[u8]); 4] =
         [(&[], &[]), (&[2, 0], &[0, 2]), (&[0, 2], &[0, 2]), (&[1, 1, 0], &[0, 1])];
     for (reports, listed) in table {
@@ -22,17 +22,17 @@ fn suspects_are_in_order_whatever_the_order_of_the_reports() {
 }
 
 #[test]
-fn only_news_is_news() {
+fn a_repeated_report_changes_nothing() {
     let mut one = suspects(&[1]);
     assert!(one.suspect(Suspect(NodeId(0))), "a first report is news");
     assert!(!one.suspect(Suspect(NodeId(0))), "a second is not");
-    assert!(one.trust(NodeId(0)), "who comes back is trusted");
+    assert!(one.trust(NodeId(0)), "a restarted node is trusted");
     assert!(!one.trust(NodeId(0)), "who was never suspected already was");
     assert_eq!(one, suspects(&[1]), "and nothing is left of it");
 }
 
 #[test]
-fn a_report_is_lacking_while_a_node_that_is_down_is_not_suspected() {
+fn a_report_is_missing_while_a_crashed_node_is_not_suspected() {
     let table: [(&[u8], &[u8], bool); 5] = [
         (&[], &[], false),
         (&[], &[1], true),
@@ -40,9 +40,9 @@ fn a_report_is_lacking_while_a_node_that_is_down_is_not_suspected() {
         (&[1], &[1, 2], true),
         (&[1, 2], &[1], false),
     ];
-    for (told, down, lacks) in table {
+    for (reported, down, lacks) in table {
         let nodes = down.iter().map(|&node| NodeId(node));
-        assert_eq!(suspects(told).lacks(nodes), lacks, "told of {told:?}, down {down:?}");
+        assert_eq!(suspects(reported).lacks(nodes), lacks, "told of {reported:?}, down {down:?}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! A protocol embedded in another goes the ways it goes by itself, and is seen through it.
+//! An embedded protocol behaves as it does alone, and its invariants apply through the outer one.
 
 use super::table::{Table, claims, scenarios, with_a_sink};
 use proptest::prelude::*;
@@ -11,19 +11,18 @@ use splitbrain::{
     TimerRule, Timers, Undisturbed, Units, World,
 };
 
-/// A shell: a random protocol at the first nodes, and nothing at the others. It hands everything
-/// through.
+/// A shell that runs a random protocol on the first nodes and nothing on the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Shell {
     table: Table,
     nodes: usize,
 }
 
-/// Something of the inner protocol.
+/// A message, timer, input or event of the inner protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Inner(u8);
 
-/// What a node remembers.
+/// The state of a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum State {
     Inside(u8),
@@ -31,7 +30,7 @@ enum State {
 }
 
 impl Shell {
-    /// Runs an inner handler, and tells what it told.
+    /// Runs an inner handler, and forwards its events.
     fn run<T>(
         &self,
         out: &mut Outbox<Self>,
@@ -123,13 +122,13 @@ impl Embeds<Table> for Shell {
     }
 }
 
-/// How many messages are on their way.
+/// Returns the number of messages in flight.
 fn in_flight<P: Protocol>(world: &World<P>) -> usize {
     world.mail.iter().map(|mail| mail.letters().len()).sum()
 }
 
-/// The scenario with everything in a shell, and so many nodes outside, which have no clocks and do
-/// not crash. Invariants of whole worlds stay behind: they are not seen through.
+/// Wraps a scenario in a shell, and adds `outside` nodes that have no clocks and do not crash.
+/// Invariants of the global state cannot be embedded and are dropped.
 fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     let shell = Shell { table: bare.protocol.clone(), nodes: bare.nodes };
     let mut scenario = Scenario::new("random", shell, bare.nodes + outside)
@@ -137,14 +136,14 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         .faults(bare.faults)
         .clocks(bare.clocks.clone())
         .may_crash((0..bare.nodes).map(NodeId::at))
-        .constraint("at most 3 messages on their way", |_, world| in_flight(world) <= 3);
+        .constraint("at most 3 messages in flight", |_, world| in_flight(world) <= 3);
     for (number, rule) in (0..).zip(&bare.timers) {
         let (name, of, firing) =
             (rule.name.clone(), Timers::Exactly(Inner(number)), rule.firing.clone());
         scenario.timers.push(TimerRule { name, of, firing });
     }
-    for lane in &bare.lanes {
-        let inputs = lane.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
+    for script in &bare.lanes {
+        let inputs = script.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
         scenario.lanes.push(Lane { inputs });
     }
     if bare.links != Links::Set {
@@ -158,7 +157,7 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     scenario
 }
 
-/// A step without its shell.
+/// Unwraps a step.
 fn without_shell(step: &Step<Shell>) -> Step<Table> {
     let act = match &step.act {
         Act::Deliver { from, message } => Act::Deliver { from: *from, message: message.0 },
@@ -176,11 +175,11 @@ fn without_shell(step: &Step<Shell>) -> Step<Table> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, states: Some(2_000), ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a scenario that makes sense")
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
 }
 
-/// What an exploration says, but for its traces.
-fn told<P: Protocol>(found: &Exploration<P>) -> String {
+/// Describes an exploration, without its traces.
+fn reported<P: Protocol>(found: &Exploration<P>) -> String {
     let broken: Vec<_> = found.found.iter().map(|one| (&one.invariant, &one.reason)).collect();
     let counts = (found.states, found.transitions, &found.levels, found.quiet, found.exhausted);
     format!("{counts:?} {broken:?} {:?} {:?}", found.goals, found.cut)
@@ -204,7 +203,7 @@ proptest! {
         bare.invariants.retain(|held| held.kind() != InvariantKind::World);
         let shell = in_a_shell(&bare, outside);
         let (bare, shell) = (explored(&bare), explored(&shell));
-        prop_assert_eq!(told(&bare), told(&shell));
+        prop_assert_eq!(reported(&bare), reported(&shell));
         for (one, other) in bare.found.iter().zip(&shell.found) {
             let steps: Vec<Step<Table>> = other.trace.iter().map(without_shell).collect();
             prop_assert_eq!(&one.trace, &steps, "{}", one.invariant);
@@ -215,7 +214,7 @@ proptest! {
     fn an_embedded_protocol_is_simulated_like_the_bare_one(bare in scenarios(), seed: u64) {
         let mut bare = bare;
         bare.invariants.retain(|held| held.kind() != InvariantKind::World);
-        // Messages that are answered, and doubled on their way, would be too many too soon.
+        // Answering duplicated messages would multiply them too quickly.
         let table = &mut bare.protocol;
         for effect in table.messages.iter_mut().flat_map(|rule| &mut rule.effects) {
             effect.sends.clear();
@@ -240,8 +239,9 @@ proptest! {
 }
 
 #[test]
-#[should_panic(expected = "`mail` looks at mail, which is not seen through")]
-fn invariants_of_whole_worlds_are_not_seen_through() {
-    let held: Invariant<Table> = Invariant::world("mail", "Any mail will do.", |_, _| Ok(()));
+#[should_panic(expected = "`mail` reads the messages in flight, so it cannot be seen through")]
+fn invariants_of_the_global_state_cannot_be_embedded() {
+    let held: Invariant<Table> =
+        Invariant::world("mail", "Any message in flight is allowed.", |_, _| Ok(()));
     let _: Invariant<Shell> = held.seen_through();
 }
