@@ -1,8 +1,8 @@
-//! Files that tests compare with what they find. `GOLDENS=write cargo test` writes them anew.
+//! Golden files. `GOLDENS=write cargo test` rewrites them.
 
 use std::path::Path;
 
-/// What is found is what a file of the repository holds, or becomes it where goldens are written.
+/// Asserts that a file in the repository contains `found`. With `GOLDENS=write`, writes it first.
 #[track_caller]
 pub fn golden(file: &str, found: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
@@ -16,8 +16,8 @@ pub fn golden(file: &str, found: &str) {
     let same = kept.lines().zip(found.lines()).take_while(|(kept, found)| kept == found).count();
     let line = |text: &str| text.lines().nth(same).unwrap_or("(the end)").to_string();
     panic!(
-        "{file} differs from line {} on; if that is meant, `GOLDENS=write cargo test` writes it \
-         anew:\n  kept:  {}\n  found: {}",
+        "{file} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
+         update it:\n  expected: {}\n  found:    {}",
         same + 1,
         line(&kept),
         line(found)

@@ -1,5 +1,5 @@
-//! The packed search says what the plain search says, on every scenario and bug of the catalog;
-//! and mail is forgotten only where it is proved dead.
+//! The packed search agrees with the plain search on every scenario and bug in the catalog, and
+//! discards a message only if it is proved obsolete.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::catalog::{AnyModel, Engine, Request};
@@ -11,14 +11,15 @@ use splitbrain::{
 };
 
 use super::each::with_each;
-use super::{most_states, thorough};
+use super::most_states;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = model.explore(request, limits, &mut Undisturbed).expect("it is listed");
     ExploreReport { searched: Searched::default(), ..report }
 }
 
-/// What no way of searching may change: the verdict, each length, each goal's least depth.
+/// Returns what every search must agree on: the verdict, the trace lengths, and the depth of each
+/// goal.
 fn essence(report: &ExploreReport) -> String {
     let found = report.counterexamples.iter();
     let found: Vec<_> = found.map(|one| (&one.invariant, one.steps)).collect();
@@ -26,7 +27,7 @@ fn essence(report: &ExploreReport) -> String {
 }
 
 #[test]
-fn every_scenario_is_searched_alike_and_holds_without_dead_mail() {
+fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         let mut compared = 0;
@@ -49,12 +50,12 @@ fn every_scenario_is_searched_alike_and_holds_without_dead_mail() {
             assert!(smaller.states <= packed.states, "{name}");
             compared += 1;
         }
-        assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
+        assert!(compared > 0, "{} has one small enough to compare", model.name());
     });
 }
 
 #[test]
-fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
+fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
             let request = Request {
@@ -70,7 +71,7 @@ fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
                 let sought = report.counterexamples.iter();
                 sought.filter(|one| one.invariant == bug.invariant).map(|one| one.steps).next()
             };
-            // Others may have broken on the way to where it was left.
+            // Other invariants may have been violated before the search stopped.
             let is_too_large = found(&packed).is_none() && !packed.exhausted;
             if is_too_large {
                 continue;
@@ -83,7 +84,7 @@ fn every_bug_is_found_alike_and_as_short_without_dead_mail() {
     });
 }
 
-/// Nodes count what they are told; a claim says which messages they no longer heed.
+/// Nodes keep the highest number received, and claim that some messages are obsolete.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Counter {
     claim: Claim,
@@ -91,11 +92,11 @@ struct Counter {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 enum Claim {
-    /// No more than the highest number is heeded, and it is durable.
+    /// Claims that numbers up to the highest are obsolete. The highest is durable.
     True,
-    /// Numbers below the highest *by two* are claimed dead, but one above is not heeded either.
+    /// Also claims that some numbers above the highest are obsolete.
     TooMuch,
-    /// True until a restart, which forgets the highest number.
+    /// Like `True`, but a restart forgets the highest number.
     NotOverRestarts,
 }
 
@@ -137,18 +138,18 @@ fn counters(claim: Claim) -> Scenario<Counter> {
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .invariant(Invariant::history(
             "three-once",
-            "Three is told once.",
+            "Three is emitted once.",
             false,
-            |told, observed| match observed {
-                Observed::Event { event: 3, .. } if *told => broken("three is told again"),
+            |reported, observed| match observed {
+                Observed::Event { event: 3, .. } if *reported => broken("three is emitted again"),
                 Observed::Event { event: 3, .. } => {
-                    *told = true;
+                    *reported = true;
                     Ok(())
                 }
                 _ => Ok(()),
             },
         ))
-        .goal(Goal::seen("three", "Three is told.", |_, observed| {
+        .goal(Goal::seen("three", "Three is emitted.", |_, observed| {
             matches!(observed, Observed::Event { event: 3, .. })
         }))
 }
@@ -157,25 +158,26 @@ fn counters(claim: Claim) -> Scenario<Counter> {
 fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     let scenario = counters(Claim::True);
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&scenario, &full, &mut Undisturbed).expect("sound");
-    let smaller = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let full = explore(&scenario, &full, &mut Undisturbed).expect("a valid scenario");
+    let smaller =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert!(full.verdict.holds() && smaller.verdict.holds());
     assert!(smaller.states < full.states, "{} and {}", smaller.states, full.states);
     let DeadMail::Forgotten { letters, checks } = smaller.searched.dead_mail else {
         panic!("{:?}", smaller.searched.dead_mail);
     };
     assert!(letters == 2 && checks > 10, "{letters} letters, {checks} checks");
-    assert_eq!(full.searched.dead_mail, DeadMail::Kept { why: "as was asked".to_string() });
+    assert_eq!(full.searched.dead_mail, DeadMail::Kept { why: "as requested".to_string() });
 }
 
 #[test]
-fn a_false_claim_is_refuted_by_name_and_state() {
+fn a_false_claim_is_refuted_with_its_message_and_state() {
     for (claim, why) in [
-        (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, though its model says so"),
-        (Claim::NotOverRestarts, "but after `n1: restart` no longer, in 0"),
+        (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, although Protocol::ignores says so"),
+        (Claim::NotOverRestarts, "but after `n1: restart` no longer does, in 0"),
     ] {
-        let explored =
-            explore(&counters(claim), &Limits::default(), &mut Undisturbed).expect("sound");
+        let explored = explore(&counters(claim), &Limits::default(), &mut Undisturbed)
+            .expect("a valid scenario");
         let Verdict::Inconclusive { why: said, .. } = &explored.verdict else {
             panic!("{claim:?}: {}", explored.verdict);
         };
@@ -185,30 +187,31 @@ fn a_false_claim_is_refuted_by_name_and_state() {
 }
 
 #[test]
-fn a_claim_that_a_bug_makes_false_is_given_up_and_the_full_space_searched() {
+fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
     let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
-    let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("sound");
+    let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&bug, &full, &mut Undisturbed).expect("sound");
+    let full = explore(&bug, &full, &mut Undisturbed).expect("a valid scenario");
     assert!(matches!(explored.searched.dead_mail, DeadMail::Refuted { .. }));
     assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
 }
 
 #[test]
-fn mail_stays_where_something_else_looks_at_it() {
+fn obsolete_messages_are_kept_if_something_else_reads_them() {
     let quiet = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
     for scenario in [
         counters(Claim::True).links(splitbrain::Links::Fifo),
         counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
         counters(Claim::True).invariant(quiet),
     ] {
-        let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+        let explored =
+            explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
         assert!(matches!(explored.searched.dead_mail, DeadMail::Kept { .. }));
         assert!(explored.verdict.holds(), "{}", explored.verdict);
     }
 }
 
-/// Nodes that count, each on its own, up to three; a message to itself goes with each number.
+/// Nodes that count to three independently, optionally sending themselves each number.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Alone {
     sends: bool,
@@ -239,13 +242,13 @@ impl Protocol for Alone {
     }
 }
 
-/// All that an exploration says of a scenario, but for how it searched.
-fn told(explored: &Exploration<Alone>) -> String {
+/// Describes an exploration, without the details of how it searched.
+fn reported(explored: &Exploration<Alone>) -> String {
     let (searched, evidence) = Default::default();
     format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
 
-/// Nodes that count on their own; one must not count to two once another has counted.
+/// Nodes that count independently. One must not reach two once another has counted.
 fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
     Scenario::new("many", Alone { sends }, nodes).invariant(Invariant::nodes(
         "slow",
@@ -261,7 +264,7 @@ fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
 }
 
 #[test]
-fn a_wide_world_is_packed_into_a_wide_key_and_searched_alike() {
+fn a_wide_state_gets_a_wide_key_and_the_same_result() {
     for (nodes, sends, states, bits) in [
         (40, false, 6_000, 65..=128),
         (80, false, 6_000, 129..=256),
@@ -271,18 +274,20 @@ fn a_wide_world_is_packed_into_a_wide_key_and_searched_alike() {
         for threads in [1, 2] {
             let limits = Limits { states: Some(states), threads, ..Limits::default() };
             let limits = Limits { all_invariants: true, ..limits };
-            let explored = explore(&many(nodes, sends), &limits, &mut Undisturbed).expect("sound");
+            let explored =
+                explore(&many(nodes, sends), &limits, &mut Undisturbed).expect("a valid scenario");
             assert_eq!(explored.searched.fallback, None, "{nodes} nodes");
             let key_bits = explored.searched.key_bits;
             assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
             let plain = Limits { plain: true, ..limits };
-            let plain = explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("sound");
-            assert_eq!(told(&explored), told(&plain), "{nodes} nodes");
+            let plain =
+                explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("a valid scenario");
+            assert_eq!(reported(&explored), reported(&plain), "{nodes} nodes");
         }
     }
 }
 
-/// Nodes that draw a number, each on its own: ten local states each, which take four bits.
+/// Nodes that each choose a number: ten local states each, which take four bits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Drawing;
 
@@ -306,31 +311,32 @@ impl Protocol for Drawing {
 }
 
 #[test]
-fn a_world_too_wide_for_any_key_is_searched_plainly_and_says_so() {
+fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() {
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let why = explored.searched.fallback.clone().expect("the plain search stood in");
     assert!(why.contains("512 bits"), "{why}");
     let plain = Limits { plain: true, ..limits };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("sound");
+    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));
 }
 
 #[test]
-fn fingerprints_find_what_exact_keys_find_and_the_odds_are_said() {
+fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
     let limits = Limits { states: Some(6_000), all_invariants: true, ..Limits::default() };
-    let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("sound");
+    let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
     for fingerprint in [Fingerprint::BITS_64, Fingerprint::BITS_128] {
         let limits = Limits { fingerprint: Some(fingerprint), ..limits.clone() };
-        let printed = explore(&many(80, false), &limits, &mut Undisturbed).expect("sound");
+        let printed =
+            explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
         assert_eq!(printed.searched.fingerprint, Some(fingerprint.bits()));
-        assert_eq!(told(&printed), told(&exact));
+        assert_eq!(reported(&printed), reported(&exact));
         let alone = Scenario::new("many", Alone { sends: false }, 80);
-        let printed = explore(&alone, &limits, &mut Undisturbed).expect("sound");
+        let printed = explore(&alone, &limits, &mut Undisturbed).expect("a valid scenario");
         let said = format!("{}", printed.verdict);
         let odds = format!(
-            "; states told apart by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
+            "; states compared by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
             fingerprint.bits()
         );
         assert!(said.contains(&odds), "{said}");
@@ -338,13 +344,13 @@ fn fingerprints_find_what_exact_keys_find_and_the_odds_are_said() {
 }
 
 #[test]
-fn narrow_fingerprints_lose_states_and_say_so() {
+fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
-    let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     assert_eq!(exact.states, 4_usize.pow(5));
     for (bits, odds) in [(8, "are high"), (40, "at most 1 in 2.0e6")] {
         let limits = Limits { fingerprint: Some(Fingerprint::narrow(bits)), ..Limits::default() };
-        let printed = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+        let printed = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
         assert_eq!(printed.states < exact.states, bits == 8, "{} states", printed.states);
         let Verdict::Holds { covered } = &printed.verdict else {
             panic!("{}", printed.verdict);
@@ -355,20 +361,20 @@ fn narrow_fingerprints_lose_states_and_say_so() {
 }
 
 #[test]
-fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_takes_none() {
+fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(explored.searched.fingerprint, None);
     assert!(explored.verdict.to_string().contains("exhaustively"), "{}", explored.verdict);
     let plain = Limits { plain: true, ..limits };
     let refused = explore(&scenario, &plain, &mut Undisturbed).expect_err("both at once");
-    assert!(refused.contains("ask for one of --reference and --fingerprint"), "{refused}");
+    assert!(refused.contains("use only one of --reference and --fingerprint"), "{refused}");
 }
 
-/// As far as so many states go, unless everything is tried.
+/// Searches stop at `most_states()`.
 #[test]
-fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
+fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         for info in explored {
@@ -380,7 +386,7 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
             assert_eq!(report(model, &request, &wide), exact, "{name}");
             let printed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
             let printed = report(model, &request, &printed);
-            // Whether a run recovers is told by exact states alone.
+            // Recovery can only be checked with exact states.
             if !exact.recovers.is_empty() {
                 assert_eq!((printed.verdict.exit_code(), &printed.goals), (3, &exact.goals));
             } else {
@@ -396,24 +402,25 @@ fn every_scenario_is_searched_alike_by_fingerprints_and_in_wide_keys() {
 }
 
 #[test]
-fn a_single_node_is_looked_at_again_once_it_is_quiet() {
+fn a_single_node_is_checked_again_once_it_is_quiescent() {
     let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(
         Invariant::quiescent("two", "No quiet node has counted to two.", |_, nodes| {
             if nodes[0].state == 2 { broken("it has") } else { Ok(()) }
         }),
     );
-    let packed = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sound");
+    let packed =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let plain = Limits { plain: true, ..Limits::default() };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("sound");
+    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
     assert!(matches!(plain.verdict, Verdict::Violated { .. }), "{}", plain.verdict);
     assert_eq!((packed.states, &packed.verdict), (plain.states, &plain.verdict));
 }
 
 #[test]
-fn a_search_ends_at_its_limit_of_memory() {
+fn a_search_ends_at_its_memory_limit() {
     let scenario = Scenario::new("some", Alone { sends: true }, 8);
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("sound");
+    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
     let Verdict::Inconclusive { why, .. } = &explored.verdict else {
         panic!("{}", explored.verdict);
     };

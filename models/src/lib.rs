@@ -3,8 +3,8 @@
 //! look them up in the [`catalog`] by name:
 //!
 //! ```
-//! use splitbrain::Undisturbed;
 //! use splitbrain::catalog::Request;
+//! use splitbrain::engine::Undisturbed;
 //! use splitbrain::explore::Limits;
 //!
 //! let catalog = splitbrain_models::catalog();
@@ -36,7 +36,6 @@ pub mod parts;
 pub mod paxos;
 pub mod phi_accrual;
 pub mod primary_backup;
-pub mod raft;
 pub mod raft_textbook;
 pub mod replicated_lock;
 pub mod swim;
@@ -45,8 +44,12 @@ pub mod two_phase_commit;
 pub mod write_ahead_log;
 
 use splitbrain::catalog::Catalog;
+#[doc(inline)]
+pub use splitbrain_raft as raft;
 
-/// Every model.
+/// Returns a catalog of all models.
+// Inlined so that the caller compiles the models' cold code (see `Adapter`).
+#[inline]
 pub fn catalog() -> Catalog {
     Catalog::new()
         .with(raft::RaftModel)

@@ -19,7 +19,7 @@ fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
 }
 
-/// Two candidates stand in each of `terms` terms. A wiped disk then lets both win the last one.
+/// Two candidates run in each of `terms` terms. A wiped disk then lets both win the last one.
 fn late_wipe(terms: u32) -> Vec<Value> {
     let mut lines = Vec::from([0, 1, 2].map(|node| json!({"node": node, "life": "start"})));
     for (term, node) in (1..=terms).flat_map(|term| [(term, 0), (term, 2)]) {
@@ -60,7 +60,7 @@ fn an_inconclusive_log_fails_both_assertions() {
 #[test]
 fn a_violation_after_five_thousand_steps_is_found_and_saved() {
     let found = textbook().follow(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
-    assert_eq!(found.headline(), "the log fits a run that breaks election-safety", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks election-safety", "{found}");
     assert!(found.run.contains("term 2600 has two leaders"));
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("run.json"), &found.run).expect("it can be written");
@@ -76,7 +76,8 @@ fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
     assert_inconclusive(&follow(&textbook(), &log, &mut stop).expect("a log"), "time is up");
 }
 
-/// A node that enters and leaves a critical section when asked. It tells the next node when it leaves.
+/// A node that enters and leaves a critical section on request, and notifies the next node when it
+/// leaves.
 #[data(Copy, Saved)]
 struct Door;
 
@@ -141,13 +142,14 @@ fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
     let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
     assert_inconclusive(&doors().follow(&complete(&overlap)), "another run explains the log");
 
-    // Each node hears of the other's leaving after it has entered, and one hears it before it leaves.
+    // Each node learns that the other has left only after it has entered itself, and one learns it
+    // before leaving.
     let hears = |node: u8| json!({"node": node, "receive": true, "from": 1 - node});
     let ordered =
         [asks(1, "Enter"), asks(0, "Leave"), asks(0, "Enter"), asks(1, "Leave"), asks(1, "Enter")];
     let ends_inside = [&ordered[..], &[hears(0), hears(1)]].concat();
     let found = doors().follow(&complete(&ends_inside));
-    assert_eq!(found.headline(), "the log fits a run that breaks exclusion", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks exclusion", "{found}");
 }
 
 #[test]
@@ -167,10 +169,10 @@ fn entered_once() -> Invariant<Door> {
 }
 
 #[test]
-fn a_certain_violation_is_reported_even_after_a_doubtful_one() {
+fn a_certain_violation_is_reported_even_after_an_uncertain_one() {
     let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
     let found = doors().invariant(entered_once()).follow(&complete(&overlap));
-    assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
 }
 
 #[test]
@@ -186,7 +188,7 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
     ] {
         lines.iter_mut().zip(0..).for_each(|(line, time)| line["time"] = json!(time));
         let found = scenario.invariant(entered_once()).follow(&complete(&lines));
-        assert_eq!(found.headline(), "the log fits a run that breaks once", "{found}");
+        assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
         assert!(found.notes.iter().any(|it| it.ends_with(" are saved")), "{found}");
     }
 }
@@ -199,7 +201,7 @@ fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
     };
     let log = complete(&[asks(0, "Enter"), asks(1, "Knock")]);
     let found = doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).follow(&log);
-    assert_eq!(found.headline(), "the log fits a run that breaks out", "{found}");
+    assert_eq!(found.headline(), "the log matches a run that breaks out", "{found}");
 
     let recovers = Invariant::recovers("gets-out", "n0 gets out.", Calm::default(), is_out);
     let found = doors().invariant(recovers).follow(&log);

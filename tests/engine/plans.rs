@@ -1,5 +1,4 @@
-//! Where plans come from: kinds of fault that are asked for, presets, and plans that are given; and
-//! what is refused.
+//! Sources of plans (fault kinds, presets and explicit plans), and the plans that are refused.
 
 use proptest::strategy::ValueTree;
 
@@ -14,7 +13,7 @@ use splitbrain::{NodeId, Scenario, Span, Undisturbed, Units};
 
 const A: NodeId = NodeId(0);
 
-fn stormy(kinds: FaultKinds) -> Scenario<Beacon> {
+fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
     (scenario.nodes, scenario.least_nodes) = (5, 5);
     scenario.clocks.of = (0..5).map(NodeId).collect();
@@ -28,8 +27,8 @@ fn storms(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<B
     simulate(scenario, &campaign, &mut Undisturbed).expect("a sound scenario")
 }
 
-/// Which kinds of thing went wrong: lost by chance, doubled, partitions, pauses, crashes, wipes,
-/// clocks, slow.
+/// Returns which faults occurred: random loss, duplication, partitions, pauses, crashes, wipes,
+/// clock faults, slowdowns.
 fn wrong(tally: &Tally) -> [bool; 8] {
     [
         tally.lost,
@@ -44,14 +43,14 @@ fn wrong(tally: &Tally) -> [bool; 8] {
     .map(|count| count > 0)
 }
 
-/// A row of `.` and `x`.
+/// Parses a row of `.` and `x`.
 fn row(text: &str) -> [bool; 8] {
     let marks: Vec<bool> = text.chars().map(|mark| mark == 'x').collect();
     marks.try_into().expect("eight marks")
 }
 
 #[test]
-fn each_kind_that_is_asked_for_is_drawn_and_brings_nothing_else() {
+fn each_requested_kind_is_sampled_and_nothing_else_is() {
     let none = FaultKinds::NONE;
     for (kinds, expected) in [
         (none, "........"),
@@ -63,7 +62,7 @@ fn each_kind_that_is_asked_for_is_drawn_and_brings_nothing_else() {
         (FaultKinds { networks: true, loss: true, ..none }, "x......."),
         (FaultKinds { networks: true, duplication: true, ..none }, ".x......"),
     ] {
-        let scenario = stormy(kinds);
+        let scenario = allowing(kinds);
         assert_eq!(wrong(&storms(&scenario, &Plans::Drawn, 20).tally), row(expected), "{kinds:?}");
         let networks = (0..20).filter(|run| plan_of(&scenario, 1, *run).network.is_some()).count();
         assert_eq!(networks > 0, kinds.networks, "{kinds:?}");
@@ -72,7 +71,7 @@ fn each_kind_that_is_asked_for_is_drawn_and_brings_nothing_else() {
 }
 
 #[test]
-fn a_preset_brings_what_its_name_says_in_every_run() {
+fn a_preset_injects_its_faults_in_every_run() {
     for (preset, expected) in [
         (Preset::Calm, "........"),
         (Preset::Flaky, "xx.....x"),
@@ -83,7 +82,7 @@ fn a_preset_brings_what_its_name_says_in_every_run() {
         (Preset::Jepsen, "..xxx.x."),
     ] {
         let plans = Plans::Preset(preset);
-        let scenario = stormy(FaultKinds::ALL);
+        let scenario = allowing(FaultKinds::ALL);
         assert_eq!(wrong(&storms(&scenario, &plans, 20).tally), row(expected), "{preset}");
         let mut faulty = 0;
         for run in 0..20 {
@@ -94,16 +93,16 @@ fn a_preset_brings_what_its_name_says_in_every_run() {
         }
         let timed = !matches!(preset, Preset::Calm);
         assert_eq!(faulty >= 15, timed, "{preset}: {faulty} of 20 runs have faults");
-        // What a scenario does not allow, no preset brings.
-        let tally = storms(&stormy(FaultKinds::NONE), &plans, 20).tally;
+        // No preset injects a fault that the scenario does not allow.
+        let tally = storms(&allowing(FaultKinds::NONE), &plans, 20).tally;
         assert_eq!(wrong(&tally), row("........"), "{preset}");
     }
 }
 
 #[test]
-fn a_preset_draws_each_kind_of_fault_it_stands_for() {
+fn a_preset_samples_each_of_its_fault_kinds() {
     let drawn = |preset| -> String {
-        let scenario = stormy(FaultKinds { wipes: true, ..FaultKinds::ALL });
+        let scenario = allowing(FaultKinds { wipes: true, ..FaultKinds::ALL });
         let plans = Plans::Preset(preset);
         let plan = |run| plan_under(&scenario, &plans, 1, run).expect("drawn").to_toml();
         (0..60).map(plan).collect()
@@ -121,14 +120,14 @@ fn a_preset_draws_each_kind_of_fault_it_stands_for() {
     ] {
         let text = drawn(preset);
         for kind in kinds {
-            assert!(text.contains(kind), "{preset} never draws {kind}");
+            assert!(text.contains(kind), "{preset} never samples {kind}");
         }
     }
 }
 
 #[test]
-fn what_jepsen_does_goes_on_one_at_a_time_with_rests_between() {
-    let scenario = stormy(FaultKinds::ALL);
+fn jepsen_faults_occur_one_at_a_time_with_pauses_between_them() {
+    let scenario = allowing(FaultKinds::ALL);
     for run in 0..20 {
         let plan = plan_under(&scenario, &Plans::Preset(Preset::Jepsen), 1, run).expect("drawn");
         let mut last = Span::ZERO;
@@ -143,7 +142,7 @@ fn what_jepsen_does_goes_on_one_at_a_time_with_rests_between() {
 }
 
 #[test]
-fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
+fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     let scenario = beacons(3);
     let plan = Plan { loss: 200_000, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let plans = Plans::Given(Box::new(plan.clone()));
@@ -156,7 +155,7 @@ fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
         (0..3).map(|number| record(&scenario, &plan, (1, number), None).0.tally.lost).collect();
     assert_eq!(all.tally.lost, each.iter().sum::<u64>());
     assert!(each[0] != each[1] || each[1] != each[2], "what is lost differs: {each:?}");
-    // The run that fails can be made again from its plan, its seed and its number.
+    // The failing run can be repeated from its plan, seed and number.
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
     silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(hears_on());
@@ -165,7 +164,7 @@ fn runs_with_a_plan_that_is_given_have_it_and_draw_the_rest_by_their_number() {
 }
 
 #[test]
-fn a_network_is_left_out_of_a_plan_where_the_failure_does_not_need_it() {
+fn shrinking_removes_a_network_that_the_failure_does_not_need() {
     let network = Network::preset("lossy");
     let plan = Plan { network, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let simplest = |fails: &dyn Fn(&Tally) -> bool| {
@@ -249,21 +248,21 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
             &scenario,
             fault("{ wipe = \"n0\" }"),
             Some(2),
-            "storm wipes no disks, and what must hold",
+            "does not simulate disk wipes, and its invariants",
         ),
-        (&tame, fault("{ crash = \"n0\" }"), Some(2), "crashes no nodes"),
-        (&tame, fault("{ isolate = \"n0\" }"), Some(2), "cuts no links"),
-        (&tame, fault("{ pause = \"n0\" }"), Some(2), "lets no node stand still"),
-        (&tame, fault("{ stuck = \"n0\" }"), Some(2), "lets no clock be off"),
+        (&tame, fault("{ crash = \"n0\" }"), Some(2), "does not simulate crashes"),
+        (&tame, fault("{ isolate = \"n0\" }"), Some(2), "does not simulate partitions"),
+        (&tame, fault("{ pause = \"n0\" }"), Some(2), "does not simulate pauses"),
+        (&tame, fault("{ stuck = \"n0\" }"), Some(2), "does not simulate clock faults"),
         (
             &tame,
             "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"".into(),
             Some(2),
-            "lets no clock be off",
+            "does not simulate clock faults",
         ),
-        (&tame, "stormy = \"9s\"\nloss = 5".into(), None, "loses no messages"),
-        (&tame, "stormy = \"9s\"\nduplication = 5".into(), None, "doubles nothing"),
-        (&tame, lossy(), Some(2), "loses no messages"),
+        (&tame, "stormy = \"9s\"\nloss = 5".into(), None, "does not simulate message loss"),
+        (&tame, "stormy = \"9s\"\nduplication = 5".into(), None, "does not simulate duplication"),
+        (&tame, lossy(), Some(2), "does not simulate message loss"),
     ] {
         let error = Plan::from_toml_for(&text, scenario).expect_err(&text);
         assert_eq!(error.line, line, "{text}\n{error}");
@@ -280,18 +279,19 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
 }
 
 #[test]
-fn the_clients_of_a_plan_are_no_more_than_the_scenario_has() {
+fn a_plan_has_no_more_clients_than_the_scenario() {
     let mut scenario = beacons(3);
     scenario.storm = scenario.storm.clients(2, |_, _, _| None);
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
     assert_eq!(read("stormy = \"1s\"").expect("a plan").workload.clients, 2);
     let many = read("stormy = \"1s\"\nworkload = { clients = 5 }").expect_err("too many");
-    assert!(many.why.contains("5 clients ask, and the scenario has 2"), "{many}");
+    assert!(many.why.contains("5 clients, but the scenario allows 2"), "{many}");
 }
 
 #[test]
-fn special_links_and_loss_are_part_of_what_a_plan_is() {
-    // A plan through a network is data like any other: written, read, and run to the same end.
+fn special_links_and_loss_are_part_of_a_plan() {
+    // A plan with a network is plain data: it can be written, read back and run with the same
+    // result.
     let link = Link { loss: Loss::Independent(300_000), ..Link::taking(calm().latency) };
     let special = SpecialLink { from: A, to: NodeId(1), link: link.clone() };
     let network = Network { topology: Topology::Ring, link, special: vec![special] };
@@ -302,10 +302,10 @@ fn special_links_and_loss_are_part_of_what_a_plan_is() {
 }
 
 #[test]
-fn a_storm_that_keeps_a_majority_leaves_out_what_would_take_it_and_draws_the_rest_as_ever() {
+fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let all = FaultKinds { wipes: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { patterns: true, waves: true, networks: true, ..all };
-    let free = stormy(kinds);
+    let free = allowing(kinds);
     for (keeps, least) in [(Keeps::Majority, 3), (Keeps::AtLeast(4), 4)] {
         let mut kept = free.clone();
         kept.storm = kept.storm.keeps(keeps);
@@ -317,7 +317,7 @@ fn a_storm_that_keeps_a_majority_leaves_out_what_would_take_it_and_draws_the_res
             assert!(plan.faults.iter().all(|timed| rest.any(|other| other == timed)), "{plan}");
             left_out += drawn.faults.len() - plan.faults.len();
             assert_eq!(Plan { faults: drawn.faults.clone(), ..plan.clone() }, drawn);
-            // Nodes that are down or stand still, at each moment at which one more does.
+            // Count the crashed and paused nodes each time that another one stops.
             let stops =
                 |fault: &Fault| matches!(fault, Fault::Crash(_) | Fault::Pause(_) | Fault::Wipe(_));
             for timed in plan.faults.iter().filter(|timed| stops(&timed.fault)) {
@@ -359,17 +359,17 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     "#;
     let error = Plan::from_toml_for(text, &scenario).expect_err("n2 is alone");
     assert_eq!(error.line, Some(7), "{error}");
-    let why = "n1 is cut off: from 2s on no 2 of the 3 nodes would be up and reach each other, and \
-               the scenario's storm keeps as many alive";
+    let why = "n1 is cut off: from 2s on, no 2 of the 3 nodes would be up and connected, which \
+               the scenario requires";
     assert!(error.why.starts_with(why), "{error}");
     assert!(Plan::from_toml_for(text, &beacons(3)).is_ok(), "others keep nothing");
     let apart = text.replace("at = \"2s\"", "at = \"3s\"");
     assert!(Plan::from_toml_for(&apart, &scenario).is_ok(), "one after the other");
 }
 
-/// Every plan, fault, latency and topology that the page on plans writes down.
+/// Covers every plan, fault, latency and topology in docs/plans.md.
 #[test]
-fn the_page_on_plans_writes_plans_that_are_read() {
+fn the_plans_in_the_docs_parse() {
     let page = include_str!("../../docs/plans.md");
     let plans: Vec<&str> = page.split("```toml\n").skip(1).collect();
     assert_eq!(plans.len(), 4);

@@ -1,4 +1,4 @@
-//! Which of two records of a member is the newer.
+//! The order of membership records.
 
 use splitbrain_models::parts::membership::Status::{Alive, Dead, Left, Suspect};
 use splitbrain_models::parts::membership::{Incarnation, Record, Status};
@@ -21,12 +21,12 @@ fn merged(records: &[Record]) -> Record {
     known
 }
 
-/// The rules of §4.2, with deaths of an incarnation in place of deaths for good.
+/// The rules of §4.2, except that a death applies to one incarnation and is not permanent.
 #[test]
 fn which_record_supersedes_which() {
     let table = [
         ("a refutation ends a suspicion", at(Alive, 2), at(Suspect, 1), true),
-        ("an old word does not", at(Alive, 1), at(Suspect, 1), false),
+        ("an old record does not", at(Alive, 1), at(Suspect, 1), false),
         ("nor an older one", at(Alive, 1), at(Suspect, 2), false),
         ("a new word is news of its kind", at(Alive, 2), at(Alive, 1), true),
         ("the same word is not", at(Alive, 1), at(Alive, 1), false),
@@ -36,7 +36,7 @@ fn which_record_supersedes_which() {
         ("a death ends a suspicion", at(Dead, 1), at(Suspect, 1), true),
         ("a death of this incarnation counts", at(Dead, 1), at(Alive, 1), true),
         ("one of an earlier one does not", at(Dead, 1), at(Alive, 2), false),
-        ("a death is no more suspected", at(Suspect, 1), at(Dead, 1), false),
+        ("a suspicion does not replace a death", at(Suspect, 1), at(Dead, 1), false),
         ("nor taken back by old words", at(Alive, 1), at(Dead, 1), false),
         ("but by the member's next", at(Alive, 2), at(Dead, 1), true),
         ("a later death is news", at(Dead, 10), at(Dead, 1), true),
@@ -64,9 +64,9 @@ fn merging_is_commutative_associative_idempotent_and_monotone() {
     }
 }
 
-/// The four deliveries of `dead-incarnation-hole`: the last must not bring the dead back.
+/// The four deliveries of `dead-incarnation-hole`. The last must not revive the member.
 #[test]
-fn an_old_word_does_not_undo_a_later_death() {
+fn an_old_record_does_not_undo_a_later_death() {
     let heard = [at(Alive, 1), at(Dead, 1), at(Dead, 10), at(Alive, 2)];
     let news: Vec<bool> =
         (1..heard.len()).map(|n| heard[n].supersedes(merged(&heard[..n]))).collect();
@@ -75,7 +75,7 @@ fn an_old_word_does_not_undo_a_later_death() {
 }
 
 #[test]
-fn who_is_gone() {
+fn which_members_are_gone() {
     let gone = [Alive, Suspect, Dead, Left].map(|status| at(status, 1).is_gone());
     assert_eq!(gone, [false, false, true, true]);
 }

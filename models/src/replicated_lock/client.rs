@@ -1,20 +1,20 @@
-//! The clients, and the store.
+//! The clients.
 
-use splitbrain::{ClientId, NodeId, Outbox, Units};
+use splitbrain::{ClientId, NodeId, Outbox};
 
 use super::machine::{Answer, Command};
 use super::state::{Asked, Client, Event, Holding, Message, Timer};
 use super::{Bug, ReplicatedLock};
-use crate::lock::{self, Fence, Store, Token};
+use crate::lock::{self, Fence, Token, store};
 use crate::parts::machine::{Request, Serial};
 
 impl Client {
-    /// A client that has asked for nothing yet.
+    /// Creates a client without any request.
     pub(super) fn new() -> Client {
         Client { serial: Serial(0), server: NodeId(0), token: Token(0), asked: None, holding: None }
     }
 
-    /// Leaves the lock, and waits for no more answers of the store.
+    /// Gives up the lock, and abandons any pending request to the store.
     pub(super) fn give_up(&mut self, out: &mut Outbox<ReplicatedLock>) {
         if self.holding.take().is_some_and(|holding| holding.open.is_some()) {
             out.emit(Event::Abandons);
@@ -22,21 +22,22 @@ impl Client {
         self.rest(out);
     }
 
-    /// Stops the timer if nothing is left to wait for.
+    /// Cancels the retry timer if no request is pending.
     fn rest(&self, out: &mut Outbox<ReplicatedLock>) {
         if self.asked.is_none() && self.holding.is_none_or(|holding| holding.open.is_none()) {
             out.cancel_timer(Timer::Retry);
         }
     }
 
-    /// The store answered; answers to earlier requests are late copies.
+    /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
     pub(super) fn learn(&mut self, fence: Fence, what: Event, out: &mut Outbox<ReplicatedLock>) {
         if self.is_past(fence) {
             return;
         }
         if let Some(holding) = &mut self.holding {
             holding.open = None;
-            // After a refusal it may go on from anything: nothing it writes will be taken.
+            // After a rejection the value does not matter, because all further writes are rejected
+            // too.
             holding.value = Some(if let Event::Found(newest) = what { newest } else { fence });
         }
         self.rest(out);
@@ -54,27 +55,27 @@ impl ReplicatedLock {
         let request = self.request(client, command, out);
         out.emit(Event::Asks(request.clone()));
         out.send(client.server, Message::Ask(request));
-        wait(out);
+        store::set_retry(out);
     }
 
-    /// Asks again whatever is not answered; the service at the next server. Request or answer may
-    /// be lost, or the server does not lead, or is gone.
+    /// Repeats the pending requests, trying the next server. A message may have been lost, or the
+    /// server may be down or not the leader.
     pub(super) fn ask_again(&self, client: &mut Client, out: &mut Outbox<Self>) {
         if let Some(asked) = client.asked {
-            match self.has(Bug::AsksOneServer) {
+            match self.bug == Some(Bug::AsksOneServer) {
                 true => out.mark(Bug::AsksOneServer.name()),
                 false => {
                     client.server = NodeId::at((client.server.index() + 1) % self.servers());
                 }
             }
             out.send(client.server, Message::Ask(self.request(client, asked.command, out)));
-            wait(out);
+            store::set_retry(out);
         }
         if let Some(Holding { ends, requests, open: Some(open), .. }) = client.holding {
             if out.now() >= ends {
                 return client.give_up(out);
             }
-            self.send_to_store(client, requests, open, out);
+            store::send(open, Fence { token: client.token, number: requests }, out);
         }
     }
 
@@ -87,7 +88,7 @@ impl ReplicatedLock {
         ClientId(node.0 - self.servers)
     }
 
-    /// The service answered. Its answers have numbers, so that a late copy is known for one.
+    /// Handles the service's response. Its serial number identifies delayed duplicates.
     pub(super) fn hear(
         &self,
         client: &mut Client,
@@ -112,11 +113,11 @@ impl ReplicatedLock {
                 }
             }
             (Command::Renew(_), Answer::Gone) => client.give_up(out),
-            // Somebody has the lock: the application may ask again. Or the lock is given back, or
-            // was not the client's any more, which is as good.
+            // If the lock is busy, the application may try again. A release succeeds either way,
+            // even if the lease had already ended.
             (Command::Acquire(_), Answer::Busy)
             | (Command::Release(_), Answer::Done | Answer::Gone) => {}
-            (command, answer) => unreachable!("the lock answers no {answer:?} to {command:?}"),
+            (command, answer) => unreachable!("unexpected {answer:?} for {command:?}"),
         }
     }
 
@@ -125,7 +126,7 @@ impl ReplicatedLock {
     fn take_up(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
         let mut ends = self.belief_ends(since);
         let now = out.now();
-        if now >= ends && self.has(Bug::ReturnAfterExpiry) {
+        if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
             ends = self.belief_ends(now);
         }
@@ -150,76 +151,8 @@ impl ReplicatedLock {
         open: lock::Request,
         out: &mut Outbox<Self>,
     ) {
-        let holding = client.holding.as_mut().expect("only holders ask the store");
+        let holding = client.holding.as_mut().expect("only holders use the store");
         (holding.requests, holding.open) = (holding.requests + 1, Some(open));
-        let number = holding.requests;
-        let fence = self.send_to_store(client, number, open, out);
-        out.emit(match open {
-            lock::Request::Write => Event::Writes(fence),
-            lock::Request::Read => Event::Reads,
-        });
+        store::invoke(open, Fence { token: client.token, number: holding.requests }, out);
     }
-
-    /// Sends a request to the store, and again after a while. A copy changes nothing there.
-    fn send_to_store(
-        &self,
-        client: &Client,
-        number: u8,
-        open: lock::Request,
-        out: &mut Outbox<Self>,
-    ) -> Fence {
-        let fence = Fence { token: client.token, number };
-        let message = match open {
-            lock::Request::Write => Message::Write(fence),
-            lock::Request::Read => Message::Read(fence),
-        };
-        out.send(super::store(out), message);
-        wait(out);
-        fence
-    }
-
-    /// The store takes a write unless it is late, and answers. A copy of the newest one is answered
-    /// as the first was.
-    pub(super) fn take_write(
-        &self,
-        store: &mut Store,
-        fence: Fence,
-        out: &mut Outbox<Self>,
-    ) -> Message {
-        if fence == store.newest {
-            return Message::Written(fence);
-        }
-        if store.is_late(fence) {
-            if !self.has(Bug::NoFencing) {
-                out.emit(Event::Fenced(fence));
-                return Message::Refused(fence);
-            }
-            out.mark(Bug::NoFencing.name());
-        }
-        *store = Store { newest: fence, heard: fence.token };
-        out.emit(Event::Stored(fence));
-        Message::Written(fence)
-    }
-
-    /// The store answers a read unless it is late, and from now on older writes are.
-    pub(super) fn take_read(
-        &self,
-        store: &mut Store,
-        fence: Fence,
-        out: &mut Outbox<Self>,
-    ) -> Message {
-        if self.has(Bug::ReadsUnfenced) && fence.token != store.heard {
-            out.mark(Bug::ReadsUnfenced.name());
-        } else if store.is_late(fence) {
-            return Message::Refused(fence);
-        } else {
-            store.heard = fence.token;
-        }
-        Message::Value { of: fence, newest: store.newest }
-    }
-}
-
-/// Waits for an answer, for a while.
-fn wait(out: &mut Outbox<ReplicatedLock>) {
-    out.set_timer(Timer::Retry, 500.ms()..1_000.ms());
 }

@@ -1,4 +1,4 @@
-//! The servers: Raft inside, and the leader's clock.
+//! The servers: the embedded Raft, and the leader's timing of leases.
 
 use splitbrain::invariants::Specification;
 use splitbrain::{ClientId, NodeId, Outbox, Protocol};
@@ -14,8 +14,8 @@ use crate::raft;
 type Inner = Outbox<InnerRaft>;
 
 impl ReplicatedLock {
-    /// Runs one of Raft's handlers, carries its answers to the clients, and looks at the clock if
-    /// another stretch has to be counted now.
+    /// Runs one of Raft's handlers, forwards its responses to the clients, and starts timing any
+    /// new lease period.
     pub(super) fn run(
         &self,
         server: &mut Server,
@@ -32,7 +32,7 @@ impl ReplicatedLock {
             out.emit(Event::Raft(event));
         }
         let took_over = server.leads() && !led;
-        if took_over && self.has(Bug::TokenResetOnFailover) && server.lock().issued.0 > 0 {
+        if took_over && self.bug == Some(Bug::TokenResetOnFailover) && server.lock().issued.0 > 0 {
             out.mark(Bug::TokenResetOnFailover.name());
             server.raft.applied.machine.issued = Token(0);
         }
@@ -49,7 +49,7 @@ impl ReplicatedLock {
         }
         server.count = out_for.map(|stretch| {
             let mut until = out.now() + self.lease;
-            if took_over && self.has(Bug::LeaseNotRenewedOnFailover) {
+            if took_over && self.bug == Some(Bug::LeaseNotRenewedOnFailover) {
                 out.mark(Bug::LeaseNotRenewedOnFailover.name());
                 until = out.now();
             }
@@ -57,10 +57,11 @@ impl ReplicatedLock {
         });
     }
 
-    /// A client asks. Whoever does not lead says nothing; the client will ask the next one.
+    /// Handles a client's request. A server that is not the leader stays silent, and the client
+    /// tries the next one.
     ///
-    /// A stretch that expired is ended when somebody wants the lock, not before: until then the
-    /// holder may renew it.
+    /// An expired period is ended only when a client requests the lock. Until then its holder may
+    /// renew it.
     pub(super) fn serve(
         &self,
         server: &mut Server,
@@ -75,13 +76,13 @@ impl ReplicatedLock {
             && out.now() >= count.until
         {
             let stretch = self.run_out(server, count, out);
-            // The service is a client of its own, which asks for the end of each stretch once.
+            // The service acts as its own client, and requests each period's expiry once.
             let (client, serial) = (SERVICE, Serial(stretch.0));
             let command = Command::Expire(stretch);
             self.propose(server, Request { client, serial, command }, out);
         }
         if let Command::Renew(token) = request.command
-            && self.has(Bug::RenewWithoutLog)
+            && self.bug == Some(Bug::RenewWithoutLog)
             && let Some(lease) = server.lock().lease.filter(|lease| lease.token == token)
         {
             out.mark(Bug::RenewWithoutLog.name());
@@ -91,10 +92,10 @@ impl ReplicatedLock {
         self.propose(server, request, out);
     }
 
-    /// The stretch that is over: the one that was counted, and not whichever the lease is in by the
-    /// time that the expiry is committed.
+    /// Returns the period to expire: the one that was timed, not the one that is current when the
+    /// expiry commits.
     fn run_out(&self, server: &Server, count: Count, out: &mut Outbox<Self>) -> Stretch {
-        if self.has(Bug::ExpiryNamesLease)
+        if self.bug == Some(Bug::ExpiryNamesLease)
             && let Some(lease) = server.lock_to_come().lease
             && lease.stretch != count.stretch
         {
@@ -104,7 +105,7 @@ impl ReplicatedLock {
         count.stretch
     }
 
-    /// Puts a request into the log, unless it is on its way to being committed already.
+    /// Appends a request to the log, unless it is already pending there.
     fn propose(&self, server: &mut Server, request: Request<Command>, out: &mut Outbox<Self>) {
         if server.has_proposed(&request) {
             return;
@@ -114,7 +115,7 @@ impl ReplicatedLock {
             out.emit(Event::Asks(request.clone()));
         }
         let is_new = server.raft.applied.seen(client, serial) == Seen::New;
-        if self.has(Bug::AsyncFailover) && is_new && server.is_settled() {
+        if self.bug == Some(Bug::AsyncFailover) && is_new && server.is_settled() {
             out.mark(Bug::AsyncFailover.name());
             let answer = server.lock().clone().apply(&request.command);
             self.answer(client, serial, answer, out);
@@ -134,7 +135,7 @@ impl ReplicatedLock {
 
     /// Keeps only Raft's persistent state; a clock reading is useless after a crash.
     pub(super) fn restart_server(&self, crashed: &Server, out: &mut Outbox<Self>) -> Server {
-        let forgets = self.has(Bug::RedlockRestart) && crashed.raft.term.0 > 0;
+        let forgets = self.bug == Some(Bug::RedlockRestart) && crashed.raft.term.0 > 0;
         if forgets {
             out.mark(Bug::RedlockRestart.name());
         }

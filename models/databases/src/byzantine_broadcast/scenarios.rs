@@ -1,9 +1,10 @@
 //! The scenarios: the cluster size, the Byzantine nodes and their messages.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::liars::{TimerOrLie, WithLiars};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Act, Faults, Firing, Goal, NodeId, Scenario, Step, To, Units};
+use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Broadcast, Bug, ByzantineBroadcast, Message, SENDER, Value, invariants};
@@ -31,6 +32,11 @@ impl Listed for ByzantineBroadcastModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 fn build(ask: &Ask<'_>) -> Result<Scenario<System>, String> {

@@ -1,9 +1,10 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
-use splitbrain::catalog::{Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
 use splitbrain::play::Highlights;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Firing, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::Key::{X, Y};
 use super::Program::{Deposit, Report, Transfer, Withdraw};
@@ -32,6 +33,11 @@ impl Listed for PercolatorModel {
         bugs: BUGS,
         ..ModelInfo::new(build)
     };
+
+    #[inline(never)]
+    fn adapter() -> Adapter<Self::Protocol> {
+        Adapter::new()
+    }
 }
 
 /// Returns the programs that each client runs in order. Simulations choose theirs at random.

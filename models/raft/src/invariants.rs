@@ -1,0 +1,312 @@
+//! Raft's safety properties (Figure 3), durability, linearizability, and goals.
+
+use std::borrow::Cow;
+
+use splitbrain::invariants::{Agreement, Specification};
+use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Span, broken};
+
+pub(super) use super::figure_3::leader_elected;
+use super::figure_3::{self, RaftLike};
+use super::log::{Entry, Index, Payload};
+use super::state::{Event, Input, Term};
+use super::{Raft, State};
+use crate::parts::machine::{Replies, StateMachine};
+
+/// Returns all safety invariants, given the initial state machine.
+pub(super) fn all<S: StateMachine>(machine: S) -> Vec<Invariant<Raft<S>>> {
+    vec![
+        election_safety(),
+        leader_append_only(),
+        log_matching(),
+        leader_completeness(),
+        state_machine_safety(),
+        durability(),
+        linearizability(machine),
+    ]
+}
+
+impl<S: StateMachine> RaftLike for Raft<S> {
+    type Entry = Entry<S::Operation>;
+
+    fn elected(event: &Event<S>) -> Option<Term> {
+        if let Event::Elected { term } = event { Some(*term) } else { None }
+    }
+
+    fn committed<'a>(
+        event: &'a Event<S>,
+        server: &State<S>,
+    ) -> Option<(Index, Cow<'a, Self::Entry>, Term)> {
+        let Event::Applied { index, entry } = event else { return None };
+        server.leads().then_some((*index, Cow::Borrowed(entry), server.term))
+    }
+
+    fn has_entry(server: &State<S>, index: Index, entry: &Self::Entry) -> bool {
+        index <= server.log.base().index || server.log.at(index) == Some(entry)
+    }
+}
+
+/// *Election safety*: at most one leader is elected in a term.
+pub fn election_safety<S: StateMachine>() -> Invariant<Raft<S>> {
+    figure_3::election_safety()
+}
+
+/// *Leader append-only*: a leader never overwrites or deletes entries of its log.
+pub fn leader_append_only<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::history(
+        "leader-append-only",
+        "A leader never removes entries from its log; it only appends.",
+        (),
+        |(), observed| only_followers_remove(observed),
+    )
+}
+
+/// Without further faults, the servers elect a leader that can commit, whichever messages were lost
+/// and whichever servers are down (a partial liveness check: see [`Invariant::converges`]).
+pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::converges(
+        "leader-in-the-end",
+        "Without further faults, the running servers eventually have a leader that can commit.",
+        Span::seconds(20),
+        |_, nodes| can_commit(nodes),
+    )
+}
+
+/// Every schedule reaches a leader that can commit after faults stop ([`Invariant::recovers`]). For
+/// servers without clocks.
+pub fn leader_once_calm<S: StateMachine>() -> Invariant<Raft<S>> {
+    let Invariant { name, sentence, .. } = leader_in_the_end::<S>();
+    Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| can_commit(nodes))
+}
+
+/// Checks that some server leads a majority.
+///
+/// # Errors
+/// Fails if no server does.
+pub fn can_commit<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Held {
+    leader_of_majority(nodes).map(|_| ())
+}
+
+/// Returns the leader of a majority that is running and knows of no later term. A server in a later
+/// term does not follow an earlier leader.
+pub(super) fn leader_of_majority<S: StateMachine>(
+    nodes: &Nodes<Raft<S>>,
+) -> Result<&State<S>, Broken> {
+    let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
+    let follows = |node: NodeId, term| {
+        nodes.get(node.index()).is_some_and(|node| node.up && node.state.term <= term)
+    };
+    let mut leaders = running().filter(|state| state.leads()).peekable();
+    let wrong = match leaders.peek() {
+        Some(_) => "nobody leads whom a majority would answer",
+        None => "nobody leads",
+    };
+    leaders
+        .filter(|leader| leader.members.decided_if(|node| follows(node, leader.term)))
+        .max_by_key(|leader| leader.term)
+        .ok_or_else(|| Broken::new(wrong))
+}
+
+/// Checks one observation against leader append-only.
+///
+/// # Errors
+/// Fails if a leader removes entries.
+pub fn only_followers_remove<S: StateMachine>(observed: &Observed<'_, Raft<S>>) -> Held {
+    match observed {
+        Observed::Event { node, event: Event::Truncated { from }, state } if state.leads() => {
+            broken(format!("{node} leads term {} and removed entry {from}", state.term))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// *Log matching*: if two logs have an entry of the same index and term, they are equal up to it.
+///
+/// It is checked entry by entry: index and term determine the payload and the previous entry's
+/// term, wherever and whenever the entry is stored. The property follows by induction (§5.3).
+pub fn log_matching<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::history(
+        "log-matching",
+        "Two logs that have an entry with the same index and term are identical up to that entry.",
+        Stored::<S>::new(),
+        is_stored_alike,
+    )
+}
+
+/// Maps an index and term to the previous entry's term and the payload.
+pub type Stored<S> =
+    Agreement<(Index, Term), (Option<Term>, Payload<<S as Specification>::Operation>)>;
+
+/// Checks one stored entry against log matching.
+///
+/// # Errors
+/// Fails if a different entry was stored with the same index and term.
+pub fn is_stored_alike<S: StateMachine>(
+    stored: &mut Stored<S>,
+    observed: &Observed<'_, Raft<S>>,
+) -> Held {
+    let Observed::Event { node, event: Event::Stored { index }, state } = observed else {
+        return Ok(());
+    };
+    // The entry may already be in a snapshot, which is checked separately.
+    let Some(entry) = state.log.at(*index) else { return Ok(()) };
+    let found = (state.log.term_at(index.before()), entry.payload.clone());
+    stored.agree_or((*index, entry.term), found, |(index, term), first, second| {
+        format!(
+            "{node} stored entry {index} of term {term} as {second:?} (the term before it, and \
+             what it says), but it was {first:?}"
+        )
+    })
+}
+
+/// *Leader completeness*: an entry committed in one term is in the log of every later leader.
+pub fn leader_completeness<S: StateMachine>() -> Invariant<Raft<S>> {
+    figure_3::leader_completeness()
+}
+
+/// *State machine safety*: no two servers apply different entries at the same index.
+pub fn state_machine_safety<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::history(
+        "state-machine-safety",
+        "No two servers ever apply different entries at the same log index.",
+        Agreement::<Index, Entry<S::Operation>>::new(),
+        |applied, observed| match observed {
+            Observed::Event { node, event: Event::Applied { index, entry }, .. } => applied
+                .agree_or(*index, entry.clone(), |index, first, second| {
+                    format!(
+                        "{second:?} was applied at {index} by {node}, where {first:?} was before"
+                    )
+                }),
+            _ => Ok(()),
+        },
+    )
+}
+
+/// Durability: every entry that a server knows to be committed is on the disks of a majority, so it
+/// survives the loss of any minority. Crashed servers count with their persistent state.
+pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
+    Invariant::<Raft<S>>::nodes(
+        "durability",
+        "Committed entries stay in the logs of a majority.",
+        |_, nodes| {
+            for (at, node) in nodes.iter().enumerate() {
+                if at > 0 && knows_the_same(&nodes[at - 1].state, &node.state) {
+                    continue;
+                }
+                if !is_durable(nodes, &node.state) {
+                    let (who, commit) = (NodeId::at(at), node.state.commit);
+                    let holders = holders(nodes, &node.state);
+                    return broken(format!(
+                        "{who} knows entries up to {commit} to be committed, but only {holders:?} \
+                         of {} servers hold them",
+                        nodes.len()
+                    ));
+                }
+            }
+            Ok(())
+        },
+    )
+    .still(|_, nodes, changed| {
+        let mine = &nodes[changed.index()].state;
+        let others = nodes.iter().enumerate().filter(|(at, _)| *at != changed.index());
+        let mut others = others.map(|(_, other)| &other.state);
+        // Of the entries that others have committed, this server can only have lost some.
+        others.clone().all(|knows| holds(mine, knows) || is_durable(nodes, knows))
+            && (others.any(|knows| knows_the_same(knows, mine)) || is_durable(nodes, mine))
+    })
+}
+
+/// Checks that a server's committed entries are in the logs of a majority.
+fn is_durable<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> bool {
+    let holds =
+        |other: NodeId| nodes.get(other.index()).is_some_and(|other| holds(&other.state, knows));
+    knows.commit == Index(0) || knows.members.decided_if(holds)
+}
+
+/// Returns whether two servers have the same committed entries and configuration, so that checking
+/// one of them is enough.
+fn knows_the_same<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
+    // Compare configurations last: they are lists, and usually equal.
+    let commit = one.commit;
+    commit == other.commit
+        && one.log.at(commit).is_some()
+        && one.log.at(commit) == other.log.at(commit)
+        && one.members == other.members
+}
+
+/// Returns the servers whose logs start with this server's committed entries.
+pub(super) fn holders<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> Vec<NodeId> {
+    (0..nodes.len()).filter(|&at| holds(&nodes[at].state, knows)).map(NodeId::at).collect()
+}
+
+/// Returns whether a server's log starts with another's committed entries. By log matching, which
+/// is checked separately, it is enough to compare the last entry, or its term if it is in a
+/// snapshot.
+fn holds<S: StateMachine>(holder: &State<S>, knows: &State<S>) -> bool {
+    let (commit, log) = (knows.commit, &holder.log);
+    match (log.at(commit), knows.log.at(commit)) {
+        (Some(held), Some(known)) => held == known,
+        (_, known) => {
+            let term = known.map(|entry| entry.term).or_else(|| knows.log.term_at(commit));
+            term.is_some() && (log.base().index > commit || log.term_at(commit) == term)
+        }
+    }
+}
+
+/// Linearizability of the replicated machine, retries included: every command takes effect once,
+/// between its first try and its first answer (§8).
+pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
+    Invariant::history(
+        "linearizability",
+        "Every command appears to take effect once, between its first attempt and its response.",
+        Replies::new(machine),
+        |replies, observed| match observed {
+            Observed::Input { input: Input::Command(request) | Input::Read(request), .. } => {
+                replies.ask(request.client, request.serial, request.command.clone());
+                Ok(())
+            }
+            Observed::Event { event: Event::Replied { client, serial, output }, .. } => {
+                replies.answer(*client, *serial, output.clone())
+            }
+            Observed::Event { event: Event::Read { client, serial, output, .. }, .. } => {
+                replies.answer(*client, *serial, output.clone())
+            }
+            _ => Ok(()),
+        },
+    )
+}
+
+/// A leader answers a client.
+pub(super) fn command_committed<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::event("command-committed", "A command is committed and answered.", |event| {
+        matches!(event, Event::Replied { .. })
+    })
+}
+
+/// A new leader is elected before the old one learns of it.
+pub(super) fn second_leader<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::nodes("second-leader", "Two servers lead, in different terms.", |_, nodes| {
+        let leaders = nodes.iter().map(|node| &node.state).filter(|state| state.leads());
+        let mut terms = leaders.map(|state| state.term);
+        terms.next().is_some_and(|first| terms.any(|term| term != first))
+    })
+}
+
+/// A follower replaces conflicting entries with its leader's.
+pub(super) fn suffix_replaced<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::event(
+        "suffix-replaced",
+        "Entries that conflict with the leader's are overwritten.",
+        |event| matches!(event, Event::Truncated { .. }),
+    )
+}
+
+/// A command that is in the log twice is answered.
+pub(super) fn command_twice_in_log<S: StateMachine>() -> Goal<Raft<S>> {
+    Goal::node("command-twice-in-log", "A retried command is committed twice.", |node| {
+        let committed = node.state.committed();
+        (1..).zip(committed.clone()).any(|(behind, entry)| {
+            let mut later = committed.clone().skip(behind);
+            entry.payload.request().is_some() && later.any(|later| later.payload == entry.payload)
+        })
+    })
+}
