@@ -1,13 +1,13 @@
-//! Both engines catch every bug, or exploration alone where docs/bugs.md says why; the page says what
-//! it took.
+//! Checks that both engines find every known bug, with the figures that docs/bugs.md lists. Where
+//! only exploration finds a bug, the page says why.
 //!
-//! The page is written by `splitbrain bugs --markdown docs/bugs.md --save counterexamples`. Every
-//! figure of it is held to the engines here, but for the seconds. Finding a bug anew takes all the
-//! runs up to the failing one; here the failing run itself is made again, and where it is among the
-//! first few, also those before it. Large searches and long runs are left to `.ci/run`, and so are some of the runs that
-//! are shrunk. The longest are not shrunk again there either: `DEEP=1 cargo test --release bugs` holds every row.
+//! `splitbrain bugs --markdown docs/bugs.md --save counterexamples` writes the page. All its
+//! figures except the times are checked here. Instead of repeating a whole campaign, the tests
+//! repeat the failing run, and the runs before it only if there are few. The quick suite takes one
+//! bug of each model, and the thorough suite does not shrink the longest runs.
+//! `DEEP=1 cargo test --release bugs` checks every row in full.
 //!
-//! That the protocols hold where their bugs show is tested beside each model.
+//! Each model's own tests check that the correct protocol passes in the same scenarios.
 
 use std::collections::BTreeMap;
 
@@ -20,27 +20,25 @@ use splitbrain::{Undisturbed, Verdict};
 use super::each::with_each;
 use super::{BUGS as PAGE, catalog, deep, thorough};
 
-/// Failing runs up to this one are made again with all those before them.
+/// If a bug is found within this many runs, the earlier runs are repeated too.
 fn first_few() -> u64 {
-    if deep() { 100 } else { 20 }
+    match (deep(), thorough()) {
+        (true, _) => 100,
+        (false, true) => 20,
+        (false, false) => 3,
+    }
 }
 
-/// Failing runs of more steps are not shrunk again.
+/// Failing runs with more steps are not shrunk.
 fn long() -> usize {
     match (deep(), thorough()) {
         (true, _) => usize::MAX,
         (false, true) => 250,
-        (false, false) => 100,
+        (false, false) => 30,
     }
 }
 
-/// Searches of more states are made only where the tests are thorough.
-const LARGE: usize = 150_000;
-
-/// Failing runs of more steps are made again only there.
-const LONGEST: usize = 1_000;
-
-/// The figures of one bug, as the page has them.
+/// The figures that the page lists for one bug.
 #[derive(Debug)]
 struct Row {
     invariant: String,
@@ -50,7 +48,7 @@ struct Row {
     simulated: Option<Simulated>,
 }
 
-/// What simulation takes, where it is asked.
+/// The figures for simulation.
 #[derive(Debug)]
 struct Simulated {
     runs: u64,
@@ -59,7 +57,7 @@ struct Simulated {
     shrunk: usize,
 }
 
-/// The rows of the page, by model and bug.
+/// Parses the page into rows, by model and bug.
 fn page() -> BTreeMap<(String, String), Row> {
     let mut rows = BTreeMap::new();
     let mut model = String::new();
@@ -72,7 +70,7 @@ fn page() -> BTreeMap<(String, String), Row> {
         let cells: Vec<&str> = rest.split('|').map(str::trim).collect();
         let number = |text: &str| -> usize {
             let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-            digits.parse().unwrap_or_else(|_| panic!("{bug}: `{text}` is no number"))
+            digits.parse().unwrap_or_else(|_| panic!("{bug}: `{text}` is not a number"))
         };
         let (shortest, minimality) = cells[3].split_once(' ').expect("a length and how short");
         let simulated = cells[9].split_once('→').map(|(found, shrunk)| Simulated {
@@ -98,37 +96,42 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
     Request { scenario, bug, ..Request::default() }
 }
 
-/// Does something with each bug of the catalog and its row.
-fn with_each_bug(check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
+/// Calls `check` with each bug in the catalog and its row. The quick suite takes only the bug of
+/// each model that has the lowest `cost`.
+fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo, &Row) + Sync) {
     let catalog = catalog();
     let rows = page();
-    let bugs = catalog.models().flat_map(|model| model.bugs().iter().map(move |bug| (model, bug)));
-    with_each(bugs.collect::<Vec<_>>(), |(model, bug)| {
-        let row = rows.get(&(model.name().to_string(), bug.name.to_string()));
-        let row = row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name));
-        check(model, bug, row);
-    });
+    let mut selected = Vec::new();
+    for model in catalog.models() {
+        let row = |bug: &BugInfo| {
+            let row = rows.get(&(model.name().to_string(), bug.name.to_string()));
+            row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name))
+        };
+        let bugs = model.bugs().iter().map(|bug| (model, bug, row(bug)));
+        match thorough() {
+            true => selected.extend(bugs),
+            false => selected.extend(bugs.min_by_key(|(.., row)| cost(row))),
+        }
+    }
+    with_each(selected, |(model, bug, row)| check(model, bug, row));
 }
 
-/// Exploration finds the bug by a trace as short as the page says, and its line ran.
+/// Asserts that exploration executes the buggy line and finds a trace of the listed length.
 fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
-    if row.states > LARGE && !thorough() {
-        return;
-    }
     let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
     let report = model
         .explore(&request(bug.explored.0, Some(bug.name)), &limits, &mut Undisturbed)
         .expect("it is listed");
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     let found = found.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
-    let told = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
+    let reported = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
     let (shortest, minimality) = (row.shortest, &row.minimality[..]);
-    assert_eq!(told, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
-    assert!(report.marks.contains_key(bug.name), "{}: its line is marked", bug.name);
+    assert_eq!(reported, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
+    assert!(report.marks.contains_key(bug.name), "{}: the buggy line did not run", bug.name);
 }
 
-/// The run that the page names fails, and those before it do not, as far as they are made again; it is
-/// replayed, and shrinks to what the page says.
+/// Asserts that the listed run is the first to fail, and that it replays and shrinks to the listed
+/// length.
 fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let Some(row) = &row.simulated else {
         let why = model.why_only_explored(bug.name);
@@ -138,9 +141,6 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
             bug.name
         );
     };
-    if row.found > LONGEST && !thorough() {
-        return;
-    }
     let before = if row.runs <= first_few() { row.runs - 1 } else { 0 };
     let campaign = Campaign {
         first: row.runs - 1 - before,
@@ -158,14 +158,14 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let (line_ran_in, _) = report.marks.get(bug.name).copied().unwrap_or_default();
     match before + 1 == row.runs {
         true => assert_eq!(line_ran_in, row.line_ran_in, "{}", bug.name),
-        false => assert!(line_ran_in > 0, "{}: its line ran", bug.name),
+        false => assert!(line_ran_in > 0, "{}: the buggy line did not run", bug.name),
     }
     let replayed = failure.counterexample.unwrap_or_else(|| panic!("{}: no replay", bug.name));
     assert_eq!(replayed.invariant, bug.invariant, "{}", bug.name);
     assert!(effort.is_none() || replayed.steps == row.shrunk, "{}: {}", bug.name, replayed.steps);
 }
 
-/// What is listed as equivalent holds, in as many states and transitions as the protocol.
+/// A deviation that is listed as equivalent passes with the protocol's state and transition counts.
 #[test]
 fn equivalent_deviations_make_no_difference() {
     for model in catalog().models() {
@@ -181,7 +181,7 @@ fn equivalent_deviations_make_no_difference() {
             assert_eq!(counts(it.settings), counts(&[]), "{}", it.name);
             assert!(
                 PAGE.contains(it.name) && PAGE.contains(it.why),
-                "{}: the page says it",
+                "{}: docs/bugs.md does not list it with this reason",
                 it.name
             );
         }
@@ -189,7 +189,7 @@ fn equivalent_deviations_make_no_difference() {
 }
 
 #[test]
-fn the_page_has_a_row_for_each_bug_and_none_beside() {
+fn the_page_has_exactly_one_row_for_each_bug() {
     let catalog = catalog();
     let of = |model: &dyn AnyModel| {
         let named = |bug: &BugInfo| (model.name().to_string(), bug.name.to_string());
@@ -202,10 +202,11 @@ fn the_page_has_a_row_for_each_bug_and_none_beside() {
 
 #[test]
 fn exploration_finds_every_bug() {
-    with_each_bug(exploration_finds);
+    with_each_bug(|row| row.states, exploration_finds);
 }
 
 #[test]
-fn simulation_finds_every_bug_it_is_asked_for_and_shrinks_it() {
-    with_each_bug(simulation_finds);
+fn simulation_finds_and_shrinks_every_bug_listed_for_it() {
+    let steps = |row: &Row| row.simulated.as_ref().map_or(usize::MAX, |it| it.found);
+    with_each_bug(steps, simulation_finds);
 }

@@ -1,4 +1,4 @@
-//! A search says the same on disk, from its checkpoints, and with any number of workers.
+//! A search gives the same result on disk, from checkpoints, and with any number of workers.
 
 mod records;
 
@@ -22,7 +22,7 @@ use splitbrain::{
 use super::each::with_each;
 use super::{most_states, thorough};
 
-/// Threads that channels join.
+/// Threads connected by channels.
 #[derive(Debug)]
 struct Threads {
     me: usize,
@@ -48,10 +48,11 @@ impl Peers for Threads {
     }
 }
 
-/// A search, and what is compared of its result.
+/// A search that returns the part of its result that is compared.
 type Search<'s, T> = &'s (dyn Fn(&Limits, &mut dyn Observer) -> T + Sync);
 
-/// What the leader of so many workers finds; without workers, what a search finds alone.
+/// Returns the leader's result in a search by `workers` workers, or that of a plain search if there
+/// are none.
 fn by_workers<T>(
     workers: usize,
     search: Search<'_, T>,
@@ -74,7 +75,7 @@ fn by_workers<T>(
     })
 }
 
-/// Ends a search at its n-th look, and records its use of checkpoints.
+/// Ends a search at its n-th check, and records its use of checkpoints.
 struct Impatient {
     looks: usize,
     /// The number of states in each checkpoint from which it resumed.
@@ -105,7 +106,7 @@ impl Observer for Impatient {
     }
 }
 
-/// Leaves the files as a kill or a full disk does: without their last bytes.
+/// Truncates the files, as a kill or a full disk does.
 fn cut_short(folder: &Path, bytes: u64) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -117,8 +118,8 @@ fn cut_short(folder: &Path, bytes: u64) {
     }
 }
 
-/// Holds a search of about so many states to its result in memory: on disk, with 1 to 4 workers, and
-/// after ten kills, behind each of which it goes on in another of these ways.
+/// Asserts that a search of about `states` states gives its in-memory result on disk, with 1 to 4
+/// workers, and across ten kills, after each of which it resumes in another of these modes.
 pub fn assert_alike_in_every_way(
     name: &str,
     states: usize,
@@ -163,8 +164,8 @@ pub fn assert_alike_in_every_way(
     }
 }
 
-/// All that a report says; but with symmetry, another state may stand for the same ones, and a search
-/// may come to a violation by other steps.
+/// Returns the comparable part of a report. With symmetry, another state may represent the same
+/// class, and another trace may lead to the same violation.
 fn compared(report: ExploreReport, limits: &Limits) -> String {
     if limits.by_name == Some(0) && !report.counterexamples.is_empty() {
         let sought =
@@ -174,7 +175,7 @@ fn compared(report: ExploreReport, limits: &Limits) -> String {
     format!("{:?}", ExploreReport { searched: Searched::default(), ..report })
 }
 
-/// False if it is too large to be compared.
+/// Returns false if the scenario is too large to compare.
 fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         model.explore(request, limits, observer).expect("it is listed")
@@ -197,8 +198,9 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
     true
 }
 
+#[cfg(thorough)]
 #[test]
-fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
+fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
     with_each(splitbrain_models::catalog().models(), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
         let compare_to_depth = |scenario: &str, depth| {
@@ -211,8 +213,7 @@ fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
         });
-        let (most, most_bugs) = if thorough() { (usize::MAX, 2) } else { (1, 1) };
-        let compared = scenarios.take(most).count() + bugs.take(most_bugs).count();
+        let compared = scenarios.count() + bugs.take(2).count();
         // If all are too large, the first levels of one are compared.
         let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
         let mut depths = (3..=6).rev();
@@ -221,7 +222,7 @@ fn the_small_scenarios_of_every_model_are_searched_alike_in_every_way() {
     });
 }
 
-/// Nodes that count up to three, each on its own; by ones, or by `STRIDE`.
+/// Nodes that count to three independently, in steps of one or of `STRIDE`.
 #[data(Saved)]
 struct Counting {
     reads_stride: bool,
@@ -259,13 +260,14 @@ fn kept_in(folder: &Path) -> Limits {
     Limits { checkpoint: Some(folder.to_path_buf()), ..Limits::default() }
 }
 
+#[cfg(thorough)]
 #[test]
 fn states_that_outgrow_memory_go_to_disk() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
     let search = |spill: Option<&Path>| {
         let limits = Limits { spill: spill.map(Path::to_path_buf), ..limits.clone() };
-        explore(&counting(10), &limits, &mut Undisturbed).expect("sound")
+        explore(&counting(10), &limits, &mut Undisturbed).expect("a valid scenario")
     };
     assert!(!search(None).exhausted);
     let Exploration { states, transitions, searched, .. } = search(Some(folder.path()));
@@ -289,10 +291,10 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn every_damaged_byte_is_refused_and_changes_nothing() {
     let folder = tempfile::tempdir().expect("a folder");
     let search = || explore(&counting(1), &kept_in(folder.path()), &mut Undisturbed);
-    search().expect("sound");
+    search().expect("a valid scenario");
     let file = folder.path().join("by-name.states");
     let sound = fs::read(&file).expect("the archive");
-    // An archive that the search would open later, or not at all, is checked first, too.
+    // An archive that the search would open later, or never, is also verified first.
     let later = folder.path().join("symmetric-0.states");
     for (file, at) in (0..sound.len()).map(|at| (&file, at)).chain([(&later, 30)]) {
         let mut bytes = sound.clone();
@@ -338,7 +340,7 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     let search = |bytes| {
         let limits = Limits { bytes, ..kept_in(folder.path()) };
         let limits = Limits { by_name: Some(usize::MAX), ..limits };
-        explore(&counting(8), &limits, &mut Undisturbed).expect("sound")
+        explore(&counting(8), &limits, &mut Undisturbed).expect("a valid scenario")
     };
     assert!(search(None).exhausted);
     let before = contents(folder.path());
@@ -353,8 +355,8 @@ fn the_checkpoint_of_another_search_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = kept_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
-    explore(&scenario, &limits, &mut Undisturbed).expect("sound");
-    // What a kill leaves after the last checkpoint stays, too.
+    explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+    // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
     archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
     let refused = |scenario: &Scenario<Counting>, limits: &Limits, said: &str| {
@@ -370,9 +372,9 @@ fn the_checkpoint_of_another_search_is_refused() {
         "this search has `--depth: 2`",
     );
     refused(&scenario, &Limits { full: true, ..limits.clone() }, "it has `--full: false`");
-    refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole worlds");
+    refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole states");
     STRIDE.store(2, Ordering::Relaxed);
-    refused(&scenario, &limits, "handlers answer otherwise than when the checkpoint");
+    refused(&scenario, &limits, "handlers behave differently than when the checkpoint");
     STRIDE.store(1, Ordering::Relaxed);
     let file = folder.path().join("search.txt");
     let text = fs::read_to_string(&file).expect("text");
@@ -383,17 +385,18 @@ fn the_checkpoint_of_another_search_is_refused() {
 }
 
 #[test]
-fn workers_that_make_different_searches_are_refused() {
+fn workers_with_different_searches_are_refused() {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         let me = limits.peers.as_ref().expect("workers").me();
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
     };
     let why = by_workers(2, &search, &Limits::default(), &mut Undisturbed);
-    assert!(why.starts_with("process 1 makes another search"), "{why}");
+    assert!(why.starts_with("process 1 runs a different search"), "{why}");
 }
 
 /// The test runs itself in a child process, under the limit.
 #[cfg(target_os = "linux")]
+#[cfg(thorough)]
 #[test]
 fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     if std::env::var_os("UNDER_ULIMIT").is_some() {
@@ -405,7 +408,7 @@ fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     }
     let name = "large::a_check_in_a_test_is_inconclusive_under_a_resource_limit";
     let mut command = std::process::Command::new("sh");
-    // Far more than the program itself takes, so that the search's own count of bytes ends it.
+    // The limit is far above the program's own size, so the search's byte count is what ends it.
     command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
     let ran = command.output().expect("it runs");

@@ -1,5 +1,5 @@
-//! Every model of the catalog, as it should be: it holds in every small scenario, where our search
-//! and stateright's count the same, and in simulated runs.
+//! Every model in the catalog passes its simulations and its small scenarios, in which our search
+//! and Stateright's count the same.
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::explore::Limits;
@@ -15,19 +15,20 @@ fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     scenarios.map(|info| request(info.name)).collect()
 }
 
-/// Both searches visit the same states by the same number of steps, and agree on the verdict.
-/// The exact counts are asserted beside each model.
+/// Both searches count the same states and transitions, and agree on the verdict. Each model's own
+/// tests assert the exact counts.
 #[test]
 fn every_model_has_the_same_states_in_both_searches() {
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Explore);
         assert!(!requests.is_empty(), "{} has something to explore", model.name());
-        let compared = requests.iter().filter(|request| agrees(model, request)).count();
+        let most = if thorough() { usize::MAX } else { 1 };
+        let compared = requests.iter().filter(|request| agrees(model, request)).take(most).count();
         assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
     });
 }
 
-/// Whether a scenario is small enough to compare; then the searches agree on it.
+/// Asserts that the searches agree on a scenario. Returns false if it is too large to compare.
 fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
     let limits = Limits {
         all_invariants: true,
@@ -39,10 +40,12 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
         |limits: &Limits| model.explore(request, limits, &mut Undisturbed).expect("it is listed");
     let mut ours = explore(&limits);
     if ours.states >= most_states() {
+        assert!(ours.counterexamples.is_empty(), "{}: {}", model.name(), ours.verdict);
         eprintln!("{} {} is too large to compare", model.name(), request.scenario);
         return false;
     }
-    // The limit also counts the states of the recovery search, which Stateright does not have to visit.
+    // The limit also counts the states of the recovery search, which Stateright does not have to
+    // visit.
     if !ours.exhausted {
         ours = explore(&Limits { states: None, ..limits });
     }
@@ -61,22 +64,24 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Simulate);
         assert!(!requests.is_empty(), "{} has something to simulate", model.name());
+        if !thorough() {
+            // Three runs must not fail, but need not reach every goal.
+            goals_missing(model, &requests[0], 3);
+            return;
+        }
         for request in requests {
-            // Few will do, or some more where a goal is rare. Ten thousand runs each:
-            // `splitbrain check --all --runs 10000`.
-            let few = if thorough() { 40 } else { 10 };
-            let mut missing = goals_missing(model, &request, few);
-            for more in [40, 200] {
-                if !missing.is_empty() {
-                    missing = goals_missing(model, &request, more);
-                }
+            // A few runs suffice unless a goal is rare. For 10,000 runs each, use `splitbrain check
+            // --all --runs 10000`.
+            let mut missing = goals_missing(model, &request, 40);
+            if !missing.is_empty() {
+                missing = goals_missing(model, &request, 200);
             }
             assert_eq!(missing, [""; 0], "{} {}", model.name(), request.scenario);
         }
     });
 }
 
-/// The goals that so many runs, none of which may fail, do not reach.
+/// Simulates `runs` runs, none of which may fail, and returns the goals that they do not reach.
 fn goals_missing(model: &dyn AnyModel, request: &Request, runs: u64) -> Vec<String> {
     let campaign = Campaign::new(runs, 7);
     let report = model.simulate(request, &campaign, None, &mut Undisturbed).expect("it is listed");

@@ -1,4 +1,4 @@
-//! Campaigns that end by time, keep several failures, and are put away and gone on with.
+//! Campaigns that end after a given time, keep several failures, and are saved and resumed.
 
 use std::cell::Cell;
 
@@ -13,7 +13,7 @@ use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
 
 fn made<P: splitbrain::Protocol>(scenario: &Scenario<P>, campaign: &Campaign) -> Simulation<P> {
-    simulate(scenario, campaign, &mut Undisturbed).expect("it makes sense")
+    simulate(scenario, campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {
     assert_eq!((same.digest, &same.measures), (whole.digest, &whole.measures));
 }
 
-/// Has enough after so many looks, or breaks off with a reason; keeps the books it is shown.
+/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state state.
 #[derive(Default)]
 struct Sated {
     looks: u32,
@@ -56,29 +56,29 @@ impl Observer for Sated {
     fn enough(&mut self) -> bool {
         self.looks == self.enough_after
     }
-    fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
-        self.kept.push(books());
+    fn keep(&mut self, saved: &dyn Fn() -> Books, last: bool) {
+        self.kept.push(saved());
         self.last.set(self.last.get() + u32::from(last));
     }
 }
 
 #[test]
-fn an_open_campaign_goes_on_until_its_observer_has_enough_and_then_holds() {
+fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let scenario = shop();
     let open = Campaign { until: Until::Enough, ..Campaign::new(1, 5) };
     let mut observer = Sated { enough_after: 3, ..Sated::default() };
-    let ended = simulate(&scenario, &open, &mut observer).expect("it makes sense");
+    let ended = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert_eq!((ended.runs, observer.last.get()), (96, 1));
     let Verdict::Holds { covered } = ended.verdict else { panic!("{}", ended.verdict) };
     assert!(covered.starts_with("in 96 runs"), "{covered}");
 
     let mut observer = Sated { breaks_off_after: 2, ..Sated::default() };
-    let broken = simulate(&scenario, &open, &mut observer).expect("it makes sense");
+    let broken = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert!(matches!(&broken.verdict, Verdict::Inconclusive { why, .. } if why == "told to"));
     assert_eq!(made(&scenario, &open).runs, 32, "who does not know has enough at once");
 }
 
-/// Beacons that break one of two invariants, each for reasons of several kinds.
+/// Beacons that violate one of two invariants, each for several kinds of reason.
 fn fragile() -> Scenario<Beacon> {
     let early =
         Invariant::history("early", "Nothing is heard.", (), |(), observed| match observed {
@@ -126,7 +126,7 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 }
 
 #[test]
-fn books_of_a_model_that_has_changed_since_are_refused() {
+fn the_campaign_file_of_a_changed_model_is_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
         scenario.storm =
@@ -135,15 +135,15 @@ fn books_of_a_model_that_has_changed_since_are_refused() {
     };
     let mut observer = Sated::default();
     let asked = Campaign::new(40, 1);
-    simulate(&beating(3), &asked, &mut observer).expect("it makes sense");
-    let books = observer.kept.pop().expect("the last ones");
-    let more = Campaign { from: Some(Box::new(books)), ..Campaign::new(80, 1) };
+    simulate(&beating(3), &asked, &mut observer).expect("a valid scenario");
+    let saved = observer.kept.pop().expect("the last ones");
+    let more = Campaign { from: Some(Box::new(saved)), ..Campaign::new(80, 1) };
     assert_eq!(made(&beating(3), &more).runs, 80);
     let refused = simulate(&beating(4), &more, &mut Undisturbed).expect_err("it is another model");
-    assert!(refused.contains("its run 0 went otherwise"), "{refused}");
+    assert!(refused.contains("run 0 gave a different result"), "{refused}");
 }
 
-/// Everything of a simulation that books are made of, and its verdict.
+/// Returns the verdict and everything else that a campaign file records.
 fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> String {
     let runs: Vec<(u64, u64)> = simulation
         .failure
@@ -151,34 +151,38 @@ fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> 
         .chain(&simulation.others)
         .map(|one| (one.run, one.alike))
         .collect();
-    format!("{} {runs:?} {}", simulation.verdict, serde_json::to_string(last).expect("plain data"))
+    format!(
+        "{} {runs:?} {}",
+        simulation.verdict,
+        serde_json::to_string(last).expect("serializable")
+    )
 }
 
-/// The whole of a campaign, and the same broken off after each batch and gone on with from its books
-/// as text.
+/// Runs a campaign in one piece, and again by stopping after each batch and resuming from its
+/// serialized state.
 fn in_parts<P: splitbrain::Protocol>(
     scenario: &Scenario<P>,
     campaign: &Campaign,
 ) -> (String, String) {
     let mut observer = Sated::default();
-    let whole = simulate(scenario, campaign, &mut observer).expect("it makes sense");
-    let whole = totals(&whole, observer.kept.last().expect("its books"));
+    let whole = simulate(scenario, campaign, &mut observer).expect("a valid scenario");
+    let whole = totals(&whole, observer.kept.last().expect("its saved state"));
     let mut from: Option<Box<Books>> = None;
     loop {
         let mut observer = Sated { breaks_off_after: 1, ..Sated::default() };
         let part = Campaign { from: from.clone(), ..campaign.clone() };
-        let made = simulate(scenario, &part, &mut observer).expect("it makes sense");
-        let last = observer.kept.pop().expect("its books");
+        let made = simulate(scenario, &part, &mut observer).expect("a valid scenario");
+        let last = observer.kept.pop().expect("its saved state");
         if from.as_deref() == Some(&last) {
             return (whole, totals(&made, &last));
         }
-        let text = serde_json::to_string(&last).expect("plain data");
+        let text = serde_json::to_string(&last).expect("serializable");
         from = Some(Box::new(serde_json::from_str(&text).expect("its own text")));
     }
 }
 
 #[test]
-fn a_campaign_in_parts_comes_to_what_it_comes_to_in_one() {
+fn a_resumed_campaign_gives_the_same_result_as_an_uninterrupted_one() {
     let (whole, parts) = in_parts(&shop(), &Campaign { first: 7, ..Campaign::new(150, 3) });
     assert_eq!(parts, whole);
     let by_time = Campaign { until: Until::Lasted(800.s()), ..Campaign::new(1, 3) };
@@ -194,33 +198,33 @@ fn a_campaign_in_parts_comes_to_what_it_comes_to_in_one() {
 }
 
 #[test]
-fn books_that_do_not_belong_to_the_campaign_are_refused() {
+fn the_file_of_another_campaign_is_refused() {
     let campaign = Campaign { keep_going: true, ..Campaign::new(40, 1) };
     let mut observer = Sated::default();
-    simulate(&shop(), &campaign, &mut observer).expect("it makes sense");
-    let sound = observer.kept.pop().expect("its books");
+    simulate(&shop(), &campaign, &mut observer).expect("a valid scenario");
+    let sound = observer.kept.pop().expect("its saved state");
     let refused = |change: fn(&mut Books), words: &str| {
-        let mut books = sound.clone();
-        change(&mut books);
-        let from = Some(Box::new(books));
+        let mut saved = sound.clone();
+        change(&mut saved);
+        let from = Some(Box::new(saved));
         let error = simulate(&shop(), &Campaign { from, ..campaign.clone() }, &mut Undisturbed);
         let error = error.expect_err(words);
         assert!(error.contains(words), "no `{words}` in {error}");
     };
-    refused(|books| books.goals.clear(), "its goals are");
-    refused(|books| books.digest = "none".to_string(), "no hexadecimal number");
-    refused(|books| books.measures.counts.clear(), "has 0 counts, and the scenario 2");
-    refused(|books| books.failures = 3, "says 3 runs failed, and keeps 0");
+    refused(|saved| saved.goals.clear(), "its goals are");
+    refused(|saved| saved.digest = "none".to_string(), "not a hexadecimal number");
+    refused(|saved| saved.measures.counts.clear(), "has 0 counts, and the scenario 2");
+    refused(|saved| saved.failures = 3, "says 3 runs failed, and keeps 0");
     let goal = shop().goal(Goal::nodes("other", "Another.", |_, _| true));
     let from = Some(Box::new(sound));
     let error = simulate(&goal, &Campaign { from, ..campaign }, &mut Undisturbed);
     assert!(error.expect_err("another goal").contains("`served, other`"));
 }
 
-/// Counts how often it is shown books.
+/// Counts how often it is given the campaign state.
 #[derive(Default)]
 struct Listens {
-    books: u32,
+    saved: u32,
 }
 
 impl Observer for Listens {
@@ -228,12 +232,12 @@ impl Observer for Listens {
         None
     }
     fn keep(&mut self, _: &dyn Fn() -> Books, _: bool) {
-        self.books += 1;
+        self.saved += 1;
     }
 }
 
 #[test]
-fn runs_made_to_shrink_a_failure_have_no_books() {
+fn runs_for_shrinking_do_not_update_the_campaign_state() {
     let mut scenario = beacons(5).invariant(Invariant::nodes("few", "Few beats.", |_, nodes| {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
         if beats < 40 { Ok(()) } else { broken(format!("{beats} beats")) }
@@ -242,18 +246,19 @@ fn runs_made_to_shrink_a_failure_have_no_books() {
         Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
     scenario.least_nodes = 1;
     let mut listens = Listens::default();
-    let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("it makes sense");
+    let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("a valid scenario");
     let trace = found.failure.expect("they beat").trace;
-    assert_eq!(std::mem::take(&mut listens.books), 2, "after its batch, and at its end");
-    // No part of the trace will do, so that the failure is sought in new runs of fewer nodes.
+    assert_eq!(std::mem::take(&mut listens.saved), 2, "after its batch, and at its end");
+    // No subsequence of the trace fails, so the shrinker looks for the failure in new runs with
+    // fewer nodes.
     let effort = Effort { tries: 5_000, states: 100, runs: 40 };
     let shrunk = shrink(&scenario, &trace, "few", None, effort, &mut listens).expect("it fails");
     assert!(shrunk.scenario.nodes < 5, "{} nodes", shrunk.scenario.nodes);
-    assert_eq!(listens.books, 0);
+    assert_eq!(listens.saved, 0);
 }
 
 #[test]
-fn a_run_of_too_many_steps_is_cut_short_and_says_nothing() {
+fn a_run_with_too_many_steps_is_cut_short_and_proves_nothing() {
     let mut scenario = beacons(2);
     scenario.storm.steps = 50;
     for (runs, expected) in

@@ -1,4 +1,4 @@
-//! A node that counts, moved on by its timer alone: what is part of its states, and how far it is followed.
+//! A counter driven only by its timer: what its states include, and where runs end.
 
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::report::CounterexampleReport;
@@ -7,7 +7,8 @@ use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Undisturbed, Units, broken, data,
 };
 
-/// Counts to three and begins anew. Its first timer runs at least so long, and each later one 2 ms.
+/// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
+/// take 2 ms.
 #[data(Saved)]
 struct Counter {
     first: Span,
@@ -42,7 +43,7 @@ fn counter(first: Span) -> Scenario<Counter> {
 }
 
 #[test]
-fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
+fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
     let comes_back = Invariant::converges("back", "It comes back to zero.", 1.s(), |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });
@@ -53,17 +54,17 @@ fn how_long_a_timer_runs_is_part_of_a_state_only_where_an_invariant_asks() {
             (counter(first).invariant(comes_back.clone()), timed),
             (counter(first).keep_timer_delays(), timed),
         ] {
-            let found = explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense");
+            let found = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
             let plainly = reference::explore(&scenario, &limits, &mut Undisturbed);
             assert_eq!((found.states, found.found.len()), (states, 1), "from {first}");
-            assert_eq!(plainly.expect("it makes sense").states, states);
-            assert_eq!(oracle::count(scenario).expect("it makes sense").states, states);
+            assert_eq!(plainly.expect("a valid scenario").states, states);
+            assert_eq!(oracle::count(scenario).expect("a valid scenario").states, states);
         }
     }
 }
 
 #[test]
-fn a_run_ends_at_the_boundary_and_says_so() {
+fn a_run_ends_at_the_state_constraint_and_reports_it() {
     let below = |scenario: Scenario<Counter>, by_world| match by_world {
         true => scenario.constraint("below two", |_, world| world.nodes[0].state < 2),
         false => scenario.node_constraint("below two", |_, _, node| node.state < 2),
@@ -73,16 +74,16 @@ fn a_run_ends_at_the_boundary_and_says_so() {
         let bounded = below(counter(1.ms()), by_world);
         bounded.explore().assert_holds();
         let campaign = Campaign::new(20, 1);
-        let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("it makes sense");
+        let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("a valid scenario");
         assert!(made.verdict.holds(), "{}", made.verdict);
         assert_eq!((made.at_boundary, made.tally.steps), (20, 40), "two steps lead there");
-        let told = "20 of 20 runs ended at the boundary: below two";
-        assert!(made.untested.iter().any(|note| note == told), "{:?}", made.untested);
+        let reported = "20 of 20 runs ended at the state constraint: below two";
+        assert!(made.untested.iter().any(|note| note == reported), "{:?}", made.untested);
     }
 }
 
 #[test]
-fn what_looks_at_messages_alone_says_so_where_a_timer_is_set() {
+fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     let zero = Invariant::quiescent("ends-at-zero", "It ends at zero.", |_, nodes| {
         if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
     });
@@ -90,6 +91,7 @@ fn what_looks_at_messages_alone_says_so_where_a_timer_is_set() {
     checked.assert_violates("ends-at-zero");
     let (scenario, file) = checked.counterexample.as_ref().expect("it breaks");
     let hint = CounterexampleReport::of(scenario, file).hint.expect("a hint");
-    let told = "`ends-at-zero` looks at messages on their way, and not at timers: n0 has set (), ";
-    assert!(hint.starts_with(told), "{hint}");
+    let reported =
+        "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
+    assert!(hint.starts_with(reported), "{hint}");
 }

@@ -11,29 +11,29 @@ use splitbrain::{
 
 const A: NodeId = NodeId(0);
 
-/// Where a journal parts from the right way.
+/// The bugs that a journal can have.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum Mistake {
+enum Bug {
     /// It answers before it has synced.
     AnswersFirst,
-    /// A sync answers what was written after it had begun.
+    /// A sync also acknowledges records that were written after it began.
     AnswersAll,
-    /// A torn record stays where it is, and new ones are written behind it.
+    /// A torn record is left in place, and new records are written after it.
     WritesBehindTorn,
 }
 
-/// One node writes numbers into a journal, syncs it now and then, and answers what is synced.
+/// One node appends numbers to a journal, syncs it periodically, and acknowledges what is synced.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Journal {
-    mistake: Option<Mistake>,
+    bug: Option<Bug>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 struct Page {
     disk: Disk<u8>,
-    /// What it answered: the world's memory, and not the node's.
+    /// The acknowledged numbers. This is ghost state, which a crash does not affect.
     answered: Vec<u8>,
-    /// Up to where the sync goes that is under way.
+    /// The end of the sync in progress.
     syncing: Option<usize>,
     crashes: u8,
 }
@@ -64,7 +64,7 @@ impl Protocol for Journal {
     }
     fn on_input(&self, page: &mut Page, number: u8, out: &mut Outbox<Self>) {
         out.persist(&mut page.disk, number);
-        if self.mistake == Some(Mistake::AnswersFirst) {
+        if self.bug == Some(Bug::AnswersFirst) {
             let all = page.disk.len();
             Journal::answer(page, all);
         }
@@ -76,8 +76,8 @@ impl Protocol for Journal {
     fn on_timeout(&self, page: &mut Page, (): (), out: &mut Outbox<Self>) {
         let upto = page.syncing.take().expect("a sync is under way");
         out.sync_to(&mut page.disk, upto);
-        let answers = match self.mistake {
-            Some(Mistake::AnswersAll) => page.disk.len(),
+        let answers = match self.bug {
+            Some(Bug::AnswersAll) => page.disk.len(),
             _ => page.disk.synced(),
         };
         Journal::answer(page, answers);
@@ -89,7 +89,7 @@ impl Protocol for Journal {
     fn restart(&self, crashed: &Page, out: &mut Outbox<Self>) -> Page {
         let mut disk = out.recover(&crashed.disk);
         if let Some(torn) = disk.torn()
-            && self.mistake != Some(Mistake::WritesBehindTorn)
+            && self.bug != Some(Bug::WritesBehindTorn)
         {
             disk.truncate(torn);
         }
@@ -98,14 +98,14 @@ impl Protocol for Journal {
     }
 }
 
-fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
+fn scenario(bug: Option<Bug>) -> Scenario<Journal> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
         .clients(3, |_, ClientId(client), asked| {
             (asked < 80).then(|| (To::Node(A), 3 * asked as u8 + client))
         })
         .lasts(5.s(), 1.s());
-    Scenario::new("journal", Journal { mistake }, 1)
+    Scenario::new("journal", Journal { bug }, 1)
         .client([(To::Node(A), 1), (To::Node(A), 2), (To::Node(A), 3)])
         .faults(Faults { crashes: 2, restarts: 2, ..Faults::NONE })
         .storm(storm)
@@ -122,12 +122,12 @@ fn scenario(mistake: Option<Mistake>) -> Scenario<Journal> {
         }))
 }
 
-/// Both searches, which must say the same.
-fn explored(mistake: Option<Mistake>) -> Exploration<Journal> {
-    let scenario = scenario(mistake);
+/// Explores with both searches, which must agree.
+fn explored(bug: Option<Bug>) -> Exploration<Journal> {
+    let scenario = scenario(bug);
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
-        explore(&scenario, &limits, &mut Undisturbed).expect("it makes sense")
+        explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert_eq!(packed.verdict, plain.verdict);
@@ -135,27 +135,25 @@ fn explored(mistake: Option<Mistake>) -> Exploration<Journal> {
     packed
 }
 
-fn simulated(mistake: Option<Mistake>, plans: Plans) -> Simulation<Journal> {
+fn simulated(bug: Option<Bug>, plans: Plans) -> Simulation<Journal> {
     let campaign = Campaign { plans, ..Campaign::new(300, 1) };
-    simulate(&scenario(mistake), &campaign, &mut Undisturbed).expect("it makes sense")
+    simulate(&scenario(bug), &campaign, &mut Undisturbed).expect("a valid scenario")
 }
 
 #[test]
-fn a_journal_that_answers_what_is_synced_loses_nothing_and_others_do() {
+fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
     let held = explored(None);
     assert!(held.verdict.holds(), "{}", held.verdict);
-    // Written, crashed, restarted without it; a second crash, where the torn record has to be read.
-    for (mistake, steps) in
-        [(Mistake::AnswersFirst, 3), (Mistake::AnswersAll, 5), (Mistake::WritesBehindTorn, 5)]
-    {
-        let found = explored(Some(mistake));
-        let first = found.found.first().unwrap_or_else(|| panic!("{mistake:?}: {}", found.verdict));
-        assert_eq!(first.trace.len(), steps, "{mistake:?}: {:?}", first.trace);
+    // A write, a crash and a restart without the record; the torn record takes a second crash.
+    for (bug, steps) in [(Bug::AnswersFirst, 3), (Bug::AnswersAll, 5), (Bug::WritesBehindTorn, 5)] {
+        let found = explored(Some(bug));
+        let first = found.found.first().unwrap_or_else(|| panic!("{bug:?}: {}", found.verdict));
+        assert_eq!(first.trace.len(), steps, "{bug:?}: {:?}", first.trace);
     }
 }
 
 #[test]
-fn every_way_in_which_a_crash_leaves_a_disk_is_explored() {
+fn every_disk_state_after_a_crash_is_explored() {
     let scenario = scenario(None).faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE });
     let way = |taken| {
         let input = |input| Act::Input { client: ClientId(0), input };
@@ -178,10 +176,10 @@ fn every_way_in_which_a_crash_leaves_a_disk_is_explored() {
     assert!(none.is_err(), "there is no sixth way");
 }
 
-/// Where nothing is lost perhaps only the process died: what was not synced before is not synced
-/// after, and a failure of the power may still take it.
+/// A crash that loses nothing may be a process crash: unsynced data stays unsynced, and a later
+/// power failure can still lose it.
 #[test]
-fn what_a_crash_left_unsynced_the_next_one_may_take() {
+fn data_left_unsynced_by_one_crash_can_be_lost_in_the_next() {
     let restart = |choices| Step { node: A, act: Act::Restart, choices };
     let input = Act::Input { client: ClientId(0), input: 1 };
     let twice = |first, then: Vec<u32>| -> Result<usize, String> {
@@ -200,10 +198,9 @@ fn what_a_crash_left_unsynced_the_next_one_may_take() {
     assert_eq!(twice(1, vec![]), Ok(0), "it is lost, and there is nothing to choose");
 }
 
-/// Two faults at the same moments: what was not synced survives a crash of the process, and not a
-/// failure of the power.
+/// With the same timing, unsynced data survives a process crash but not a power failure.
 #[test]
-fn a_power_cut_takes_what_was_not_synced_and_a_crash_does_not() {
+fn a_power_cut_loses_unsynced_data_and_a_crash_does_not() {
     let plan = |fault: Fault| {
         (0..20).fold(Plan::calm(5.s()), |plan, time| {
             plan.fault(200.ms() + 200.ms() * time, 20.ms(), fault.clone())
@@ -219,25 +216,25 @@ fn a_power_cut_takes_what_was_not_synced_and_a_crash_does_not() {
 }
 
 #[test]
-fn a_storm_with_power_cuts_finds_every_mistake_and_one_without_them_none() {
-    for mistake in [Mistake::AnswersFirst, Mistake::AnswersAll, Mistake::WritesBehindTorn] {
-        let found = simulated(Some(mistake), Plans::Drawn);
+fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
+    for bug in [Bug::AnswersFirst, Bug::AnswersAll, Bug::WritesBehindTorn] {
+        let found = simulated(Some(bug), Plans::Drawn);
         assert!(
             matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "durable"),
-            "{mistake:?}: {}",
+            "{bug:?}: {}",
             found.verdict
         );
         let failure = found.failure.expect("a run that failed");
-        assert!(failure.replays, "{mistake:?}: {}", failure.violation.reason);
-        let mut mild = scenario(Some(mistake));
+        assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
+        let mut mild = scenario(Some(bug));
         mild.storm.kinds.power = false;
         let held = simulate(&mild, &Campaign::new(50, 1), &mut Undisturbed).expect("sense");
-        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{mistake:?}: {}", held.verdict);
+        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{bug:?}: {}", held.verdict);
     }
 }
 
 #[test]
-fn what_a_crash_left_is_recorded_and_replayed() {
+fn the_disk_state_after_a_crash_is_recorded_and_replayed() {
     let plan = (0..20).fold(Plan::calm(5.s()), |plan, time| {
         plan.fault(200.ms() + 200.ms() * time, 20.ms(), Fault::PowerCut(A))
     });

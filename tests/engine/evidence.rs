@@ -1,5 +1,5 @@
-//! No verdict without evidence: checks that panic are findings, and checks that had nothing to look at
-//! are named.
+//! Verdicts need evidence: a check that panics is a violation, and a check that was never evaluated
+//! is reported.
 
 use super::puppet::{Note, Order, Puppet};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
@@ -26,13 +26,13 @@ fn is_heard(observed: &Observed<'_, Puppet>) -> bool {
     matches!(observed, Observed::Event { event: Note::Heard(..), .. })
 }
 
-/// What holds always.
+/// An invariant that always holds.
 fn calm() -> Invariant<Puppet> {
     Invariant::node("calm", "Nobody minds.", |_, _, _| Ok(()))
 }
 
 #[test]
-fn a_check_that_panics_is_a_finding_with_a_trace_that_replays() {
+fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
     for (scenario, invariant, reason) in [
         (
             puppets().invariant(Invariant::node("deaf", "None hears.", |_, _, node| {
@@ -100,7 +100,7 @@ fn a_check_that_panics_is_a_finding_with_a_trace_that_replays() {
 }
 
 #[test]
-fn where_nothing_could_fail_nothing_holds() {
+fn a_check_that_cannot_fail_does_not_pass() {
     let bare = puppets();
     for verdict in [bare.explore().verdict, bare.simulate(2, 1).verdict] {
         assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
@@ -109,7 +109,7 @@ fn where_nothing_could_fail_nothing_holds() {
     let goal = Goal::seen("heard", "One hears.", |_, observed| is_heard(observed));
     let explored = explored(&bare.goal(goal), false);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(explored.untested, ["there is no invariant: only goals and panics were looked for"]);
+    assert_eq!(explored.untested, ["there is no invariant: only goals and panics were checked"]);
 }
 
 /// A goal that is reached at once.
@@ -118,37 +118,38 @@ fn begins<P: Protocol>() -> Goal<P> {
 }
 
 #[test]
-fn a_check_without_a_goal_says_what_it_may_have_missed() {
+fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
     let scenario = puppets().invariant(calm());
     let hint = "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
     assert_eq!(explored(&scenario, false).untested, [hint]);
-    let simulated = simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("sound");
+    let simulated =
+        simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, [hint]);
     assert_eq!(explored(&scenario.goal(begins()), false).untested, [""; 0]);
 }
 
 #[test]
-fn a_monitor_that_noted_nothing_is_named() {
+fn a_monitor_that_recorded_nothing_is_reported() {
     let fired = |fired: &mut u8, observed: &Observed<'_, Puppet>| {
         *fired += u8::from(matches!(observed, Observed::Event { event: Note::Fired(_), .. }));
         Ok(())
     };
     let scenario =
         puppets().goal(begins()).invariant(Invariant::history("fires", "Timers fire.", 0, fired));
-    let named = ["perhaps not tested: fires (its monitor noted nothing)"];
+    let named = ["perhaps not tested: fires (its monitor recorded nothing)"];
     assert_eq!(explored(&scenario, false).untested, named);
     assert_eq!(explored(&scenario, true).untested, named);
     let campaign = Campaign::new(20, 1);
-    let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("sound");
+    let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, named);
     let with_a_timer = scenario.client([(To::Node(A), Order::Set(1))]);
     assert_eq!(explored(&with_a_timer, false).untested, [""; 0]);
     assert_eq!(explored(&with_a_timer, true).untested, [""; 0]);
-    let simulated = simulate(&with_a_timer, &campaign, &mut Undisturbed).expect("sound");
+    let simulated = simulate(&with_a_timer, &campaign, &mut Undisturbed).expect("a valid scenario");
     assert_eq!(simulated.untested, [""; 0]);
 }
 
-/// Two nodes that hand each other a ball, for ever or once.
+/// Two nodes that pass a ball, forever or once.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Catch {
     for_ever: bool,
@@ -183,15 +184,16 @@ impl Protocol for Catch {
 }
 
 #[test]
-fn a_protocol_at_rest_only_in_the_beginning_is_not_tested_at_rest() {
+fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
     for (for_ever, named) in [(true, 1), (false, 0)] {
-        // A ball that is lost brings rest, too.
+        // Losing the ball also leads to quiescence.
         let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
         let scenario = Scenario::new("catch", Catch { for_ever }, 2)
             .goal(begins())
             .storm(storm)
             .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
-        let simulated = simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("sound");
+        let simulated =
+            simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
         let all = [
             explored(&scenario, false).untested,
             explored(&scenario, true).untested,
@@ -199,12 +201,16 @@ fn a_protocol_at_rest_only_in_the_beginning_is_not_tested_at_rest() {
         ];
         for untested in all {
             assert_eq!(untested.len(), named, "{untested:?}");
-            assert!(untested.iter().all(|what| what.starts_with("calm is asked where no message")));
+            assert!(
+                untested
+                    .iter()
+                    .all(|what| what.starts_with("calm is checked only in quiescent states"))
+            );
         }
     }
 }
 
-/// Counts how often its timer fired, without end.
+/// Counts its timeouts without bound.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Terms;
 
@@ -236,7 +242,7 @@ impl Protocol for Terms {
     }
 }
 
-/// Ends a search once it has so many states.
+/// Ends a search at the given number of states.
 struct Full(usize);
 
 impl Observer for Full {
@@ -247,13 +253,14 @@ impl Observer for Full {
 }
 
 #[test]
-fn a_search_without_end_says_what_grows_and_what_to_bound() {
+fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
     let scenario = Scenario::new("terms", Terms, 2).invariant(Invariant::node(
         "calm",
         "Nobody minds.",
         |_, _, _| Ok(()),
     ));
-    let ended = explore(&scenario, &Limits::default(), &mut Full(10_000)).expect("sound");
+    let ended =
+        explore(&scenario, &Limits::default(), &mut Full(10_000)).expect("a valid scenario");
     let Verdict::Inconclusive { why, .. } = ended.verdict else { panic!("{}", ended.verdict) };
     let words = "out of memory; what varies most is the field `term` of the nodes (0 to ";
     assert!(why.starts_with(words) && why.contains("Scenario::timer"), "{why}");
@@ -262,13 +269,13 @@ fn a_search_without_end_says_what_grows_and_what_to_bound() {
 }
 
 #[test]
-fn stateright_looks_at_the_deepest_states_too() {
+fn stateright_checks_the_deepest_states_too() {
     let heard = |_: &Puppet, me: NodeId, node: &splitbrain::Node<Puppet>| {
         if node.state.notes.is_empty() { Ok(()) } else { broken(format!("{me} heard")) }
     };
     let scenario = puppets().invariant(Invariant::node("deaf", "None hears.", heard));
     for (depth, holds) in [(1, true), (2, false), (3, false)] {
-        let counted = oracle::count(scenario.clone().depth(depth)).expect("sound");
+        let counted = oracle::count(scenario.clone().depth(depth)).expect("a valid scenario");
         assert_eq!(counted.holds, holds, "depth {depth}");
         assert_eq!(counted.holds, explored(&scenario.clone().depth(depth), false).found.is_empty());
     }

@@ -10,7 +10,8 @@ use splitbrain::{
 use super::protocols::{FIRST, Trap};
 use super::{AND_BACK, CRASH, recovers, said, when};
 
-/// Keeps timers from firing before faults stop, so that only the recovery search sees their effects.
+/// Keeps timers from firing before faults stop, so that only the recovery search sees their
+/// effects.
 fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
     // Without a goal, a search that takes no step is vacuous.
     let starts = Goal::nodes("starts", "The nodes start.", |_, _| true);
@@ -31,7 +32,7 @@ fn assert_verdict(verdict: &str, start: &str, part: &str) {
     assert!(verdict.starts_with(start) && verdict.contains(part), "{verdict}");
 }
 
-/// Counts its timeouts for ever, starting at 1.
+/// Counts its timeouts forever, starting at 1.
 #[data]
 struct Counter {
     /// Whether the count is declared as a term.
@@ -86,7 +87,7 @@ fn every_recovery_invariant_is_checked() {
 #[test]
 fn a_limit_that_ends_the_recovery_search_is_inconclusive() {
     let verdict = explored(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
-    assert_verdict(&verdict, "inconclusive", "`done`: out of room");
+    assert_verdict(&verdict, "inconclusive", "`done`: state limit reached");
 }
 
 /// The search first looks for a failing run after 32,768 states.
@@ -102,7 +103,7 @@ fn terms_are_not_merged_if_the_invariant_depends_on_their_height() {
     let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
     // Term 3 never recovers, but term 1, with which it would be merged, does.
     let scenario = recovers(scenario, |it, nodes| when(nodes[0].state == it.last, "it is not 2"));
-    assert!(said(&scenario).contains("depends on how high they are"), "{}", said(&scenario));
+    assert!(said(&scenario).contains("depends on their absolute values"), "{}", said(&scenario));
 }
 
 /// Sends itself rising terms, two at a time, until one overtakes the other.
@@ -141,7 +142,7 @@ impl Protocol for Leapfrog {
     }
 }
 
-/// With merged terms, the loop always delivers term 1 and seems to withhold term 2 for ever.
+/// With merged terms, the loop always delivers term 1 and seems to withhold term 2 forever.
 #[test]
 fn a_loop_that_renumbers_its_messages_is_fair() {
     let scenario = Scenario::new("leapfrog", Leapfrog, 1)
@@ -160,15 +161,16 @@ fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
     assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "a timer stays set");
 }
 
-/// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0 fires, it
-/// sends `true`, which node 1 returns.
+/// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0
+/// fires, it sends `true`, which node 1 returns.
 #[data]
 enum FalseClaim {
     /// `false` is sent instead of `true`, and has the same effect.
     ActsAtOnce,
     /// `false` is sent with `true`. Node 1 panics if it arrives second.
     ActsLater,
-    /// `false` is sent at the start, so the main search discards it. The claim ends when `true` arrives.
+    /// `false` is sent at the start, so the main search discards it. The claim ends when `true`
+    /// arrives.
     Lapses,
 }
 
@@ -226,7 +228,7 @@ fn false_claims_about_obsolete_messages_decide_no_verdict() {
     }
 }
 
-/// Two nodes that pass a message back and forth for ever. Faults stop before any timer is due.
+/// Two nodes that pass a message back and forth forever. Faults stop before any timer is due.
 fn chatter(trap: Trap) -> Scenario<Trap> {
     let storm = Storm::default().lasts(1.ms(), 5.ms()).fault_kinds(FaultKinds::NONE).repeats(false);
     Scenario::new("chatter", trap, 2).links(Links::Fifo).storm(storm)
