@@ -15,6 +15,8 @@ use crate::protocol::time::Span;
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
 use crate::scenario::calm::{Calm, RecoveryRules};
 use crate::scenario::incremental::Begins;
+use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::scenario::temporal::{Claims, InnerLiveness, LivenessProperty};
 
 /// The name of the built-in invariant that no handler panics.
 pub const NO_PANIC: &str = "no-panic";
@@ -120,11 +122,14 @@ pub enum InvariantKind {
     Recovers,
     /// Created by [`Invariant::history`] or [`Scenario::refines`](crate::Scenario::refines).
     History,
+    /// A liveness property of a transition system; see
+    /// [`Scenario::temporal`](crate::Scenario::temporal).
+    Temporal,
 }
 
 impl InvariantKind {
     /// Returns the name of the kind in JSON reports: `node`, `nodes`, `world`, `quiet`, `settles`,
-    /// `recovers` or `history`.
+    /// `recovers`, `temporal` or `history`.
     pub fn as_str(self) -> &'static str {
         match self {
             InvariantKind::Node => "node",
@@ -133,6 +138,7 @@ impl InvariantKind {
             InvariantKind::Quiescent => "quiet",
             InvariantKind::Converges => "settles",
             InvariantKind::Recovers => "recovers",
+            InvariantKind::Temporal => "temporal",
             InvariantKind::History => "history",
         }
     }
@@ -147,6 +153,7 @@ pub(crate) enum Scope<P: Protocol> {
     Quiet(Arc<OfNodes<P, Held>>),
     Settles(Span, Arc<OfNodes<P, Held>>),
     Recovers(RecoveryRules, Arc<OfNodes<P, Held>>),
+    Temporal(Arc<dyn LivenessProperty<P>>),
     History(Box<dyn Monitor<P>>),
 }
 
@@ -334,6 +341,7 @@ impl<P: Protocol> Invariant<P> {
             Scope::World(check) => {
                 Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
             }
+            Scope::Temporal(inner) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(inner))),
             Scope::History(monitor) => Scope::History(Box::new(Through { monitor, inner })),
         };
         Invariant::of(self.name, self.sentence, scope)
@@ -359,6 +367,7 @@ impl<P: Protocol> Invariant<P> {
             Scope::Quiet(_) => InvariantKind::Quiescent,
             Scope::Settles(..) => InvariantKind::Converges,
             Scope::Recovers(..) => InvariantKind::Recovers,
+            Scope::Temporal(_) => InvariantKind::Temporal,
             Scope::History(_) => InvariantKind::History,
         }
     }
@@ -381,6 +390,7 @@ impl<P: Protocol> Clone for Scope<P> {
             Scope::Quiet(check) => Scope::Quiet(Arc::clone(check)),
             Scope::Settles(within, well) => Scope::Settles(*within, Arc::clone(well)),
             Scope::Recovers(rules, well) => Scope::Recovers(*rules, Arc::clone(well)),
+            Scope::Temporal(property) => Scope::Temporal(Arc::clone(property)),
             Scope::History(monitor) => Scope::History(monitor.copied()),
         }
     }
@@ -395,6 +405,7 @@ impl<P: Protocol> Debug for Scope<P> {
             Scope::Quiet(_) => "Quiet",
             Scope::Settles(..) => "Settles",
             Scope::Recovers(..) => "Recovers",
+            Scope::Temporal(_) => "Temporal",
             Scope::History(_) => "History",
         })
     }
@@ -559,6 +570,10 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     fn abstract_state(&self, _: &P, _: &World<P>) -> Option<Box<dyn AbstractState>> {
         None
     }
+    /// Returns the fairness of its specification under the mapping, if there is any to check.
+    fn fairness<'a>(&'a self, _: &'a P) -> Option<Box<dyn Claims + 'a>> {
+        None
+    }
     /// Observes an action of a transition system. Only [`RefinementKind::Actions`] needs this call.
     fn see_action(&mut self, _: &P::Timer) -> Held {
         Ok(())
@@ -654,6 +669,9 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
     }
     fn abstract_state(&self, outer: &O, world: &World<O>) -> Option<Box<dyn AbstractState>> {
         self.monitor.abstract_state(outer.inner(), &(self.inner)(world))
+    }
+    fn fairness<'a>(&'a self, outer: &'a O) -> Option<Box<dyn Claims + 'a>> {
+        self.monitor.fairness(outer.inner())
     }
     fn see_action(&mut self, action: &O::Timer) -> Held {
         O::timer_in(action).map_or(Ok(()), |action| self.monitor.see_action(&action))
