@@ -5,7 +5,9 @@ use std::fmt::Debug;
 use crate::shape::{Shape, folded};
 
 /// Values are shortened to this many columns.
-const WIDEST: usize = 60;
+const WIDEST: usize = 120;
+/// A tuple of up to this many columns is shown whole if a part of it changes.
+const SHORT: usize = 30;
 
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
@@ -60,7 +62,7 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
                 ([old], [new]) if !matches!((old, new), (Shape::Atom(_), Shape::Atom(_))) => {
                     compare(path, old, new, found);
                 }
-                _ if before.to_string().chars().count() <= WIDEST / 2 => {
+                _ if before.to_string().chars().count() <= SHORT => {
                     note(path, &replaced(before, after), found);
                 }
                 _ => {
@@ -212,6 +214,6 @@ mod tests {
         let long = format!("S {{ text: {:?} }}", "x".repeat(200));
         let [line] = changes("S { text: \"\" }", &long).try_into().expect("one change");
         assert!(line.ends_with('…'), "{line}");
-        assert!(line.chars().count() < 80, "{line}");
+        assert!(line.chars().count() < 140, "{line}");
     }
 }

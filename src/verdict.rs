@@ -55,14 +55,14 @@ impl fmt::Display for Omission {
                 f.write_str(why)
             }
             Omission::Waypoints => {
-                f.write_str("a search by waypoints covers only what lies behind them")
+                f.write_str("a search with waypoints covers only the states after them")
             }
             Omission::Recovery { invariant, why } => {
-                write!(f, "whether it recovers is not known: `{invariant}`: {why}")
+                write!(f, "recovery is undecided: `{invariant}`: {why}")
             }
             Omission::Symmetry(why) => write!(f, "symmetry was not proved: {why}"),
             Omission::UnsoundReduction(why) => {
-                write!(f, "the claim on dead mail (Protocol::ignores) is false: {why}")
+                write!(f, "the declaration of obsolete messages (Protocol::ignores) is wrong: {why}")
             }
             Omission::TruncatedRuns { runs: 1, steps } => {
                 write!(f, "a run was cut short after {}", many(*steps, "step"))

@@ -1,12 +1,13 @@
 //! Models by name, with their scenarios, parameters and known bugs. The command line works on a
 //! [`Catalog`].
 //!
-//! For a plain list of scenarios, use [`Catalog::from_scenarios`]. For parameters and named bugs,
+//! For a plain list of scenarios, use [`Scenarios`]. For parameters and named bugs,
 //! implement [`Listed`] or [`Model`].
 
 mod any;
 mod asked;
 mod listed;
+mod scenarios;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -18,6 +19,7 @@ use crate::scenario::Scenario;
 pub use crate::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};
 pub use listed::{Listed, ModelInfo};
+pub use scenarios::Scenarios;
 
 /// A protocol with the scenarios, parameters and bugs that can be requested by name. Most models
 /// implement [`Listed`] instead, which is shorter.

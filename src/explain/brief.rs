@@ -195,13 +195,13 @@ impl Brief<'_> {
             StepKind::Deliver | StepKind::Action => words.to_string(),
             StepKind::Timeout if words.is_empty() => "timeout".to_string(),
             StepKind::Timeout => words.to_string(),
-            StepKind::Input => format!("{} asks {words}", client()),
+            StepKind::Input => format!("{} sends {words}", client()),
             StepKind::Tick => "clock ticks".to_string(),
             StepKind::Crash => "crashes".to_string(),
             StepKind::Restart => "restarts".to_string(),
             StepKind::Wiped => "restarts with an empty disk".to_string(),
             StepKind::Drop => format!("{words} is lost"),
-            StepKind::Duplicate => format!("{words} is doubled"),
+            StepKind::Duplicate => format!("{words} is duplicated"),
             StepKind::Start => "starts".to_string(),
         };
         let came = folded(&self.gist(moment, before, after), GIST);

@@ -36,7 +36,7 @@ impl Unrecovered {
         });
         let mut remarks = vec![(calm + lost.dropped, "faults stop here".to_string())];
         if let Some(again) = lost.again {
-            remarks.push((calm + again, "what follows repeats for ever".to_string()));
+            remarks.push((calm + again, "the following steps repeat forever".to_string()));
         }
         // The remark is redundant at the end of a run and inside its loop.
         let known = calm + lost.again.map_or(lost.steps.len(), |again| again + 1);

@@ -27,7 +27,7 @@ impl Story {
         let over = cast.first().zip(cast.last()).map(|(first, last)| format!("n{first},n{last}"));
         let over = over.unwrap_or_default();
         let between = |step: usize| {
-            self.remarks_behind(step).map(|remark| format!("Note over {over}: {}", plain(remark)))
+            self.remarks_after(step).map(|remark| format!("Note over {over}: {}", plain(remark)))
         };
         between(0).for_each(&mut line);
         for moment in &self.steps {
@@ -44,8 +44,8 @@ impl Story {
         }
         if let Some((heading, lines)) = self.closing() {
             let lines = lines.iter().flat_map(|line| wrap(line, 2 * COLUMNS));
-            let told = in_lines(std::iter::once(heading).chain(lines));
-            line(format!("Note over {over}: {told}"));
+            let note = in_lines(std::iter::once(heading).chain(lines));
+            line(format!("Note over {over}: {note}"));
         }
         page
     }
@@ -53,10 +53,10 @@ impl Story {
     /// Returns the lines for one step: its message arrow, if any, and a note with its effects.
     fn signals(&self, moment: &Moment) -> Vec<String> {
         let (node, number) = (moment.node, self.number_of(moment.number));
-        let (subject, _) = shortened(&moment.subject, MESSAGE);
-        let told = moment.events.iter().map(|event| format!("tells {event}"));
+        let (subject, _) = shortened(&self.named(&moment.subject), MESSAGE);
+        let effects = self.events_of(moment).into_iter().chain(self.changes_of(moment));
         let mut came: Vec<String> =
-            told.chain(moment.changes.iter().cloned()).map(|line| folded(&line, COLUMNS)).collect();
+            effects.map(|line| folded(&line, COLUMNS)).collect();
         if came.len() > LINES {
             came.truncate(LINES - 1);
             came.push("…".to_string());
@@ -72,7 +72,7 @@ impl Story {
                 let said = plain(&format!("{number}. {subject}"));
                 signals.push(format!("n{from}{arrow}n{node}: {said}"));
             }
-            _ => came.insert(0, format!("{number}. {}", folded(&moment.label, COLUMNS))),
+            _ => came.insert(0, format!("{number}. {}", folded(&self.label_of(moment), COLUMNS))),
         }
         if !came.is_empty() {
             signals.push(format!("Note over n{node}: {}", in_lines(came)));

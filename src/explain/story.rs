@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::protocol::NodeId;
 use crate::simulate::Later;
 use crate::words::many;
 
@@ -171,9 +172,29 @@ impl Story {
 
     /// Returns the displayed number of a step, which counts omitted steps. Start steps are number
     /// 0.
-    pub(super) fn number_of(&self, told: usize) -> usize {
+    pub(super) fn number_of(&self, number: usize) -> usize {
         let starts = self.steps.iter().take_while(|moment| moment.kind == StepKind::Start).count();
-        (self.left_out + told).saturating_sub(starts)
+        (self.left_out + number).saturating_sub(starts)
+    }
+
+    /// Replaces the node ids in a printed value with the nodes' names.
+    pub(super) fn named(&self, value: &str) -> String {
+        NodeId::renamed(value, &|node| self.nodes.get(node.index()).cloned().unwrap_or_default())
+    }
+
+    /// Returns a step's label with names in its subject. The rest of the label has names already.
+    pub(super) fn label_of(&self, moment: &Moment) -> String {
+        moment.label.replacen(&moment.subject, &self.named(&moment.subject), 1)
+    }
+
+    /// Returns one line for each change that a step made to its node.
+    pub(super) fn changes_of(&self, moment: &Moment) -> Vec<String> {
+        moment.changes.iter().map(|change| self.named(change)).collect()
+    }
+
+    /// Returns one line for each event that a step emitted.
+    pub(super) fn events_of(&self, moment: &Moment) -> Vec<String> {
+        moment.events.iter().map(|event| format!("emits {}", self.named(event))).collect()
     }
 
     fn in_words(&self, moment: &Moment) -> String {
@@ -183,14 +204,14 @@ impl Story {
 
     /// Describes a step and its effects, without its number or node.
     pub(super) fn step_in_words(&self, moment: &Moment) -> String {
-        let mut line = moment.label.clone();
+        let mut line = self.label_of(moment);
         // Remarks on the initial state are attached to the first step.
-        let first = self.remarks_behind(0).filter(|_| moment.number == 1);
+        let first = self.remarks_after(0).filter(|_| moment.number == 1);
         let mut effects: Vec<String> = first.map(str::to_string).collect();
-        effects.extend(moment.changes.iter().cloned());
+        effects.extend(self.changes_of(moment));
         effects.extend(self.sends_in_words(&moment.sends));
-        effects.extend(moment.events.iter().map(|event| format!("tells {event}")));
-        effects.extend(self.remarks_behind(moment.number).map(str::to_string));
+        effects.extend(self.events_of(moment));
+        effects.extend(self.remarks_after(moment.number).map(str::to_string));
         if !effects.is_empty() {
             line.push_str(" — ");
             line.push_str(&effects.join("; "));
@@ -199,8 +220,8 @@ impl Story {
     }
 
     /// Returns the remarks that follow step `number`.
-    pub(super) fn remarks_behind(&self, number: usize) -> impl Iterator<Item = &str> {
-        let there = self.remarks.iter().filter(move |(behind, _)| *behind == number);
+    pub(super) fn remarks_after(&self, number: usize) -> impl Iterator<Item = &str> {
+        let there = self.remarks.iter().filter(move |(after, _)| *after == number);
         there.map(|(_, remark)| remark.as_str())
     }
 
@@ -215,7 +236,7 @@ impl Story {
             }
         }
         said.into_iter()
-            .map(|(message, receivers)| format!("sends {message} to {}", receivers.join(", ")))
+            .map(|(message, receivers)| format!("sends {} to {}", self.named(message), receivers.join(", ")))
             .collect()
     }
 
@@ -234,26 +255,26 @@ impl Story {
     /// Describes the ending in one line.
     pub(super) fn summary(&self) -> String {
         let steps = |number: usize| many(number, "step");
-        let (told, all) = (self.steps.len(), self.number_of(self.steps.len()));
+        let (shown, all) = (self.steps.len(), self.number_of(self.steps.len()));
         let last = match self.left_out {
             0 => String::new(),
-            _ => format!("; these are the last {told}"),
+            _ => format!("; these are the last {shown}"),
         };
         match &self.ending {
             Ending::Breaks { step: 0, invariant, .. } => {
-                format!("{invariant} never holds: it is broken before the first step")
+                format!("{invariant} is violated in the initial state")
             }
             Ending::Breaks { step, invariant, .. } if self.number_of(*step) == 0 => {
-                format!("{invariant} is broken as soon as all have started")
+                format!("{invariant} is violated as soon as all nodes have started")
             }
             Ending::Breaks { step, invariant, .. } => {
-                format!("{invariant} is broken in {}{last}", steps(self.number_of(*step)))
+                format!("{invariant} is violated after {}{last}", steps(self.number_of(*step)))
             }
-            Ending::RanToEnd => format!("{}, and nothing broke{last}", steps(all)),
+            Ending::RanToEnd => format!("{}, without a violation{last}", steps(all)),
             Ending::Stalls { invariant, .. } => {
-                format!("{invariant} does not come about in {}{last}", steps(all))
+                format!("{invariant} is not reached in {}{last}", steps(all))
             }
-            Ending::WentAnotherWay { at, .. } => format!("goes another way at step {at}"),
+            Ending::WentAnotherWay { at, .. } => format!("the replay diverges at step {at}"),
         }
     }
 
@@ -281,7 +302,7 @@ impl Story {
                 if enabled.len() > shown {
                     lines.push(format!("  … and {} more", enabled.len() - shown));
                 }
-                Some((format!("step {at} goes another way"), lines))
+                Some((format!("the replay diverges at step {at}"), lines))
             }
         }
     }
@@ -323,8 +344,8 @@ impl Story {
             .collect();
         match names.as_slice() {
             [] => None,
-            [one] => Some(format!("not shown, since nothing happens there: {one}")),
-            many => Some(format!("not shown, since nothing happens there: {}", many.join(", "))),
+            [one] => Some(format!("idle nodes, not shown: {one}")),
+            many => Some(format!("idle nodes, not shown: {}", many.join(", "))),
         }
     }
 }

@@ -551,7 +551,7 @@ mod tests {
             (
                 13,
                 " 14  n2: deliver Vote { term: 1 } from n1 — \
-                 role: Candidate { votes: [n2] } → Leader; tells Elected { term: 1 }",
+                 role: Candidate { votes: [n2] } → Leader; emits Elected { term: 1 }",
             ),
         ] {
             assert_eq!(words[at], expected);

@@ -13,6 +13,8 @@ const LAST: usize = 14;
 const ACTION: usize = 36;
 /// The minimum width of the notes.
 const REMARKS: usize = 32;
+/// The most lines for one note. Only values of several hundred characters are cut off.
+const NOTE_LINES: usize = 12;
 /// The minimum and maximum distance between two nodes' lines.
 const PITCH: (usize, usize) = (8, 24);
 
@@ -212,16 +214,17 @@ impl<'a> Page<'a> {
         if matches!(&self.story.ending, Ending::Breaks { step, .. } if *step == number) {
             row.put(5, "✗", Ink::Fault);
         }
+        let subject = self.story.named(&moment.subject);
         let whole = match (moment.kind, moment.from) {
             (StepKind::Deliver | StepKind::Drop | StepKind::Duplicate, Some(from))
                 if from != moment.node =>
             {
-                self.arrow(&mut row, moment, from)
+                self.arrow(&mut row, moment, &subject, from)
             }
-            _ => self.mark(&mut row, moment),
+            _ => self.mark(&mut row, moment, &subject),
         };
         self.up[moment.node] = moment.up;
-        let remarks = self.remarks_on(moment, whole);
+        let remarks = self.remarks_on(moment, &subject, whole);
         let mut remarks = remarks.into_iter();
         if let Some((remark, ink)) = remarks.next() {
             row.put(self.remarks, &remark, ink);
@@ -237,7 +240,7 @@ impl<'a> Page<'a> {
 
     /// Draws the remarks that follow a step.
     fn between(&mut self, step: usize) {
-        for remark in self.story.remarks_behind(step) {
+        for remark in self.story.remarks_after(step) {
             self.line(&format!("{}{remark}", " ".repeat(FIRST - 5)), Ink::Strong);
             self.rows.push(self.lifelines());
         }
@@ -245,14 +248,14 @@ impl<'a> Page<'a> {
 
     /// Returns the notes on a step: its full subject unless the label is `whole`, its changes and
     /// its events.
-    fn remarks_on(&self, moment: &Moment, whole: bool) -> Vec<(String, Ink)> {
+    fn remarks_on(&self, moment: &Moment, subject: &str, whole: bool) -> Vec<(String, Ink)> {
         let width = PAGE.saturating_sub(self.remarks).max(REMARKS);
         let mut said = Vec::new();
-        let mut say = |text: &str, most: usize, ink: Ink| {
+        let mut say = |text: &str, ink: Ink| {
             let mut lines = wrap(text, width);
-            if lines.len() > most {
-                lines.truncate(most);
-                lines[most - 1] = folded(&format!("{} …", lines[most - 1]), width);
+            if lines.len() > NOTE_LINES {
+                lines.truncate(NOTE_LINES);
+                lines[NOTE_LINES - 1] = folded(&format!("{} …", lines[NOTE_LINES - 1]), width);
             }
             said.extend(lines.into_iter().map(|line| (line, ink)));
         };
@@ -267,25 +270,22 @@ impl<'a> Page<'a> {
             Some(step) => format!("sent in step {}", self.story.number_of(step)),
             None => String::new(),
         };
-        match (whole, since.as_str()) {
-            (true, "") => {}
-            (true, since) => say(since, 1, Ink::Faint),
-            (false, "") => say(&moment.subject, 3, Ink::Message),
-            (false, since) => {
-                say(&moment.subject, 3, Ink::Message);
-                say(since, 1, Ink::Faint);
-            }
+        if !whole {
+            say(subject, Ink::Message);
+        }
+        if !since.is_empty() {
+            say(&since, Ink::Faint);
         }
         if moment.kind == StepKind::Duplicate {
-            say("doubled on its way", 1, Ink::Faint);
+            say("duplicated in flight", Ink::Faint);
         }
-        moment.changes.iter().for_each(|change| say(change, 2, Ink::Plain));
-        moment.events.iter().for_each(|event| say(&format!("tells {event}"), 2, Ink::Strong));
+        self.story.changes_of(moment).iter().for_each(|change| say(change, Ink::Plain));
+        self.story.events_of(moment).iter().for_each(|event| say(event, Ink::Strong));
         said
     }
 
     /// Draws a message arrow, and returns whether its label shows the whole message.
-    fn arrow(&self, row: &mut TextRow, moment: &Moment, from: usize) -> bool {
+    fn arrow(&self, row: &mut TextRow, moment: &Moment, subject: &str, from: usize) -> bool {
         let (Some(start), Some(end)) = (self.lines[from], self.lines[moment.node]) else {
             return false;
         };
@@ -312,23 +312,23 @@ impl<'a> Page<'a> {
         let (near, far) =
             if rightward { (low, low + self.pitch) } else { (high - self.pitch, high) };
         let room = |low: usize, high: usize| (high - low).saturating_sub(4);
-        let (short, whole) = shortened(&moment.subject, room(near, far));
+        let (short, whole) = caption(subject, room(near, far));
         if whole || high - low == self.pitch {
             label(row, near, far, &short, ink);
             return whole;
         }
-        let (short, whole) = shortened(&moment.subject, room(low, high));
+        let (short, whole) = caption(subject, room(low, high));
         label(row, low, high, &short, ink);
         whole
     }
 
     /// Draws a step that involves one node, and returns whether its label shows the whole subject.
-    fn mark(&self, row: &mut TextRow, moment: &Moment) -> bool {
+    fn mark(&self, row: &mut TextRow, moment: &Moment, subject: &str) -> bool {
         let Some(column) = self.lines[moment.node] else { return false };
         let (sign, before, ink) = match moment.kind {
             StepKind::Deliver => ("↩", String::new(), Ink::Message),
             StepKind::Drop => ("✗", "dropped ".to_string(), Ink::Fault),
-            StepKind::Duplicate => ("▷", "doubled ".to_string(), Ink::Message),
+            StepKind::Duplicate => ("▷", "copied ".to_string(), Ink::Message),
             StepKind::Action => ("●", String::new(), Ink::Message),
             StepKind::Timeout => ("⏱", String::new(), Ink::Timer),
             StepKind::Input => {
@@ -343,9 +343,9 @@ impl<'a> Page<'a> {
         };
         let last = self.lines.iter().flatten().max() == Some(&column);
         let room = if last { self.last - 4 } else { self.pitch - 3 };
-        let (short, whole) = shortened(&moment.subject, room.saturating_sub(before.len()).max(3));
+        let (short, whole) = caption(subject, room.saturating_sub(before.len()));
         row.put(column, sign, ink);
-        row.put(column + 2, &folded(&format!("{before}{short}"), room), ink);
+        row.put(column + 2, &folded(format!("{before}{short}").trim_end_matches([' ', ':']), room), ink);
         whole
     }
 
@@ -374,8 +374,22 @@ impl<'a> Page<'a> {
     }
 }
 
+/// Shortens a value to `width` columns without cutting through a word, and returns whether nothing
+/// was lost. If the values of its fields do not fit, only its name is left, or nothing.
+fn caption(value: &str, width: usize) -> (String, bool) {
+    let (short, whole) = shortened(value, width);
+    if whole || !short.ends_with('…') {
+        return (short, whole);
+    }
+    let name = value.split(['(', '{', '[', ' ']).next().unwrap_or_default();
+    (if name.chars().count() <= width { name.to_string() } else { String::new() }, false)
+}
+
 /// Centres a label between two columns, padded with spaces if there is room.
 fn label(row: &mut TextRow, low: usize, high: usize, text: &str, ink: Ink) {
+    if text.is_empty() {
+        return;
+    }
     let width = text.chars().count();
     let padded = if width + 6 <= high - low { format!(" {text} ") } else { text.to_string() };
     let left = low + (high - low + 1).saturating_sub(padded.chars().count()) / 2;
@@ -432,6 +446,27 @@ mod tests {
         ] {
             golden(name, &tell(&scenario, steps, None).to_text());
         }
+    }
+
+    #[test]
+    fn a_caption_never_ends_in_the_middle_of_a_value() {
+        let value = "Promise { round: 12, value: Some(Value(7)) }";
+        for (width, expected) in [(30, "Promise(12, Some(Value(7)))"), (16, "Promise"), (6, "")] {
+            assert_eq!(caption(value, width), (expected.to_string(), false));
+        }
+    }
+
+    #[test]
+    fn every_format_calls_a_node_by_one_name() {
+        // These names look like ids, so renaming twice would show.
+        let story = tell(&scenario(3).names(&["n1", "n2", "n3"]), &two_leaders(), None);
+        let first = &story.steps_in_words()[0];
+        assert!(first.contains("n1: timeout") && first.contains("Some(n1)"), "{first}");
+        assert!(story.steps_in_words()[1].contains("n1: deliver Ping from n3"));
+        for text in [story.to_text(), story.steps_in_words().join("\n")] {
+            assert!(!text.contains("n0") && text.contains("votes: [n1]"), "{text}");
+        }
+        assert!(story.to_mermaid().contains("None → Some(n3)"));
     }
 
     #[test]

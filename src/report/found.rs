@@ -30,7 +30,7 @@ pub(crate) fn of_found(
         let file = Counterexample::new(scenario, trace, violation, FoundBy::Explore, minimality);
         return (scenario.clone(), file);
     }
-    observer.found(&format!("`{}` breaks", found.invariant));
+    observer.found(&format!("`{}` is violated", found.invariant));
     let (sought, by, effort) = (&found.invariant, FoundBy::Explore, Effort::default());
     match short_trace((scenario, &trace, sought), None, by.clone(), effort, observer) {
         Ok(short) => (short.scenario, short.file),
@@ -95,7 +95,7 @@ pub(crate) fn of_failure(
     if !replays && !stalls {
         return None;
     }
-    observer.found(&format!("run {run} breaks `{}`", violation.invariant));
+    observer.found(&format!("run {run} violates `{}`", violation.invariant));
     let by = FoundBy::Simulate { seed: *seed, run: *run };
     let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
     let sought = violation.invariant.as_str();

@@ -38,7 +38,7 @@ fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, checks_progress: bool
     let mut evidence = evidence.clone();
     let has_checks = checks_progress || scenario.invariants.len() + scenario.goals.len() > 0;
     if !has_checks && evidence.unreached.is_empty() {
-        let nothing = "anything to check, for it has no invariant and no goal";
+        let nothing = "anything to check, because it has no invariant and no goal";
         evidence.unreached.push(nothing.to_string());
     }
     evidence.verdict().in_names(scenario)
@@ -141,7 +141,7 @@ pub struct ExploreReport {
     /// The recovery invariants that hold, each with the maximum number of timeouts needed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recovers: Vec<(String, u32)>,
-    /// What was shown of each `recovers` and `settles` invariant that holds, with the cases covered.
+    /// What was shown of each `recovers` and `converges` invariant that holds, with the cases covered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recovery: Vec<String>,
     /// Notes on what may not have been tested.

@@ -97,7 +97,7 @@ pub(crate) fn recheck(
     if let Some(Replay::Breaks { steps, violation }) = again {
         let reason = declared.in_names(&violation.reason);
         let covered =
-            format!("it still breaks `{}` with the file's scheduler", violation.invariant);
+            format!("it still violates `{}` with the file's scheduler", violation.invariant);
         let steps = steps.saturating_sub(starts_in(&file.steps));
         let standing = Standing::StillBreaks { steps, reason: reason.clone() };
         let violation = Some(Violation { reason, ..violation });
@@ -117,12 +117,12 @@ pub(crate) fn recheck(
         Replay::WentAnotherWay(detour) => {
             let (step, why) = (format!("step {} ({})", detour.at + 1, detour.step), &detour.why);
             if file.run.is_some() {
-                return (None, unchecked(format!("does not come to `{}`: {why}", file.invariant)));
+                return (None, unchecked(format!("does not reach `{}`: {why}", file.invariant)));
             } else if file.breaks_nothing() {
                 return (None, unchecked(format!("{step} cannot happen any more: {why}")));
             } else if !is_led_to(&file.steps, detour.at) {
                 stale = Some(format!(
-                    "the file says nothing any more: {step} cannot happen, and nothing before leads \
+                    "the file is stale: {step} cannot happen, and nothing before leads \
                      to it; find the violation again, or remove the file"
                 ));
             }
@@ -290,7 +290,7 @@ impl<'a> Hunt<'a> {
         self.unproved = Some("a search cannot check progress within a time".to_string());
         // Any change to the protocol may have shifted the random numbers that the stall depended on.
         if let Some((run, violation)) = run.still_failing(self.restored, goal) {
-            let place = format!("its plan still fails `{goal}` with the draws of run {}", run.run);
+            let place = format!("its plan still fails `{goal}` with the random choices of run {}", run.run);
             return Break(HuntEnd::Found { violation, steps: run.steps as usize, place });
         }
         self.sampled += Rerun::REPETITIONS;
@@ -374,7 +374,7 @@ impl<'a> Hunt<'a> {
                 if violation.invariant != *invariant {
                     return Break(masked_by(&violation.invariant, &violation.reason));
                 }
-                let place = format!("run {run} of seed {seed} still breaks `{invariant}`");
+                let place = format!("run {run} of seed {seed} still violates `{invariant}`");
                 return Break(HuntEnd::Found { violation, steps: failure.trace.len(), place });
             }
             self.sampled += simulated.runs;
@@ -449,7 +449,7 @@ impl<'a> Hunt<'a> {
 fn found_in(trace: &[AnyStep], violation: Violation) -> HuntEnd {
     let steps = trace.len() - starts_in(trace);
     let place =
-        format!("another run of {} still breaks `{}`", many(steps, "step"), violation.invariant);
+        format!("another run of {} still violates `{}`", many(steps, "step"), violation.invariant);
     HuntEnd::Found { violation, steps, place }
 }
 

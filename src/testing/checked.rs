@@ -213,14 +213,14 @@ impl<P: Saved> Checked<P> {
     #[track_caller]
     pub fn assert_holds(&self) {
         if self.verdict.holds() {
-            for what in &self.untested {
-                eprintln!("{}; note: {what}", self.system);
+            if !self.untested.is_empty() {
+                eprintln!("{}; note: {}", self.system, self.untested.join("\nnote: "));
             }
             return;
         }
         match &self.counterexample {
-            Some(_) => panic!("{}\n{}", self.system, self.failure_in_words()),
-            None => panic!("{}\n{}", self.system, self.verdict_with_notes()),
+            Some(_) => panic!("{}\nscenario {}", self.failure_in_words(), self.system),
+            None => panic!("{}\nscenario {}", self.verdict_with_notes(), self.system),
         }
     }
 

@@ -195,7 +195,7 @@ fn out_of_memory() -> Option<String> {
     let (taken, allowed) = (memory::resident()?, CheckWatch::allowed()?);
     (taken >= allowed).then(|| {
         let mebibytes = allowed >> 20;
-        format!("out of memory: {mebibytes} MiB are taken; give it more memory")
+        format!("out of memory: {mebibytes} MiB are in use; give it more memory")
     })
 }
 
@@ -214,7 +214,7 @@ fn in_words(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String 
     }
     match progress {
         Progress::Exploring { states, frontier, depth, .. } => {
-            format!("{}, {frontier} of them waiting, depth {depth}", many(states, "state"))
+            format!("{}, {frontier} queued, depth {depth}", many(states, "state"))
         }
         Progress::Simulating { runs, of, .. } => match of {
             Some(of) => format!("{runs} of {}", many(of, "run")),

@@ -4,7 +4,6 @@ mod check;
 mod kinds;
 mod look;
 
-use clap::ValueEnum;
 
 use super::Misread;
 use super::calls::Call;
@@ -16,7 +15,8 @@ pub use check::{Checked, Options, check};
 pub use look::{Answers, Looked, Operation, Situation, Told, look};
 
 /// The objects that a history can be checked against.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 pub enum Object {
     /// One value: read, write, cas, append, delete
     Register,

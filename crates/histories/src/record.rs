@@ -5,7 +5,6 @@ mod order;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use clap::ValueEnum;
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -33,7 +32,8 @@ impl fmt::Display for Process {
 }
 
 /// What `"ok": false` means in a record of a whole operation.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 #[non_exhaustive]
 pub enum OkFalse {
     /// The outcome is unknown

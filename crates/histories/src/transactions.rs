@@ -20,7 +20,6 @@ mod levels;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use clap::ValueEnum;
 use splitbrain_invariants::{
     Access, Fate, Isolation, IsolationChecker, Serialization, Timing, Transaction, Unfit,
 };
@@ -32,8 +31,9 @@ use super::{Misread, Place};
 
 pub use levels::{Finding, Findings};
 
-/// The levels of isolation, as a flag of the command line takes them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+/// The isolation levels that a history can be checked against.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 #[non_exhaustive]
 pub enum Level {
     /// Transactions seem to run one after the other
