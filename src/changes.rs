@@ -4,14 +4,16 @@ use std::fmt::Debug;
 
 use crate::shape::{Shape, folded};
 
-/// Values are shortened to this many columns.
-const WIDEST: usize = 120;
+/// The width to which values are shortened in violation reasons, which are saved in files.
+const IN_REASONS: usize = 60;
+/// The same in traces, which have room for more.
+const IN_TRACES: usize = 160;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const SHORT: usize = 30;
 
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
-    Printout::of(one).changes_to(&Printout::of(other))
+    Printout::of(one).changes_within(&Printout::of(other), IN_REASONS)
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.
@@ -29,21 +31,31 @@ impl Printout {
 
     /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
     pub(super) fn changes_to(&self, after: &Printout) -> Vec<String> {
+        self.changes_within(after, IN_TRACES)
+    }
+
+    fn changes_within(&self, after: &Printout, width: usize) -> Vec<String> {
         if self.text == after.text {
             return Vec::new();
         }
-        let mut found = Vec::new();
+        let mut found = Changes { lines: Vec::new(), width };
         compare("", &self.shape, &after.shape, &mut found);
-        if found.is_empty() {
+        if found.lines.is_empty() {
             // The texts differ only in something that parsing discards, such as spaces.
-            let (before, after) = (folded(&self.text, WIDEST), folded(&after.text, WIDEST));
+            let (before, after) = (folded(&self.text, width), folded(&after.text, width));
             note("", &format!("{before} → {after}"), &mut found);
         }
-        found
+        found.lines
     }
 }
 
-fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
+/// The differences found so far, and the width to which their values are shortened.
+struct Changes {
+    lines: Vec<String>,
+    width: usize,
+}
+
+fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Changes) {
     if before == after {
         return;
     }
@@ -63,7 +75,7 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
                     compare(path, old, new, found);
                 }
                 _ if before.to_string().chars().count() <= SHORT => {
-                    note(path, &replaced(before, after), found);
+                    note(path, &replaced(before, after, found.width), found);
                 }
                 _ => {
                     for (at, (old, new)) in items.iter().zip(others).enumerate() {
@@ -76,7 +88,7 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
         (Shape::Set(items), Shape::Set(others)) => {
             let lost = items.iter().filter(|item| !others.contains(item)).collect();
             let won = others.iter().filter(|item| !items.contains(item)).collect();
-            note(path, &shrunk_and_grown(lost, won, Shape::Set), found);
+            note(path, &shrunk_and_grown(lost, won, Shape::Set, found.width), found);
         }
         (Shape::Map(entries), Shape::Map(others)) => compare_maps(path, entries, others, found),
         (Shape::Map(entries), Shape::Set(others)) if others.is_empty() => {
@@ -85,13 +97,13 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Vec<String>) {
         (Shape::Set(items), Shape::Map(others)) if items.is_empty() => {
             compare_maps(path, &[], others, found);
         }
-        _ => note(path, &replaced(before, after), found),
+        _ => note(path, &replaced(before, after, found.width), found),
     }
 }
 
 /// Compares lists of equal length and few differences by index. Otherwise reports what was removed
 /// and added between their common prefix and suffix.
-fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Vec<String>) {
+fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Changes) {
     if before.len() == after.len() {
         let differing = before.iter().zip(after).filter(|(old, new)| old != new).count();
         if differing <= 2 || differing * 2 <= before.len() {
@@ -107,14 +119,14 @@ fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Vec<
     let tail = ends.take(shortest - head).take_while(|(old, new)| old == new).count();
     let lost = before[head..before.len() - tail].iter().collect();
     let won = after[head..after.len() - tail].iter().collect();
-    note(path, &shrunk_and_grown(lost, won, Shape::List), found);
+    note(path, &shrunk_and_grown(lost, won, Shape::List, found.width), found);
 }
 
 fn compare_maps(
     path: &str,
     before: &[(Shape, Shape)],
     after: &[(Shape, Shape)],
-    found: &mut Vec<String>,
+    found: &mut Changes,
 ) {
     let value = |map: &[(Shape, Shape)], key: &Shape| {
         map.iter().find(|(other, _)| other == key).map(|(_, value)| value.clone())
@@ -142,26 +154,27 @@ fn shrunk_and_grown(
     lost: Vec<&Shape>,
     won: Vec<&Shape>,
     around: fn(Vec<Shape>) -> Shape,
+    width: usize,
 ) -> String {
     let half = |sign: char, items: Vec<&Shape>| {
         let bracketed = around(items.iter().map(|item| (*item).clone()).collect());
-        (!items.is_empty()).then(|| format!("{sign} {}", bracketed.folded(WIDEST)))
+        (!items.is_empty()).then(|| format!("{sign} {}", bracketed.folded(width)))
     };
     let halves: Vec<String> = [half('−', lost), half('+', won)].into_iter().flatten().collect();
     halves.join(" ")
 }
 
-fn replaced(before: &Shape, after: &Shape) -> String {
-    format!("{} → {}", before.folded(WIDEST), after.folded(WIDEST))
+fn replaced(before: &Shape, after: &Shape, width: usize) -> String {
+    format!("{} → {}", before.folded(width), after.folded(width))
 }
 
 fn below(path: &str, field: &str) -> String {
     if path.is_empty() { field.to_string() } else { format!("{path}.{field}") }
 }
 
-fn note(path: &str, said: &str, found: &mut Vec<String>) {
+fn note(path: &str, said: &str, found: &mut Changes) {
     let path = if path.is_empty() { "state" } else { path };
-    found.push(format!("{path}: {said}"));
+    found.lines.push(format!("{path}: {said}"));
 }
 
 #[cfg(test)]
@@ -214,6 +227,6 @@ mod tests {
         let long = format!("S {{ text: {:?} }}", "x".repeat(200));
         let [line] = changes("S { text: \"\" }", &long).try_into().expect("one change");
         assert!(line.ends_with('…'), "{line}");
-        assert!(line.chars().count() < 140, "{line}");
+        assert!(line.chars().count() < 80, "{line}");
     }
 }

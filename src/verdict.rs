@@ -62,7 +62,10 @@ impl fmt::Display for Omission {
             }
             Omission::Symmetry(why) => write!(f, "symmetry was not proved: {why}"),
             Omission::UnsoundReduction(why) => {
-                write!(f, "the declaration of obsolete messages (Protocol::ignores) is wrong: {why}")
+                write!(
+                    f,
+                    "the declaration of obsolete messages (Protocol::ignores) is wrong: {why}"
+                )
             }
             Omission::TruncatedRuns { runs: 1, steps } => {
                 write!(f, "a run was cut short after {}", many(*steps, "step"))

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    splitbrain_cli::workshop::benchmark("bench", |_| true)
+    splitbrain_cli::bench::benchmark("bench", |_| true)
 }

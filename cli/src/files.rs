@@ -4,7 +4,8 @@
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use splitbrain::counterexample::{decoded, read, try_to_write};
+use splitbrain::catalog::{AnyModel, Catalog};
+use splitbrain::counterexample::{FileError, Header, decoded, read, try_to_write};
 
 use crate::arguments::Command;
 use crate::session::Problem;
@@ -46,8 +47,26 @@ pub(crate) fn standard_input(
     Ok((STANDARD_INPUT.to_string(), text))
 }
 
+/// Returns the model that a counterexample belongs to.
+///
+/// A file saved by a test names its scenario in place of a model. If the catalog has only one
+/// model, and that has the scenario, the file belongs to it.
+pub(crate) fn model_of<'a>(
+    catalog: &'a Catalog,
+    text: &str,
+    place: &str,
+) -> Result<&'a dyn AnyModel, FileError> {
+    let header = Header::parse(text, place)?;
+    match catalog.models().collect::<Vec<_>>()[..] {
+        [only] if header.model == header.scenario && only.scenario(&header.scenario).is_ok() => {
+            Ok(only)
+        }
+        _ => catalog.model_of(text, place),
+    }
+}
+
 /// Fails early if the command cannot write one of its output files.
-pub(crate) fn try_what_is_written(command: &Command) -> Result<(), Problem> {
+pub(crate) fn check_outputs(command: &Command) -> Result<(), Problem> {
     for path in written(command).into_iter().filter(|path| !is_standard(path)) {
         try_to_write(&path)?;
     }
@@ -66,7 +85,7 @@ fn written(command: &Command) -> Vec<PathBuf> {
         Command::Shrink(it) => vec![it.out.clone()],
         Command::Explain(it) => vec![it.out.clone()],
         Command::Reach(it) => vec![it.out.clone()],
-        Command::Cover(it) => vec![Some(it.out.join("any"))],
+        Command::GenTests(it) => vec![Some(it.out.join("any"))],
         Command::List(it) => vec![it.markdown.clone()],
         Command::Bugs(it) => {
             let tables = [&it.markdown, &it.hits, &it.guidance].map(Clone::clone);
@@ -76,11 +95,11 @@ fn written(command: &Command) -> Vec<PathBuf> {
         | Command::Check(_)
         | Command::Replay(_)
         | Command::Play(_)
-        | Command::Follow(_)
+        | Command::CheckLog(_)
         | Command::Linearize(_)
-        | Command::Serialize(_)
+        | Command::CheckIsolation(_)
         | Command::Bench(_)
-        | Command::Completions { .. } => vec![],
+        | Command::Completions(_) => vec![],
     };
     files.into_iter().flatten().collect()
 }

@@ -1,87 +1,112 @@
-//! The splitbrain command line: it explores, simulates, shrinks and explains distributed protocols.
-//! With a catalog of your own it does so for your models:
+//! The splitbrain command line, as a library. [`run_scenarios`] gives your own protocol the
+//! commands `check`, `explore`, `simulate`, `play`, `replay`, `explain` and `shrink`:
 //!
 //! ```no_run
-//! use std::process::ExitCode;
-//!
-//! fn main() -> ExitCode {
-//!     let catalog = splitbrain::catalog::Catalog::new(); // .with(MyModel)
-//!     splitbrain_cli::run_as("myprotocols", env!("CARGO_PKG_VERSION"), catalog)
-//! }
+//! # use splitbrain::{Saved, Scenario};
+//! # fn example<P: Saved>(no_faults: fn() -> Scenario<P>, one_crash: fn() -> Scenario<P>)
+//! # -> std::process::ExitCode {
+//! splitbrain_cli::run_scenarios("counter", [no_faults(), one_crash()])
+//! # }
 //! ```
 //!
-//! Standard output is the same for the same request, whatever the machine and the day: times and
-//! rates are shown on standard error only. `bench`, whose answer they are, is the exception.
+//! For several protocols, parameters or named bugs, pass a [`Catalog`] to [`run_as`].
 //!
-//! - `arguments` says which commands and flags there are; models' parameters are flags, too;
-//! - `commands` holds a file for each command, `print` a file for each kind of report;
-//! - `play` is the page on which one steps through a scenario, and its server;
-//! - `progress` is the only place that knows a clock: it shows how far engines are, and ends them;
-//! - `books` is the file that a campaign is kept in, `files` reads and tries those that people name;
-//! - `workshop` runs what measures splitbrain, a crate of its own, for `bench`;
-//! - `session` is what every command needs: the catalog, where to print, the exit codes.
+//! Depend on this crate with `default-features = false` to build only what those commands need.
+//! The README lists the features.
+//!
+//! Redirected standard output depends only on the command, except for `bench`. Rates and progress
+//! go to standard error.
 
 #![warn(missing_docs)]
-// They panic where nobody reads.
+// `println!` panics if the reader has closed the pipe.
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
 mod arguments;
-mod books;
+#[cfg(feature = "dev-tools")]
+#[doc(hidden)]
+pub mod bench;
+mod campaign_file;
 mod commands;
 mod files;
+#[cfg(feature = "dev-tools")]
+mod mann_whitney;
 mod play;
 mod print;
 mod progress;
-mod ranks;
 mod session;
 mod shard;
 mod values;
+
+// The former name.
+#[cfg(feature = "dev-tools")]
 #[doc(hidden)]
-pub mod workshop;
+pub use bench as workshop;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use splitbrain::catalog::Catalog;
+use splitbrain::catalog::{Catalog, Scenarios};
+use splitbrain::{Saved, Scenario};
 
 use session::Session;
 
-/// What the workshop takes from here: how commands are asked, and how they print.
+/// The flags and output helpers that the repository's benchmarks share.
 #[doc(hidden)]
 pub mod inside {
     pub use crate::arguments::{Bench, Common};
     pub use crate::print::{Mood, Page, count};
-    pub use crate::progress::{Stopwatch, processor};
+    pub use crate::progress::Stopwatch;
+    #[cfg(feature = "dev-tools")]
+    pub use crate::progress::processor;
     pub use crate::session::{Problem, Session, exit};
 }
 
-/// The `splitbrain` command line on the arguments of this process.
+/// Runs a command line for these scenarios, on the arguments of this process.
 ///
-/// Exit codes: 0 holds, 1 violated, 2 a request or a file that makes no sense, 3 inconclusive,
-/// 4 vacuous.
+/// `name` is the name of both the program and its only model: `counter check counter`. That
+/// command explores and simulates every scenario, and other commands select one with `--scenario`.
+/// If a scenario is too large to explore, choose its engine with [`Scenarios`] and call [`run_as`].
 ///
 /// # Panics
-/// When a parameter of a model is called like a flag of the command line.
+/// If two scenarios have the same name.
+#[track_caller]
+pub fn run_scenarios<P: Saved>(
+    name: &'static str,
+    scenarios: impl IntoIterator<Item = Scenario<P>>,
+) -> ExitCode {
+    let model = scenarios.into_iter().fold(Scenarios::new(name), Scenarios::check);
+    let version = concat!("(splitbrain ", env!("CARGO_PKG_VERSION"), ")");
+    run_as(name, version, Catalog::new().with(model))
+}
+
+/// Runs the `splitbrain` command line on the arguments of this process.
+///
+/// The exit codes are 0 for holds, 1 for violated, 2 for an invalid command or file, 3 for
+/// inconclusive and 4 for vacuous.
+///
+/// # Panics
+/// If a model's parameter has the name of a flag.
 pub fn run(catalog: Catalog) -> ExitCode {
     run_as("splitbrain", env!("CARGO_PKG_VERSION"), catalog)
 }
 
-/// As [`run`], for a program of another name and version.
+/// Like [`run`], for a program with its own name and version.
 ///
 /// # Panics
-/// When a parameter of a model is called like a flag of the command line.
+/// If a model's parameter has the name of a flag.
 pub fn run_as(name: &'static str, version: &'static str, catalog: Catalog) -> ExitCode {
     let (mut out, mut err) = (io::stdout(), io::stderr());
     ExitCode::from(answer(name, version, &catalog, std::env::args_os(), &mut out, &mut err))
 }
 
-/// Answers one command line, the program's name first, and returns its exit code. Reports go to
-/// `out`, complaints to `err`; progress goes to this process's standard error. `bench` is a process
-/// of its own, and prints where this one does.
+/// Runs one command and returns its exit code. The first argument is the program's name.
+///
+/// Reports go to `out` and errors to `err`. Progress, and the output of `bench`, go to the
+/// process's own streams.
 ///
 /// # Panics
-/// When a parameter of a model is called like a flag of the command line.
+/// If a model's parameter has the name of a flag.
 pub fn answer(
     name: &'static str,
     version: &'static str,
@@ -94,8 +119,34 @@ pub fn answer(
     let command = arguments::command(name, version, catalog);
     let asked = match arguments::parse(command, &arguments, catalog) {
         Ok(asked) => asked,
-        Err(refused) => return refused.tell(out, err),
+        Err(refused) => return refused.print(out, err),
     };
     let mut session = Session::new(name, version, catalog, &asked.common, out, err);
     session.carry_out(asked.common.verbose, |session| commands::perform(session, &asked))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `cargo test -p splitbrain-cli --no-default-features --lib` takes the other branch.
+    #[test]
+    fn only_a_command_that_is_compiled_out_names_its_feature() {
+        for (line, feature, enabled) in [
+            ("linearize none.edn --as register", "histories", cfg!(feature = "histories")),
+            ("serialize --help", "histories", cfg!(feature = "histories")),
+            ("completions bash", "completions", cfg!(feature = "completions")),
+        ] {
+            let (mut out, mut err) = (Vec::new(), Vec::new());
+            let words = ["toy"].into_iter().chain(line.split(' '));
+            let code = answer("toy", "1", &Catalog::new(), words, &mut out, &mut err);
+            let err = String::from_utf8_lossy(&err);
+            assert_eq!(
+                err.contains(&format!("the feature `{feature}`")),
+                !enabled,
+                "{line}: {err}"
+            );
+            assert!(enabled || code == 2, "{line}");
+        }
+    }
 }

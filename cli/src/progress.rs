@@ -1,13 +1,12 @@
 //! Shows the engines' progress, and stops them at a time or memory limit or on a signal. This is
 //! the only module that reads a clock.
 
-use std::io::IsTerminal;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Once};
 use std::time::Duration;
 
+#[cfg(feature = "progress-bar")]
 use indicatif::{ProgressBar, ProgressStyle};
-use rustix::time::{ClockId, clock_gettime};
 use splitbrain::engine::Interrupt;
 use splitbrain::explore::estimate;
 use splitbrain::simulate::Books;
@@ -15,8 +14,8 @@ use splitbrain::testing::Cutoff;
 use splitbrain::testing::memory::{allowed, resident};
 use splitbrain::{DiskUse, Observer, Progress};
 
-use crate::arguments::Ends;
-use crate::books::Keeper;
+use crate::arguments::ResourceLimits;
+use crate::campaign_file::CampaignFile;
 use crate::print::measures::lasted as time_lasted;
 use crate::print::{bytes_in_words, count, of, roughly, tries_of};
 use crate::session::{Problem, to_stderr};
@@ -28,15 +27,13 @@ type Clock = std::time::Instant;
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// The interval between progress lines when standard error is not a terminal.
-const LINES_APART: Duration = Duration::from_secs(5);
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between updates of the live line and checks of memory.
-const LOOKS_APART: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval between writes of the campaign file, which is also written at the end.
-const BOOKS_APART: Duration = Duration::from_secs(2);
+const CAMPAIGN_INTERVAL: Duration = Duration::from_secs(2);
 /// The end of a level triggers a checkpoint if the last one is at least this old.
-const CHECKPOINTS_APART: Duration = Duration::from_secs(2);
-/// The exit code that shells report for a process killed by Ctrl-C.
-const ENDED_BY_INTERRUPT: i32 = 130;
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns whether Ctrl-C or a termination signal was received.
 pub(crate) fn interrupted() -> bool {
@@ -44,16 +41,19 @@ pub(crate) fn interrupted() -> bool {
 }
 
 /// Makes Ctrl-C and SIGTERM stop the work with a verdict. A second signal exits at once.
-fn heed_interrupts() {
-    static ONCE: Once = Once::new();
+#[cfg(feature = "signals")]
+fn handle_signals() {
+    /// The exit code that shells report for a process killed by Ctrl-C.
+    const ENDED_BY_INTERRUPT: i32 = 130;
+    static ONCE: std::sync::Once = std::sync::Once::new();
     ONCE.call_once(|| {
-        let heeded = ctrlc::set_handler(|| {
+        let installed = ctrlc::set_handler(|| {
             if INTERRUPTED.swap(true, Ordering::Relaxed) {
                 std::process::exit(ENDED_BY_INTERRUPT);
             }
-            to_stderr("ending with what is known; Ctrl-C again ends at once");
+            to_stderr("stopping with the results so far; press Ctrl-C again to exit at once");
         });
-        if let Err(error) = heeded {
+        if let Err(error) = installed {
             tracing::warn!("Ctrl-C will end this process without a verdict: {error}");
         }
     });
@@ -75,24 +75,25 @@ impl Stopwatch {
 }
 
 /// Returns the CPU time of this thread, in seconds.
+#[cfg(feature = "dev-tools")]
 pub fn processor() -> f64 {
-    let spent = clock_gettime(ClockId::ThreadCPUTime);
+    let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
 
 /// The limits on one piece of work.
 #[derive(Clone, Copy)]
-struct Allowance {
+struct Budget {
     time: Option<Duration>,
     memory: Option<u64>,
     /// Whether the memory limit is the default rather than the user's.
     by_default: bool,
 }
 
-impl Allowance {
+impl Budget {
     fn limit(&self, elapsed: Duration) -> Option<String> {
         if interrupted() {
-            return Some("interrupted by Ctrl-C or a signal to end".to_string());
+            return Some("interrupted by Ctrl-C or SIGTERM".to_string());
         }
         if let Some(time) = self.time.filter(|time| elapsed >= *time) {
             return Some(format!("out of time (--time {})", time_in_words(time)));
@@ -112,7 +113,7 @@ impl Allowance {
 pub(crate) struct Watch {
     began: Clock,
     looked: Option<Clock>,
-    allowance: Allowance,
+    budget: Budget,
     cutoff: Arc<Cutoff>,
     /// The invariant whose recovery is being checked, and the states of that search if the next
     /// progress report belongs to it.
@@ -121,7 +122,7 @@ pub(crate) struct Watch {
     /// The duration requested with `--for`, and the time spent before resuming.
     enough: Option<Duration>,
     before: Duration,
-    books: Option<Shelf>,
+    results: Option<OpenCampaign>,
     /// The time of the last checkpoint, and the maximum interval between checkpoints.
     saved: Clock,
     checkpoint_every: Duration,
@@ -130,8 +131,8 @@ pub(crate) struct Watch {
 }
 
 /// The campaign file, the time of its last write, and the error if that failed.
-struct Shelf {
-    keeper: Keeper,
+struct OpenCampaign {
+    campaign_file: CampaignFile,
     written: Option<Clock>,
     problem: Option<Problem>,
 }
@@ -139,8 +140,12 @@ struct Shelf {
 /// How progress is shown.
 enum Display {
     Nothing,
+    #[cfg(feature = "progress-bar")]
     Live(ProgressBar),
-    Lines { title: String, last: Clock },
+    Lines {
+        title: String,
+        last: Clock,
+    },
 }
 
 impl Watch {
@@ -148,37 +153,45 @@ impl Watch {
     ///
     /// # Errors
     /// A memory limit was given, but memory cannot be measured on this system.
-    pub(crate) fn new(title: &str, ends: &Ends, shown: bool) -> Result<Watch, Problem> {
-        if ends.memory.is_some() && resident().is_none() {
+    pub(crate) fn new(
+        title: &str,
+        resources: &ResourceLimits,
+        shown: bool,
+    ) -> Result<Watch, Problem> {
+        if resources.memory.is_some() && resident().is_none() {
             return Err(Problem(
-                "--memory is not supported here, for there is no /proc/self/status to read; \
+                "--memory is not supported here, because there is no /proc/self/status to read; \
                  bound the search with --states instead"
                     .to_string(),
             ));
         }
-        heed_interrupts();
+        #[cfg(feature = "signals")]
+        handle_signals();
         let now = Clock::now();
-        let display = match (shown, std::io::stderr().is_terminal()) {
-            (false, _) => Display::Nothing,
-            (true, true) => Display::Live(live_line(title)),
-            (true, false) => Display::Lines { title: title.to_string(), last: now },
+        let display = match shown {
+            false => Display::Nothing,
+            #[cfg(feature = "progress-bar")]
+            true if std::io::IsTerminal::is_terminal(&std::io::stderr()) => {
+                Display::Live(live_line(title))
+            }
+            true => Display::Lines { title: title.to_string(), last: now },
         };
-        let (time, memory) = (ends.time, memory_limit(ends));
-        let allowance = Allowance { time, memory, by_default: ends.memory.is_none() };
+        let (time, memory) = (resources.time, memory_limit(resources));
+        let budget = Budget { time, memory, by_default: resources.memory.is_none() };
         // Inside runs and monitors, memory is checked only for growth. A limit that is exceeded
         // from the start stops the work at its first progress report.
         let room = memory.filter(|limit| resident().is_some_and(|taken| taken < *limit));
-        let inside = Allowance { memory: room, ..allowance };
+        let inside = Budget { memory: room, ..budget };
         Ok(Watch {
             began: now,
             looked: None,
-            allowance,
+            budget,
             cutoff: Cutoff::new(move || inside.limit(now.elapsed())),
             recovery: (String::new(), None),
             display,
             enough: None,
             before: Duration::ZERO,
-            books: None,
+            results: None,
             saved: now,
             checkpoint_every: Duration::MAX,
             resumed: 0,
@@ -186,7 +199,7 @@ impl Watch {
     }
 
     /// Lets a campaign run for `time`, including the time `before` that it has already spent.
-    pub(crate) fn goes_on_for(&mut self, time: Option<Duration>, before: Duration) {
+    pub(crate) fn run_for(&mut self, time: Option<Duration>, before: Duration) {
         (self.enough, self.before) = (time, before);
     }
 
@@ -201,17 +214,18 @@ impl Watch {
     }
 
     /// Saves the campaign's progress to this file.
-    pub(crate) fn keeps_books(&mut self, keeper: Keeper) {
-        self.books = Some(Shelf { keeper, written: None, problem: None });
+    pub(crate) fn save_to(&mut self, campaign_file: CampaignFile) {
+        self.results = Some(OpenCampaign { campaign_file, written: None, problem: None });
     }
 
     /// Takes back the campaign file, with the error if writing it failed.
-    pub(crate) fn books_kept(&mut self) -> Option<(Keeper, Option<Problem>)> {
-        self.books.take().map(|shelf| (shelf.keeper, shelf.problem))
+    pub(crate) fn take_campaign_file(&mut self) -> Option<(CampaignFile, Option<Problem>)> {
+        self.results.take().map(|open| (open.campaign_file, open.problem))
     }
 
     /// Like [`Observer::look`], for a history check that has done `number` of `thing`.
-    pub(crate) fn placing(&mut self, number: u64, thing: &str) -> Option<String> {
+    #[cfg(feature = "histories")]
+    pub(crate) fn report_count(&mut self, number: u64, thing: &str) -> Option<String> {
         self.look_with(|elapsed| {
             let rate = number as f64 / elapsed.as_secs_f64().max(0.001);
             let seconds = elapsed.as_secs();
@@ -229,21 +243,22 @@ impl Watch {
     /// Shows progress and returns the limit that was reached, if any. Calls are rate-limited.
     fn look_with(&mut self, words: impl FnOnce(Duration) -> String) -> Option<String> {
         let now = Clock::now();
-        if self.looked.is_some_and(|last| now.duration_since(last) < LOOKS_APART) {
+        if self.looked.is_some_and(|last| now.duration_since(last) < POLL_INTERVAL) {
             return None;
         }
         self.looked = Some(now);
         let elapsed = now.duration_since(self.began);
         self.show(|| words(elapsed), now);
-        self.allowance.limit(elapsed)
+        self.budget.limit(elapsed)
     }
 
     fn show(&mut self, words: impl FnOnce() -> String, now: Clock) {
         match &mut self.display {
             Display::Nothing => {}
+            #[cfg(feature = "progress-bar")]
             Display::Live(line) => line.set_message(words()),
             Display::Lines { title, last } => {
-                if now.duration_since(*last) >= LINES_APART {
+                if now.duration_since(*last) >= LINE_INTERVAL {
                     *last = now;
                     to_stderr(&format!("{title}: {}", words()));
                 }
@@ -257,17 +272,18 @@ impl Observer for Watch {
     fn found(&mut self, what: &str) {
         match &mut self.display {
             Display::Nothing => {}
+            #[cfg(feature = "progress-bar")]
             Display::Live(line) => {
                 line.set_prefix(format!("{}: {what}", line.prefix()));
-                line.set_message("making it shorter");
+                line.set_message("shrinking");
             }
             Display::Lines { title, .. } => *title = format!("{title}: {what}"),
         }
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        if self.books.as_ref().is_some_and(|shelf| shelf.problem.is_some()) {
-            return Some("its books cannot be kept (--campaign)".to_string());
+        if self.results.as_ref().is_some_and(|open| open.problem.is_some()) {
+            return Some("the campaign file cannot be written (--campaign)".to_string());
         }
         let (before, resumed) = (self.before, self.resumed);
         let (invariant, states) = std::mem::take(&mut self.recovery);
@@ -290,23 +306,24 @@ impl Observer for Watch {
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
         let age = self.saved.elapsed();
-        age >= self.checkpoint_every || level_ended && age >= CHECKPOINTS_APART
+        age >= self.checkpoint_every || level_ended && age >= CHECKPOINT_INTERVAL
     }
 
     fn stored(&mut self, how: DiskUse, states: usize) {
         let many = of(states as u64, "stored state");
         let news = match how {
             DiskUse::Spilled => {
-                format!("memory is full with {many}; it goes on more slowly, on disk")
+                format!("memory is full at {many}; continuing on disk, which is slower")
             }
             DiskUse::Resumed => {
                 (self.resumed, self.saved) = (states, Clock::now());
-                format!("it goes on from a checkpoint with {many}")
+                format!("resuming from a checkpoint with {many}")
             }
             DiskUse::Saved => return self.saved = Clock::now(),
         };
         match &self.display {
             Display::Nothing => {}
+            #[cfg(feature = "progress-bar")]
             Display::Live(line) => line.println(format!("{}: {news}", line.prefix())),
             Display::Lines { title, .. } => to_stderr(&format!("{title}: {news}")),
         }
@@ -316,37 +333,39 @@ impl Observer for Watch {
         self.enough.is_none_or(|time| self.before + self.began.elapsed() >= time)
     }
 
-    fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
-        let Some(shelf) = &mut self.books else { return };
+    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
+        let Some(open) = &mut self.results else { return };
         let now = Clock::now();
-        let due = shelf.written.is_none_or(|last| now.duration_since(last) >= BOOKS_APART);
+        let due = open.written.is_none_or(|last| now.duration_since(last) >= CAMPAIGN_INTERVAL);
         if due || last {
             let elapsed = self.before + now.duration_since(self.began);
-            shelf.written = Some(now);
-            shelf.problem = shelf.keeper.write(books(), elapsed).err();
+            open.written = Some(now);
+            open.problem = open.campaign_file.write(results(), elapsed).err();
         }
     }
 }
 
 impl Drop for Watch {
     fn drop(&mut self) {
+        #[cfg(feature = "progress-bar")]
         if let Display::Live(line) = &self.display {
             line.finish_and_clear();
         }
     }
 }
 
+#[cfg(feature = "progress-bar")]
 fn live_line(title: &str) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {prefix}: {wide_msg}");
     let line = ProgressBar::new_spinner().with_prefix(title.to_string());
     line.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-    line.enable_steady_tick(LOOKS_APART);
+    line.enable_steady_tick(POLL_INTERVAL);
     line
 }
 
 /// Returns the memory limit: `--memory`, or else a share of the available memory.
-pub(crate) fn memory_limit(ends: &Ends) -> Option<u64> {
-    ends.memory.or_else(allowed)
+pub(crate) fn memory_limit(resources: &ResourceLimits) -> Option<u64> {
+    resources.memory.or_else(allowed)
 }
 
 /// Formats an estimate of a search's final size and remaining time at `rate` states per second.
@@ -385,7 +404,7 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
     let seconds = elapsed.as_secs();
     match *progress {
         Progress::Exploring { states, transitions, depth, frontier, levels, deepest } => format!(
-            "{}{}, {}, depth {depth}, {} waiting, {}/s{memory}, {seconds} s",
+            "{}{}, {}, depth {depth}, {} queued, {}/s{memory}, {seconds} s",
             of(states as u64, "state"),
             guess(states, levels, deepest, per_second(found(states))),
             of(transitions, "transition"),
@@ -450,7 +469,7 @@ mod tests {
             0, 1, 4, 16, 59, 212, 731, 2_366, 7_223, 20_846, 57_104, 149_276, 372_581, 883_637,
             1_977_293, 4_143_185, 8_070_095, 14_505_806,
         ];
-        let said = |levels: &[usize], states| {
+        let parts = |levels: &[usize], states| {
             let progress = Progress::Exploring {
                 states,
                 transitions: 2_000_000,
@@ -461,19 +480,20 @@ mod tests {
             };
             in_words(&progress, Duration::from_secs(10), 0)
         };
-        let (early, late) = (said(&levels[..11], 60_000), said(&levels, 14_600_000));
+        let (early, late) = (parts(&levels[..11], 60_000), parts(&levels, 14_600_000));
         assert!(early.starts_with("60,000 states, 2,000,000 transitions, depth 9, "), "{early}");
         assert!(late.starts_with("14,600,000 states, perhaps 130 M in all and "), "{late}");
         assert!(late.contains(" and 80 s more, 2,000,000 transitions"), "{late}");
-        assert!(late.contains(" 1,000 waiting, 1,460,000/s"), "{late}");
+        assert!(late.contains(" 1,000 queued, 1,460,000/s"), "{late}");
         // An estimate that has been passed is not shown.
-        assert!(!said(&levels, 900_000_000).contains("perhaps"));
-        assert!(!said(&[], 0).contains("perhaps"));
+        assert!(!parts(&levels, 900_000_000).contains("perhaps"));
+        assert!(!parts(&[], 0).contains("perhaps"));
     }
 
+    #[cfg(feature = "progress-bar")]
     #[test]
     fn the_recovery_search_is_shown_as_a_phase_of_its_own() {
-        let mut watch = Watch::new("raft", &Ends::default(), false).expect("no limits");
+        let mut watch = Watch::new("raft", &ResourceLimits::default(), false).expect("no limits");
         let line = ProgressBar::hidden();
         watch.display = Display::Live(line.clone());
         let progress = Progress::Exploring {
@@ -499,7 +519,7 @@ mod tests {
     #[test]
     fn a_campaign_is_told_with_what_was_asked_of_it() {
         let hour = splitbrain::Span::seconds(3_600);
-        let said = |of, of_time, failures, shown| {
+        let parts = |of, of_time, failures, shown| {
             let progress = Progress::Simulating {
                 runs: 1_234,
                 of,
@@ -514,14 +534,14 @@ mod tests {
             };
             in_words(&progress, Duration::from_secs(10), 0)
         };
-        let by_runs = said(Some(5_000), None, 0, None);
+        let by_runs = parts(Some(5_000), None, 0, None);
         let words = "1,234 of 5,000 runs, 5,000 steps/s, 1 h 0 min of virtual time, 2 of 3 goals, 7 kinds of \
              fault, 123";
         assert!(by_runs.starts_with(words), "{by_runs}");
-        let by_time = said(None, Some(hour * 2), 7, None);
+        let by_time = parts(None, Some(hour * 2), 7, None);
         let words = "1,234 runs, 7 failed, 5,000 steps/s, 1 h 0 min of 2 h 0 min of virtual time";
         assert!(by_time.starts_with(words), "{by_time}");
-        let guided = said(Some(5_000), None, 0, Some(4_321));
+        let guided = parts(Some(5_000), None, 0, Some(4_321));
         assert!(guided.contains(", 2 of 3 goals, 7 kinds of fault, 4,321 features, "), "{guided}");
     }
 }

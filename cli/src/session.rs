@@ -6,14 +6,12 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use splitbrain::Verdict;
-use splitbrain::catalog::{Catalog, Error, Misfit};
+use splitbrain::catalog::{AnyModel, Catalog, Error, Misfit};
 use splitbrain::counterexample::{FileError, write_to_first_free};
 use splitbrain::report::CounterexampleReport;
-use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::arguments::{Common, Saving};
+use crate::print::Style;
 use crate::print::numbers::with_texts;
 
 /// Exit codes.
@@ -37,7 +35,7 @@ pub mod exit {
     }
 }
 
-/// The exit code of a verdict. A system that carries a bug and shows nothing is never fine.
+/// Returns the exit code of a verdict. A check that misses an enabled bug is inconclusive.
 pub(crate) fn code_of(verdict: &Verdict, bug: Option<&str>) -> u8 {
     match (verdict.exit_code(), bug) {
         (exit::HOLDS, Some(_)) => exit::INCONCLUSIVE,
@@ -48,6 +46,17 @@ pub(crate) fn code_of(verdict: &Verdict, bug: Option<&str>) -> u8 {
 /// An error message that says why a command failed and what to do about it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Problem(pub String);
+
+impl Problem {
+    /// Returns the error for a command or flag that this build omits.
+    #[allow(dead_code, reason = "unused if every feature is enabled")]
+    pub(crate) fn needs_feature(what: &str, feature: &str) -> Problem {
+        Problem(format!(
+            "this program was built without `{what}`; enable the feature `{feature}` of \
+             splitbrain-cli (--features {feature})"
+        ))
+    }
+}
 
 impl From<Error> for Problem {
     fn from(error: Error) -> Problem {
@@ -69,7 +78,7 @@ impl From<FileError> for Problem {
 
 impl From<serde_json::Error> for Problem {
     fn from(error: serde_json::Error) -> Problem {
-        Problem(format!("the report cannot be written as JSON: {error}; ask without --json"))
+        Problem(format!("the report cannot be written as JSON: {error}; try without --json"))
     }
 }
 
@@ -86,10 +95,14 @@ pub struct Session<'a> {
     pub progress: bool,
     /// Whether to use colours.
     pub colour: bool,
+    /// Whether standard output is a terminal. Only then may it show durations.
+    pub(crate) terminal: bool,
+    /// Whether to print full reports.
+    pub(crate) details: bool,
     out: &'a mut dyn Write,
     err: &'a mut dyn Write,
     /// Whether standard output has been closed by its reader.
-    pub(crate) unheard: bool,
+    pub(crate) closed: bool,
     /// The files saved so far.
     saved: Vec<PathBuf>,
 }
@@ -108,10 +121,29 @@ impl<'a> Session<'a> {
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || says("CLICOLOR", "0")
             || says("TERM", "dumb");
-        let colour = std::io::stdout().is_terminal() && !plain && !common.json;
+        let terminal = std::io::stdout().is_terminal();
+        let colour = terminal && !plain && !common.json;
         let progress = !common.json && !common.no_progress;
-        let (json, unheard, saved) = (common.json, false, Vec::new());
-        Session { program, version, catalog, json, progress, colour, out, err, unheard, saved }
+        let (json, closed, saved) = (common.json, false, Vec::new());
+        Session {
+            program,
+            version,
+            catalog,
+            json,
+            progress,
+            colour,
+            terminal,
+            details: false,
+            out,
+            err,
+            closed,
+            saved,
+        }
+    }
+
+    /// Returns how to print the reports of `model`.
+    pub(crate) fn style(&self, model: &dyn AnyModel) -> Style {
+        Style { program: self.program, details: self.details, parameters: model.parameters() }
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.
@@ -123,7 +155,7 @@ impl<'a> Session<'a> {
         match log_to_stderr(verbose).and_then(|()| guarded(|| work(self))) {
             Ok(code) => code,
             Err(problem) => {
-                self.complain(&problem);
+                self.print_error(&problem);
                 exit::MISTAKEN
             }
         }
@@ -135,7 +167,7 @@ impl<'a> Session<'a> {
         match written {
             Ok(()) => Ok(()),
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {
-                self.unheard = true;
+                self.closed = true;
                 Ok(())
             }
             Err(error) => Err(Problem(format!("cannot write to standard output: {error}"))),
@@ -150,7 +182,7 @@ impl<'a> Session<'a> {
     }
 
     /// Prints an error, also as JSON if that was requested.
-    fn complain(&mut self, problem: &Problem) {
+    fn print_error(&mut self, problem: &Problem) {
         if self.json {
             let value = serde_json::json!({ "error": problem.0, "exit_code": exit::MISTAKEN });
             // If this fails, the message below still goes to standard error.
@@ -192,9 +224,9 @@ impl<'a> Session<'a> {
         });
         let paths = names.map(|name| Path::new(folder).join(name));
         let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text)?;
-        let told = path.display().to_string();
+        let printed = path.display().to_string();
         self.saved.push(path);
-        Ok(told)
+        Ok(printed)
     }
 }
 
@@ -203,13 +235,23 @@ pub(crate) fn to_stderr(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
-/// Logs to standard error if `--verbose` or RUST_LOG asks for it.
+#[cfg(not(feature = "logging"))]
 fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
+    if verbose == 0 { Ok(()) } else { Err(Problem::needs_feature("--verbose", "logging")) }
+}
+
+/// Logs to standard error if `--verbose` or RUST_LOG asks for it.
+#[cfg(feature = "logging")]
+fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
+    use tracing_subscriber::filter::{LevelFilter, Targets};
+    use tracing_subscriber::layer::SubscriberExt;
+    use tracing_subscriber::util::SubscriberInitExt;
+
     let targets = match (std::env::var("RUST_LOG"), verbose) {
         (Err(_), 0) => return Ok(()),
         (Ok(asked), 0) => asked.parse::<Targets>().map_err(|error| {
             Problem(format!(
-                "RUST_LOG says `{asked}`, which is no filter ({error}); write a level or \
+                "RUST_LOG is `{asked}`, which is not a valid filter ({error}); write a level or \
                  target=level, such as splitbrain=debug"
             ))
         })?,
@@ -231,11 +273,12 @@ fn guarded(work: impl FnOnce() -> Result<u8, Problem>) -> Result<u8, Problem> {
     let done = catch_unwind(AssertUnwindSafe(work));
     std::panic::set_hook(usual);
     done.unwrap_or_else(|panic| {
-        let said = panic.downcast_ref::<String>().map(String::as_str);
-        let said = said.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason");
+        let reason = panic.downcast_ref::<String>().map(String::as_str);
+        let reason =
+            reason.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason");
         Err(Problem(format!(
-            "this is a fault in the program or in the model, not in what you asked: {said}; \
-             `--verbose` says where; please report it"
+            "the program or the model panicked: {reason}; this is a bug in one of them, and \
+             `--verbose` shows where"
         )))
     })
 }

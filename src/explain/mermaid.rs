@@ -55,8 +55,7 @@ impl Story {
         let (node, number) = (moment.node, self.number_of(moment.number));
         let (subject, _) = shortened(&self.named(&moment.subject), MESSAGE);
         let effects = self.events_of(moment).into_iter().chain(self.changes_of(moment));
-        let mut came: Vec<String> =
-            effects.map(|line| folded(&line, COLUMNS)).collect();
+        let mut came: Vec<String> = effects.map(|line| folded(&line, COLUMNS)).collect();
         if came.len() > LINES {
             came.truncate(LINES - 1);
             came.push("…".to_string());

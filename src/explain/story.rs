@@ -236,7 +236,9 @@ impl Story {
             }
         }
         said.into_iter()
-            .map(|(message, receivers)| format!("sends {} to {}", self.named(message), receivers.join(", ")))
+            .map(|(message, receivers)| {
+                format!("sends {} to {}", self.named(message), receivers.join(", "))
+            })
             .collect()
     }
 

@@ -345,7 +345,11 @@ impl<'a> Page<'a> {
         let room = if last { self.last - 4 } else { self.pitch - 3 };
         let (short, whole) = caption(subject, room.saturating_sub(before.len()));
         row.put(column, sign, ink);
-        row.put(column + 2, &folded(format!("{before}{short}").trim_end_matches([' ', ':']), room), ink);
+        row.put(
+            column + 2,
+            &folded(format!("{before}{short}").trim_end_matches([' ', ':']), room),
+            ink,
+        );
         whole
     }
 

@@ -290,7 +290,8 @@ impl<'a> Hunt<'a> {
         self.unproved = Some("a search cannot check progress within a time".to_string());
         // Any change to the protocol may have shifted the random numbers that the stall depended on.
         if let Some((run, violation)) = run.still_failing(self.restored, goal) {
-            let place = format!("its plan still fails `{goal}` with the random choices of run {}", run.run);
+            let place =
+                format!("its plan still fails `{goal}` with the random choices of run {}", run.run);
             return Break(HuntEnd::Found { violation, steps: run.steps as usize, place });
         }
         self.sampled += Rerun::REPETITIONS;

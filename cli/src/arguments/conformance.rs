@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use splitbrain::conformance::Covering;
 
-use super::{Ends, Saving};
+use super::{ResourceLimits, Saving};
 
 #[derive(Args, Debug)]
-pub(crate) struct Follow {
+pub(crate) struct CheckLog {
     /// The model
     pub(crate) model: String,
     /// The log files, as JSON lines or a JSON array; - is standard input
@@ -25,12 +25,12 @@ pub(crate) struct Follow {
     pub(crate) names: Vec<String>,
     /// What is always logged, even if this log has no example of it: all, send, send:KIND [default:
     /// every kind that appears in the log]
-    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
-    pub(crate) always: Vec<String>,
+    #[arg(long, alias = "always", value_name = "WHAT", value_delimiter = ',')]
+    pub(crate) always_logged: Vec<String>,
     /// What may happen without being logged, even if this log has examples of it: send, send:KIND,
     /// life (restarts)
-    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
-    pub(crate) sometimes: Vec<String>,
+    #[arg(long, alias = "sometimes", value_name = "WHAT", value_delimiter = ',')]
+    pub(crate) sometimes_logged: Vec<String>,
     /// Fields to skip when comparing: host, state.commit, vote.id; FIELD=VALUE skips the lines with
     /// that value
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
@@ -42,13 +42,13 @@ pub(crate) struct Follow {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) effort: Option<u64>,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
     #[command(flatten)]
     pub(crate) saving: Saving,
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct Cover {
+pub(crate) struct GenTests {
     /// The model
     pub(crate) model: String,
     /// Write the tests to DIR/tests and their traces to DIR/runs
@@ -58,9 +58,11 @@ pub(crate) struct Cover {
     /// first]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) scenario: Vec<String>,
-    /// Visit at most N states of each scenario, and take at most N random steps to find late deliveries
-    #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
+    /// Visit at most N states of each scenario, and take at most N random steps to find late
+    /// deliveries
+    #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub(crate) states: u64,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
 }

@@ -13,7 +13,7 @@ const WITHOUT_KEYS: [&str; 3] = ["reference", "fingerprint", "web"];
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Large searches")]
 #[command(group(ArgGroup::new("kept").args(["checkpoint", "resume"]).conflicts_with_all(WITHOUT_KEYS)))]
-pub(crate) struct Large {
+pub(crate) struct LargeSearchFlags {
     /// Write checkpoints to DIR, and resume from one if it is there
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
@@ -37,7 +37,7 @@ pub(crate) struct Large {
     pub(crate) process: Option<usize>,
 }
 
-impl Large {
+impl LargeSearchFlags {
     /// Returns whether this is the only process, or process 0.
     pub(crate) fn leads(&self) -> bool {
         self.process.is_none_or(|process| process == 0)

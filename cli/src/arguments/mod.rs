@@ -1,12 +1,15 @@
-//! Declares the commands and their flags. `line` adds the models' parameters and parses the
+//! Declares the commands and their flags. `parse` adds the models' parameters and parses the
 //! arguments.
 
-mod again;
 mod bench;
+mod campaign;
 mod conformance;
+mod help;
+#[cfg(feature = "histories")]
+mod histories;
 mod large;
-mod line;
-mod long;
+mod parse;
+mod recheck;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -18,18 +21,24 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use splitbrain::catalog::Request;
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::Preset;
-use splitbrain_histories::objects::Object;
-use splitbrain_histories::record::OkFalse;
-use splitbrain_histories::transactions::Level;
 
 use crate::values;
 
-pub(crate) use again::Again;
 pub use bench::Bench;
-pub(crate) use conformance::{Cover, Follow};
-pub(crate) use large::Large;
-pub(crate) use line::{command, parse};
-pub(crate) use long::Long;
+pub(crate) use campaign::CampaignFlags;
+pub(crate) use conformance::{CheckLog, GenTests};
+#[cfg(feature = "histories")]
+pub(crate) use histories::{CheckIsolation, Linearize};
+pub(crate) use large::LargeSearchFlags;
+pub(crate) use parse::{command, parse};
+pub(crate) use recheck::RecheckFlags;
+
+#[cfg(not(feature = "completions"))]
+type Completions = CompiledOut;
+#[cfg(not(feature = "histories"))]
+type Linearize = CompiledOut;
+#[cfg(not(feature = "histories"))]
+type CheckIsolation = CompiledOut;
 
 /// A model checker and simulator for distributed protocols.
 #[derive(Parser, Debug)]
@@ -45,13 +54,13 @@ struct CommandLine {
 #[derive(Args, Clone, Debug)]
 pub struct Common {
     /// Print the result as one JSON document on standard output
-    #[arg(long, global = true, help_heading = "Everywhere")]
+    #[arg(long, global = true, help_heading = "Global options")]
     pub json: bool,
     /// Log what the engines are doing; -vv logs more (RUST_LOG works too)
-    #[arg(short, long, global = true, help_heading = "Everywhere", action = clap::ArgAction::Count)]
+    #[arg(short, long, global = true, help_heading = "Global options", action = clap::ArgAction::Count)]
     pub verbose: u8,
     /// Do not show progress
-    #[arg(long, global = true, help_heading = "Everywhere")]
+    #[arg(long, global = true, help_heading = "Global options")]
     pub no_progress: bool,
 }
 
@@ -81,20 +90,21 @@ pub(crate) enum Command {
     /// Step through a model or a counterexample in the browser
     Play(Play),
     /// Check that a system's log conforms to its model (trace validation)
-    Follow(Follow),
+    #[command(alias = "follow")]
+    CheckLog(CheckLog),
     /// Generate tests for a real system from its model
-    Cover(Cover),
+    #[command(alias = "cover")]
+    GenTests(GenTests),
     /// Check a recorded history for linearizability
     Linearize(Linearize),
     /// Check recorded transactions against an isolation level
-    Serialize(Serialize),
+    #[command(alias = "serialize")]
+    CheckIsolation(CheckIsolation),
     /// Benchmark exploration against other checkers
+    #[command(hide = true)]
     Bench(Bench),
     /// Print a completion script for a shell
-    Completions {
-        /// The shell
-        shell: clap_complete::Shell,
-    },
+    Completions(Completions),
 }
 
 #[derive(Args, Debug)]
@@ -111,17 +121,18 @@ pub(crate) struct Bugs {
     #[arg(long, value_name = "DIR")]
     pub(crate) save: Option<PathBuf>,
     /// Write the table to PATH as Markdown
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
     /// Measure each bug's failure rate instead, and write it to PATH: docs/hits.md
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
+    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
     pub(crate) hits: Option<PathBuf>,
     /// Compare guided and unguided simulation on the hard bugs instead, and write the result to
     /// PATH
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
+    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
     pub(crate) guidance: Option<PathBuf>,
     /// The number of seeds for --guidance
-    #[arg(long, default_value_t = 20, requires = "guidance", value_parser = clap::value_parser!(u64).range(2..=1_000))]
+    #[arg(long, hide = true, default_value_t = 20, requires = "guidance")]
+    #[arg(value_parser = clap::value_parser!(u64).range(2..=1_000))]
     pub(crate) seeds: u64,
 }
 
@@ -129,10 +140,10 @@ pub(crate) struct Bugs {
 pub(crate) struct List {
     /// Write a Markdown index to PATH (docs/models.md), and a page and a diagram for each model to
     /// the directory of the same name
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
     /// Also recount the states of the large scenarios, instead of keeping the existing figures
-    #[arg(long, requires = "markdown")]
+    #[arg(long, hide = true, requires = "markdown")]
     pub(crate) deep: bool,
 }
 
@@ -161,7 +172,7 @@ pub(crate) struct Saving {
 
 /// The limits on time and memory.
 #[derive(Args, Clone, Debug, Default)]
-pub(crate) struct Ends {
+pub(crate) struct ResourceLimits {
     /// Stop each check after this long: 500ms, 60s, 5m, 2h
     #[arg(long, value_parser = values::span)]
     pub(crate) time: Option<Duration>,
@@ -190,8 +201,11 @@ pub(crate) struct Check {
     /// The random seed
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
+    /// Print the full report of every check, instead of a summary
+    #[arg(long)]
+    pub(crate) details: bool,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
     #[command(flatten)]
     pub(crate) saving: Saving,
 }
@@ -213,7 +227,7 @@ pub(crate) struct Explore {
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
     /// Continue after a violation, to find a counterexample for every violated invariant
     #[arg(long, conflicts_with = "only")]
     pub(crate) all_invariants: bool,
@@ -222,28 +236,29 @@ pub(crate) struct Explore {
     pub(crate) only: Option<String>,
     /// Find up to N counterexamples for each violated invariant that differ in their reason,
     /// messages, timers or faults
-    #[arg(long, value_name = "N")]
-    pub(crate) ways: Option<usize>,
+    #[arg(long, alias = "ways", value_name = "N")]
+    pub(crate) distinct: Option<usize>,
     /// The number of threads, which does not affect the result [default: 1]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
     /// Keep messages that the model declares obsolete, instead of discarding them
-    #[arg(long)]
-    pub(crate) full: bool,
+    #[arg(long, alias = "full")]
+    pub(crate) keep_obsolete: bool,
     /// Disable symmetry reduction
-    #[arg(long)]
-    pub(crate) by_name: bool,
-    /// Check that these nodes are symmetric: n0,n1,n2. Violated if a run shows that they differ, inconclusive if there
-    /// is no proof
+    #[arg(long, alias = "by-name")]
+    pub(crate) no_symmetry: bool,
+    /// Check that these nodes are symmetric: n0,n1,n2. Violated if a run shows that they differ,
+    /// inconclusive if there is no proof
     #[arg(
         long,
+        alias = "alike",
         value_name = "NODES",
         value_delimiter = ',',
-        conflicts_with_all = ["by_name", "states", "reference", "coverage", "fingerprint", "web"]
+        conflicts_with_all = ["no_symmetry", "states", "reference", "coverage", "fingerprint", "web"]
     )]
-    pub(crate) alike: Vec<String>,
+    pub(crate) symmetric: Vec<String>,
     /// Use the slow reference search, against which the default search is tested
-    #[arg(long)]
+    #[arg(long, hide = true)]
     pub(crate) reference: bool,
     /// Store 64-bit or 128-bit fingerprints if exact states are larger. This saves memory, and the
     /// report gives the probability of a missed state
@@ -253,13 +268,16 @@ pub(crate) struct Explore {
     /// the state space large
     #[arg(long, conflicts_with_all = ["reference", "web"])]
     pub(crate) coverage: bool,
+    /// Also print the goals, all parameters and the search's statistics
+    #[arg(long)]
+    pub(crate) details: bool,
     /// Serve Stateright's Explorer at ADDR instead: 127.0.0.1:3000
     #[arg(long, value_name = "ADDR", conflicts_with = "json")]
     pub(crate) web: Option<SocketAddr>,
     #[command(flatten)]
     pub(crate) saving: Saving,
     #[command(flatten)]
-    pub(crate) large: Large,
+    pub(crate) large: LargeSearchFlags,
 }
 
 #[derive(Args, Debug)]
@@ -276,7 +294,7 @@ pub(crate) struct Simulate {
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
     #[command(flatten)]
-    pub(crate) long: Long,
+    pub(crate) long: CampaignFlags,
     /// Start at run number K
     #[arg(long, value_name = "K", default_value_t = 0)]
     pub(crate) first_run: u64,
@@ -307,13 +325,16 @@ pub(crate) struct Simulate {
     #[arg(long)]
     pub(crate) keep_going: bool,
     /// Repeat every run, and report a violation if the two differ
+    #[arg(long, alias = "twice")]
+    pub(crate) check_determinism: bool,
+    /// Also print the goals, all parameters, latency, availability and the runs' fingerprint
     #[arg(long)]
-    pub(crate) twice: bool,
+    pub(crate) details: bool,
     /// Do not shrink the failed run
     #[arg(long)]
     pub(crate) no_shrink: bool,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
     /// Check only this invariant
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
@@ -335,7 +356,7 @@ pub(crate) struct Shrink {
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
 }
 
 #[derive(Args, Debug)]
@@ -347,7 +368,7 @@ pub(crate) struct Replay {
     #[arg(long)]
     pub(crate) without_bug: bool,
     #[command(flatten)]
-    pub(crate) again: Again,
+    pub(crate) again: RecheckFlags,
 }
 
 #[derive(Args, Debug)]
@@ -378,7 +399,7 @@ pub(crate) struct Reach {
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
 }
 
 #[derive(Args, Debug)]
@@ -400,54 +421,20 @@ pub(crate) struct Play {
     pub(crate) no_open: bool,
 }
 
+#[cfg(feature = "completions")]
 #[derive(Args, Debug)]
-pub(crate) struct Linearize {
-    /// The history, as JSON or in Jepsen's EDN or log format; - is standard input
-    pub(crate) history: PathBuf,
-    /// The object to check against [default: inferred from the operations]
-    #[arg(long = "as", value_name = "OBJECT", value_enum)]
-    pub(crate) object: Option<Object>,
-    /// The initial value of a register, of each key or of a counter [default: nil, or 0 for a counter]
-    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
-    pub(crate) initial: Option<String>,
-    /// Ignore reads of nil, as Knossos does; by default nil means that there was no value
-    #[arg(long)]
-    pub(crate) nil_is_unknown: bool,
-    /// What `"ok": false` means in a record that holds a whole operation [default: a cas, acquire
-    /// or release was refused; any other operation has an unknown outcome]
-    #[arg(long, value_name = "MEANING", value_enum)]
-    pub(crate) ok_false: Option<OkFalse>,
-    /// Treat a cas, acquire, release or dequeue that failed without an error as refused, and check
-    /// that the refusal was correct
-    #[arg(long)]
-    pub(crate) fail_is_refusal: bool,
-    /// Sort the events by `index`, or else by `time`
-    #[arg(long)]
-    pub(crate) sort: bool,
-    /// Stop after visiting N states
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) states: Option<u64>,
-    #[command(flatten)]
-    pub(crate) ends: Ends,
+pub(crate) struct Completions {
+    /// The shell
+    pub(crate) shell: clap_complete::Shell,
 }
 
+/// Accepts any arguments of a command that is compiled out, so that it can name its feature.
+#[cfg(not(all(feature = "histories", feature = "completions")))]
 #[derive(Args, Debug)]
-pub(crate) struct Serialize {
-    /// The history: list or register transactions in Elle's format, as JSON, EDN or a log; - is
-    /// standard input
-    pub(crate) history: PathBuf,
-    /// The isolation level to check
-    #[arg(long = "as", value_name = "LEVEL", value_enum, default_value_t = Level::Serializable)]
-    pub(crate) level: Level,
-    /// The initial value of each register [default: nil]
-    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
-    pub(crate) initial: Option<String>,
-    /// Search at most N steps for a write order at each level; 0 checks only the dependencies that
-    /// the reads show [default: 10 million, plus 1,000 per transaction]
-    #[arg(long, value_name = "N")]
-    pub(crate) steps: Option<u64>,
-    #[command(flatten)]
-    pub(crate) ends: Ends,
+#[command(hide = true, disable_help_flag = true)]
+pub(crate) struct CompiledOut {
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    _arguments: Vec<OsString>,
 }
 
 /// The output formats of a trace.
@@ -486,16 +473,17 @@ impl Format {
 
 /// A parsed command line.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct Invocation {
     pub(crate) common: Common,
     pub(crate) command: Command,
     /// The original arguments, without the program's name.
+    #[cfg_attr(not(feature = "dev-tools"), expect(dead_code, reason = "only `bench` reads it"))]
     pub(crate) typed: Vec<OsString>,
     /// The model parameters that were given.
     pub(crate) parameters: BTreeMap<String, u64>,
 }
 
-impl Asked {
+impl Invocation {
     /// Returns a request for a scenario with the given parameters.
     pub(crate) fn request(&self, scenario: &str, bug: Option<&str>) -> Request {
         Request {

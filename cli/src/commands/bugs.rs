@@ -9,8 +9,9 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::{Evidence, Omission};
 
+#[cfg(feature = "dev-tools")]
 use super::measured;
-use crate::arguments::{Bugs, Ends};
+use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
 use crate::progress::{Stopwatch, Watch, interrupted};
@@ -18,9 +19,16 @@ use crate::session::{Problem, Session};
 
 /// Finds every bug with both engines.
 pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem> {
+    #[cfg(not(feature = "dev-tools"))]
+    if bugs.hits.is_some() || bugs.guidance.is_some() {
+        let flag = if bugs.hits.is_some() { "--hits" } else { "--guidance" };
+        return Err(Problem::needs_feature(flag, "dev-tools"));
+    }
+    #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.hits {
         return measured::hits(session, bugs, path);
     }
+    #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.guidance {
         return measured::guidance(session, bugs, path);
     }
@@ -35,7 +43,9 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem
         for bug in model.bugs() {
             rows.push(find(session, model, bug, bugs)?);
             if interrupted() {
-                return Err(Problem("ended before every bug was tried; nothing is told".into()));
+                return Err(Problem(
+                    "interrupted before every bug was tried; there is no report".into(),
+                ));
             }
         }
     }
@@ -78,9 +88,9 @@ fn find(
     };
     let only = Some(bug.invariant.to_string());
     let title = format!("{} {}", model.name(), bug.name);
-    let ends = Ends::default();
+    let resources = ResourceLimits::default();
 
-    let mut watch = Watch::new(&title, &ends, session.progress)?;
+    let mut watch = Watch::new(&title, &resources, session.progress)?;
     let limits = Limits { only: only.clone(), ..Limits::default() };
     let explored = model.explore(&request(bug.explored.0), &limits, &mut watch)?;
     if let Some(why) = model.why_only_explored(bug.name) {

@@ -1,4 +1,4 @@
-//! `check`: all scenarios of a model by the engines they are made for, or one bug by both.
+//! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
 
 use serde_json::{Value, json};
 use splitbrain::Evidence;
@@ -8,12 +8,13 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 
 use super::{Answer, explore, simulate};
-use crate::arguments::{Asked, Check, Long};
+use crate::arguments::{CampaignFlags, Check, Invocation};
+use crate::print::check::{Overview, Summary};
 use crate::print::{Mood, Page, of};
-use crate::progress::interrupted;
+use crate::progress::{Stopwatch, interrupted};
 use crate::session::{Problem, Session, exit};
 
-/// One scenario to be checked by one engine.
+/// One scenario and the engine that checks it.
 struct Task<'a> {
     model: &'a dyn AnyModel,
     scenario: &'static str,
@@ -24,7 +25,7 @@ struct Task<'a> {
 /// Checks a model, a bug or everything.
 pub(super) fn check(
     session: &mut Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     check: &Check,
 ) -> Result<u8, Problem> {
     let catalog = session.catalog;
@@ -33,16 +34,18 @@ pub(super) fn check(
         None => catalog.models().collect(),
     };
     let mut tasks = Vec::new();
-    let mut deeper = 0;
+    let mut skipped_deep = 0;
     for model in models {
         match &check.bug {
             Some(bug) => tasks.extend(tasks_of_bug(model, model.bug(bug)?)),
-            None => deeper += tasks_of_model(model, check.deep, &mut tasks),
+            None => skipped_deep += tasks_of_model(model, check.deep, &mut tasks),
         }
     }
-    // What makes no sense is said before anything takes its time.
+    // Reject an invalid request before any check takes time.
+    let mut systems = Vec::new();
     for task in &tasks {
-        task.model.describe(&asked.request(task.scenario, task.bug.map(|bug| bug.name)))?;
+        let request = asked.request(task.scenario, task.bug.map(|bug| bug.name));
+        systems.push((task.model.describe(&request)?, task.engine));
     }
     let mut tally = Tally::default();
     if let (Some(bug), Some(name)) = (&check.bug, &check.model)
@@ -50,21 +53,35 @@ pub(super) fn check(
     {
         session.remark(&format!("`{bug}` is not simulated: {why}"));
     }
-    for task in &tasks {
-        if interrupted() || session.unheard {
-            tally.unbegun += 1;
-            continue;
+    for systems in systems.chunk_by(|one, next| one.0.model == next.0.model) {
+        let mut overview = Overview::new(systems);
+        for task in tasks.drain(..systems.len()) {
+            if interrupted() || session.closed {
+                tally.not_started += 1;
+                continue;
+            }
+            let stopwatch = Stopwatch::start();
+            let (answer, summary) = answer(session, asked, check, &task)?;
+            let mut page = Page::new(session.colour);
+            if answer.code == exit::HOLDS && !session.details {
+                overview.add(&mut page, summary, session.terminal.then(|| stopwatch.seconds()));
+                tally.summarized = true;
+            } else {
+                overview.add_report(&mut page, answer.page.text());
+            }
+            if !session.json {
+                session.say(page.text())?;
+            }
+            tally.add(answer);
         }
-        let answer = answer(session, asked, check, task)?;
         if !session.json {
-            session.say(&format!("{}\n", answer.page.text()))?;
+            session.say(&overview.finish())?;
         }
-        tally.add(answer);
     }
-    tally.report(session, deeper)
+    tally.report(session, skipped_deep)
 }
 
-/// A bug is looked for by both engines, or by the one that finds it in reason.
+/// Returns a task for each engine that finds the bug in reasonable time.
 fn tasks_of_bug<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<'a>> {
     let task = |scenario, engine| Task { model, scenario, engine, bug: Some(bug) };
     let explored = task(bug.explored.0, Engine::Explore);
@@ -74,7 +91,7 @@ fn tasks_of_bug<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<
     }
 }
 
-/// Adds the scenarios of a model, explored ones first, and returns how many are left to `--deep`.
+/// Adds the scenarios of a model, explored ones first, and returns how many need `--deep`.
 fn tasks_of_model<'a>(model: &'a dyn AnyModel, deep: bool, tasks: &mut Vec<Task<'a>>) -> u64 {
     let mut left = 0;
     for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
@@ -91,17 +108,17 @@ fn tasks_of_model<'a>(model: &'a dyn AnyModel, deep: bool, tasks: &mut Vec<Task<
 
 fn answer(
     session: &mut Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     check: &Check,
     task: &Task<'_>,
-) -> Result<Answer, Problem> {
+) -> Result<(Answer, Summary), Problem> {
     let request = asked.request(task.scenario, task.bug.map(|bug| bug.name));
     let only = task.bug.map(|bug| bug.invariant.to_string());
-    let (ends, saving) = (&check.ends, &check.saving);
+    let (resources, saving) = (&check.resources, &check.saving);
     match task.engine {
         Engine::Explore | Engine::ExploreDeep => {
             let limits = Limits { only, ..Limits::default() };
-            explore::answer(session, task.model, &request, &limits, ends, saving, None)
+            explore::answer(session, task.model, &request, &limits, resources, saving, None)
         }
         Engine::Simulate => {
             let threads = simulate::cores();
@@ -110,20 +127,22 @@ fn answer(
             let campaign = Campaign { threads, only, ..Campaign::new(runs, check.seed) };
             let effort = Some(Effort::default());
             let what = (&campaign, None, None);
-            let long = Long::default();
-            simulate::answer(session, task.model, &request, what, effort, &long, ends, saving)
+            let long = CampaignFlags::default();
+            simulate::answer(session, task.model, &request, what, effort, &long, resources, saving)
         }
     }
 }
 
-/// What came of all of them.
+/// The results of all checks.
 #[derive(Default)]
 struct Tally {
     code: u8,
     values: Vec<Value>,
-    /// How many ended with each exit code, by the code.
+    /// The number of checks with each exit code.
     by_code: [u64; 5],
-    unbegun: u64,
+    not_started: u64,
+    /// Whether a report was replaced by its summary.
+    summarized: bool,
     unsaved: Option<Problem>,
 }
 
@@ -135,22 +154,22 @@ impl Tally {
         self.unsaved = self.unsaved.take().or(answer.unsaved);
     }
 
-    fn report(mut self, session: &mut Session<'_>, deeper: u64) -> Result<u8, Problem> {
-        if self.unbegun > 0 {
+    fn report(mut self, session: &mut Session<'_>, skipped_deep: u64) -> Result<u8, Problem> {
+        if self.not_started > 0 {
             self.code = exit::graver(self.code, exit::INCONCLUSIVE);
         }
-        if self.values.is_empty() && self.unbegun == 0 {
+        if self.values.is_empty() && self.not_started == 0 {
             let unreached = vec!["anything to check".to_string()];
             self.code = Evidence { unreached, ..Evidence::default() }.verdict().exit_code();
         }
         if session.json {
             session.say_json(&json!({
-                "checks": self.values, "unbegun": self.unbegun, "left_to_deep": deeper,
+                "checks": self.values, "unbegun": self.not_started, "left_to_deep": skipped_deep,
                 "exit_code": self.code,
             }))?;
         } else {
             let mut page = Page::new(session.colour);
-            self.summary(&mut page, deeper);
+            self.summary(&mut page, skipped_deep);
             session.say(&page.done())?;
         }
         if let Some(problem) = self.unsaved {
@@ -159,33 +178,39 @@ impl Tally {
         Ok(self.code)
     }
 
-    fn summary(&self, page: &mut Page, deeper: u64) {
+    fn summary(&self, page: &mut Page, skipped_deep: u64) {
         let words = [
             (exit::VIOLATED, "violated"),
-            (exit::INCONCLUSIVE, "inconclusive or not reachable"),
+            (exit::INCONCLUSIVE, "inconclusive"),
             (exit::VACUOUS, "vacuous"),
-            (exit::HOLDS, "holding"),
+            (exit::HOLDS, "passed"),
         ];
         let counted = words.iter().map(|(code, word)| (self.by_code[usize::from(*code)], word));
-        let mut said: Vec<String> = counted
+        let mut parts: Vec<String> = counted
             .filter(|(times, _)| *times > 0)
             .map(|(times, word)| format!("{times} {word}"))
             .collect();
-        if self.unbegun > 0 {
-            said.push(format!("{} not begun", self.unbegun));
+        if self.not_started > 0 {
+            parts.push(format!("{} not started", self.not_started));
         }
-        if said.is_empty() {
-            said.push("nothing to check".to_string());
+        if parts.is_empty() {
+            parts.push("nothing to check".to_string());
         }
         let mood = match self.code {
             exit::HOLDS => Mood::Good,
             exit::VIOLATED => Mood::Bad,
             _ => Mood::Unsure,
         };
-        let checks: u64 = self.by_code.iter().sum::<u64>() + self.unbegun;
-        page.headline(mood, &format!("{}: {}", of(checks, "check"), said.join(", ")));
-        if deeper > 0 {
-            page.line(&format!("{} left to --deep", of(deeper, "large scenario")));
+        let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started;
+        page.headline(mood, &format!("{}: {}", of(checks, "check"), parts.join(", ")));
+        if skipped_deep > 0 {
+            page.line(&format!(
+                "Not checked without --deep: {}.",
+                of(skipped_deep, "large scenario")
+            ));
+        }
+        if self.summarized {
+            page.line("Add --details for the full reports.");
         }
     }
 }

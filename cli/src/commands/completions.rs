@@ -22,7 +22,10 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
     let models: Vec<Known> = session.catalog.models().map(Known::of).collect::<Result<_, _>>()?;
     for name in OF_MODELS {
         command = command.mut_subcommand(name, |whole| {
-            let flags: Vec<&Arg> = whole.get_arguments().filter(|it| !it.is_positional()).collect();
+            let flags: Vec<&Arg> = whole
+                .get_arguments()
+                .filter(|it| !it.is_positional() && !it.is_hide_set())
+                .collect();
             // Offer model-specific flags only after the model's name, because zsh uses the first
             // match.
             let of_all = flags.iter().filter(|flag| {
@@ -34,9 +37,12 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
         });
     }
     // The `help` subcommand of clap would repeat the whole tree.
-    let names = command.get_subcommands().map(|it| it.get_name().to_string());
+    let names = command
+        .get_subcommands()
+        .filter(|it| !it.is_hide_set())
+        .map(|it| it.get_name().to_string());
     let names = PossibleValuesParser::new(names.collect::<Vec<_>>());
-    let help = Command::new("help").about("Say more of a command");
+    let help = Command::new("help").about("Print the help of a command");
     let help = help.arg(Arg::new("command").value_parser(names));
     command = command.disable_help_subcommand(true).subcommand(help);
     let mut script = Vec::new();

@@ -13,29 +13,29 @@ use crate::session::{Problem, Session, exit};
 /// Renders a file.
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, Problem> {
     let (place, text) = text_of(&explain.file)?;
-    let model = session.catalog.model_of(&text, &place)?;
+    let model = crate::files::model_of(session.catalog, &text, &place)?;
     let story = model.story(&text, &place)?;
-    let told = told(model, explain.format, (&text, &place), &story)?;
+    let printed = printed(model, explain.format, (&text, &place), &story)?;
     let out = explain.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
-        write_whole(path, &told)?;
+        write_whole(path, &printed)?;
     }
     if session.json {
         let written = out.map(|path| path.display().to_string());
         session.say_json(&json!({
-            "story": story, "format": explain.format.name(), "told": told, "written": written,
+            "story": story, "format": explain.format.name(), "told": printed, "written": written,
             "steps_in_words": story.steps_in_words(),
         }))?;
     } else if let Some(path) = out {
         session.say(&format!("wrote {}\n", path.display()))?;
     } else {
-        session.say(&told)?;
+        session.say(&printed)?;
     }
     Ok(exit::HOLDS)
 }
 
 /// Renders a counterexample in `format`, given the file's text and name, and its story.
-pub(super) fn told(
+pub(super) fn printed(
     model: &dyn AnyModel,
     format: Format,
     (text, place): (&str, &str),

@@ -1,6 +1,6 @@
 //! `explore`: checks every schedule of one scenario.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,7 +11,8 @@ use splitbrain::report::ExploreReport;
 use splitbrain::testing::memory::resident;
 
 use super::{Answer, advice, file_name};
-use crate::arguments::{Asked, Ends, Explore, Large, Saving};
+use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, Saving};
+use crate::print::check::Summary;
 use crate::print::{self, Page};
 use crate::progress::{Watch, memory_limit};
 use crate::session::{Problem, Session, code_of, exit};
@@ -19,7 +20,7 @@ use crate::session::{Problem, Session, code_of, exit};
 /// Explores a scenario, or opens it in Stateright's Explorer.
 pub(super) fn explore(
     session: &mut Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     explore: &Explore,
 ) -> Result<u8, Problem> {
     let model = session.catalog.model(&explore.model)?;
@@ -39,7 +40,7 @@ pub(super) fn explore(
     if let Some(folder) = large.resume.as_ref().filter(|it| large.leads() && !has_checkpoint(it)) {
         let folder = folder.display();
         return Err(Problem(format!(
-            "the folder `{folder}` holds no checkpoint; to begin a search, use --checkpoint {folder}"
+            "the folder `{folder}` has no checkpoint; to start a search, use --checkpoint {folder}"
         )));
     }
     let hosts = large.hosts.as_deref().zip(large.process);
@@ -50,21 +51,22 @@ pub(super) fn explore(
         states: explore.states,
         all_invariants: explore.all_invariants,
         only: explore.only.clone(),
-        ways: explore.ways.unwrap_or(1),
-        full: explore.full,
+        ways: explore.distinct.unwrap_or(1),
+        full: explore.keep_obsolete,
         plain: explore.reference,
         threads: usize::from(explore.threads.unwrap_or(1)),
-        bytes: memory_limit(&explore.ends).map(|bytes| bytes.saturating_sub(taken) as usize),
+        bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(taken) as usize),
         spill: large.spills_to(),
         checkpoint: large.checkpoints(),
         peers,
         coverage: explore.coverage,
         fingerprint: explore.fingerprint,
-        by_name: explore.by_name.then_some(usize::MAX),
-        alike: explore.alike.clone(),
+        by_name: explore.no_symmetry.then_some(usize::MAX),
+        alike: explore.symmetric.clone(),
         ..Limits::default()
     };
-    answer(session, model, &request, &limits, &explore.ends, &explore.saving, Some(large))?
+    answer(session, model, &request, &limits, &explore.resources, &explore.saving, Some(large))?
+        .0
         .print(session)
 }
 
@@ -82,8 +84,7 @@ fn join(session: &mut Session<'_>, file: &Path, me: usize) -> Result<Arc<dyn Pee
 
 #[cfg(not(feature = "hosts"))]
 fn join(_: &mut Session<'_>, _: &Path, _: usize) -> Result<Arc<dyn Peers>, Problem> {
-    let how = "cargo install --path cli --features hosts";
-    Err(Problem(format!("this program was built without --hosts; `{how}` builds one with it")))
+    Err(Problem::needs_feature("--hosts", "hosts"))
 }
 
 /// Explores a scenario and saves what it finds.
@@ -92,12 +93,12 @@ pub(super) fn answer(
     model: &dyn AnyModel,
     request: &Request,
     limits: &Limits,
-    ends: &Ends,
+    resources: &ResourceLimits,
     saving: &Saving,
-    large: Option<&Large>,
-) -> Result<Answer, Problem> {
+    large: Option<&LargeSearchFlags>,
+) -> Result<(Answer, Summary), Problem> {
     let title = format!("{} {}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, ends, session.progress)?;
+    let mut watch = Watch::new(&title, resources, session.progress)?;
     if let Some(large) = large {
         watch.wants_checkpoints_every(large.checkpoint_every);
     }
@@ -117,7 +118,7 @@ pub(super) fn answer(
         && has_searched
         && large.is_some_and(|large| large.resume.is_some() && large.leads())
     {
-        session.remark("warning: no checkpoint was whole, so the search began anew");
+        session.remark("warning: no checkpoint was complete, so the search started over");
     }
     let code = code_of(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
@@ -127,7 +128,7 @@ pub(super) fn answer(
         page.row("report", "process 0 prints it");
         let mut value = serde_json::to_value(&report.verdict)?;
         (value["process"], value["exit_code"]) = (json!(process), json!(code));
-        return Ok(Answer { page, value, code, unsaved: None });
+        return Ok((Answer { page, value, code, unsaved: None }, Summary::of_exploration(&report)));
     }
     let what = request.bug.as_deref().unwrap_or(&request.scenario);
     let (mut saved, mut unsaved) = (Vec::new(), None);
@@ -139,13 +140,13 @@ pub(super) fn answer(
             None
         }));
     }
-    print::explore::explored(&mut page, &report, &saved, session.program);
+    print::explore::explored(&mut page, &report, &saved, &session.style(model));
     if let (Some(folder), exit::INCONCLUSIVE, false) = (&limits.checkpoint, code, report.exhausted)
     {
         page.row(
             "checkpoint",
             &format!(
-                "in {}; --resume goes on from the last one, also with higher limits",
+                "in {}; --resume continues from the last one, also with higher limits",
                 folder.display()
             ),
         );
@@ -157,7 +158,7 @@ pub(super) fn answer(
         print::coverage::covered(&mut page, &report);
     }
     let value = in_json(&report, &saved, code)?;
-    Ok(Answer { page, value, code, unsaved })
+    Ok((Answer { page, value, code, unsaved }, Summary::of_exploration(&report)))
 }
 
 fn in_json(
@@ -198,6 +199,12 @@ pub(super) fn known_invariant(
     }
 }
 
+#[cfg(not(feature = "stateright"))]
+fn serve(_: &mut Session<'_>, _: &dyn AnyModel, _: &Request, _: SocketAddr) -> Result<u8, Problem> {
+    Err(Problem::needs_feature("--web", "stateright"))
+}
+
+#[cfg(feature = "stateright")]
 fn serve(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
@@ -205,11 +212,11 @@ fn serve(
     address: SocketAddr,
 ) -> Result<u8, Problem> {
     // The server would panic on an address that is in use. This also resolves port 0.
-    let bound = TcpListener::bind(address).and_then(|listener| listener.local_addr());
+    let bound = std::net::TcpListener::bind(address).and_then(|listener| listener.local_addr());
     let address = bound.map_err(|error| {
-        Problem(format!("cannot listen on {address}: {error}; name a free address of this host"))
+        Problem(format!("cannot listen on {address}: {error}; use a free address on this host"))
     })?;
-    session.remark(&format!("the Explorer is at http://{address}; Ctrl-C ends it"));
+    session.remark(&format!("the Explorer is at http://{address}; press Ctrl-C to stop"));
     model.serve(request, address)?;
     Ok(exit::HOLDS)
 }

@@ -82,9 +82,9 @@ pub(super) fn failing_plans(
     let saved = failures.enumerate().map(|(place, failure)| {
         let toml = failure.toml.as_ref().filter(|_| !saving.no_save);
         let Some(toml) = toml else { return Ok(None) };
-        let told: String = failure.plan.lines().map(|line| format!("# {line}\n")).collect();
+        let printed: String = failure.plan.lines().map(|line| format!("# {line}\n")).collect();
         let (run, seed) = (failure.run, failure.seed);
-        let toml = format!("# run {run} of seed {seed}\n{told}\n{toml}");
+        let toml = format!("# run {run} of seed {seed}\n{printed}\n{toml}");
         let name = if place == 0 { name.to_string() } else { format!("{name}-{}", place + 1) };
         session.save_beside(&saving.save, &name, "plan.toml", &toml).map(Some)
     });

@@ -27,12 +27,13 @@ pub(super) fn linearize(session: &mut Session<'_>, asked: &Linearize) -> Result<
     options.sort = asked.sort;
     options.ok_false = asked.ok_false;
     options.fail_is_refusal = asked.fail_is_refusal;
-    let mut limits = Limits::new(Watch::new("linearize", &asked.ends, session.progress)?, "state");
+    let mut limits =
+        Limits::new(Watch::new("linearize", &asked.resources, session.progress)?, "state");
     let checked = check(&text, &options, &mut |states| {
         if let Some(most) = asked.states.filter(|most| states >= Some(*most)) {
             limits
                 .reached
-                .get_or_insert(format!("at the limit of states (--states {})", count(most)));
+                .get_or_insert(format!("reached the state limit (--states {})", count(most)));
         }
         limits.allow(states)
     });
@@ -63,7 +64,7 @@ impl Limits {
     pub(super) fn allow(&mut self, count: Option<u64>) -> bool {
         self.count = count.unwrap_or(self.count);
         if self.reached.is_none() {
-            self.reached = self.watch.placing(self.count, self.unit);
+            self.reached = self.watch.report_count(self.count, self.unit);
         }
         self.reached.is_none()
     }
@@ -133,7 +134,7 @@ fn text(bytes: Vec<u8>) -> io::Result<String> {
     }
     let mut unpacked = Vec::new();
     MultiGzDecoder::new(bytes.as_slice()).read_to_end(&mut unpacked).map_err(|error| {
-        let what = format!("it is packed by gzip, and not whole ({error}); copy it again");
+        let what = format!("it is an incomplete gzip file ({error}); copy it again");
         io::Error::new(io::ErrorKind::InvalidData, what)
     })?;
     decoded(unpacked)

@@ -9,6 +9,11 @@ use crate::session::{Problem, Session, exit};
 
 /// Lists the catalog.
 pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, Problem> {
+    #[cfg(not(feature = "dev-tools"))]
+    if list.markdown.is_some() {
+        return Err(Problem::needs_feature("--markdown", "dev-tools"));
+    }
+    #[cfg(feature = "dev-tools")]
     if let Some(path) = &list.markdown {
         return super::pages::write(session, path, list.deep);
     }
@@ -46,15 +51,15 @@ pub(super) fn in_json(model: &dyn AnyModel) -> Value {
         json!({ "scenario": scenario, "settings": settings(values) })
     };
     let bugs = model.bugs().iter().map(|bug| {
-        let mut told = json!({
+        let mut printed = json!({
             "name": bug.name, "about": bug.about, "source": bug.source,
             "invariant": bug.invariant, "explored": exposed(bug.explored),
         });
         match model.why_only_explored(bug.name) {
-            Some(why) => told["only_explored"] = json!(why),
-            None => told["simulated"] = exposed(bug.simulated),
+            Some(why) => printed["only_explored"] = json!(why),
+            None => printed["simulated"] = exposed(bug.simulated),
         }
-        told
+        printed
     });
     json!({
         "name": model.name(), "about": model.about(), "source": model.source(),

@@ -9,7 +9,7 @@ use splitbrain::counterexample::write_whole;
 use splitbrain::simulate::{Campaign, Guidance};
 
 use super::simulate::cores;
-use crate::arguments::{Bugs, Ends};
+use crate::arguments::{Bugs, ResourceLimits};
 use crate::print::command::Command;
 use crate::print::measured::{self, Compared, Found, Hits};
 use crate::progress::{Watch, interrupted, processor};
@@ -69,7 +69,7 @@ fn request(bug: &BugInfo) -> Request {
 
 fn ended() -> Result<(), Problem> {
     match interrupted() {
-        true => Err(Problem("ended before every bug was tried; nothing is told".into())),
+        true => Err(Problem("interrupted before every bug was tried; there is no report".into())),
         false => Ok(()),
     }
 }
@@ -79,7 +79,7 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     let mut rows = Vec::new();
     for (model, bug) in simulated(session, bugs)? {
         let title = format!("{} {}", model.name(), bug.name);
-        let mut watch = Watch::new(&title, &Ends::default(), session.progress)?;
+        let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
         let (mut runs, mut failed) = (0, 0);
         while runs < bugs.runs && failed < ENOUGH {
             let campaign = Campaign {
@@ -98,7 +98,7 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     let command = command(session, bugs).with("hits", path.display());
     let command = command.with("runs", bugs.runs).with("seed", bugs.seed).to_string();
     write_whole(path, &measured::hits(&rows, &command, bugs.runs, bugs.seed))?;
-    told(session, &json!({ "hits": rows }), path)
+    printed(session, &json!({ "hits": rows }), path)
 }
 
 /// Finds each hard bug from many seeds, with and without guidance.
@@ -112,7 +112,7 @@ pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> R
             continue;
         }
         let title = format!("{} {}", model.name(), bug.name);
-        let mut watch = Watch::new(&title, &Ends::default(), session.progress)?;
+        let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
         let mut until_found = |seed, guided| -> Result<(u64, u64), Problem> {
             // Use one thread, so that its CPU time is that of the campaign.
             let only = Some(bug.invariant.to_string());
@@ -135,7 +135,7 @@ pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> R
     let command = command.with("seeds", bugs.seeds).with("runs", bugs.runs);
     let command = command.with("seed", bugs.seed).to_string();
     write_whole(path, &measured::guidance(&rows, &command, bugs.runs))?;
-    told(session, &json!({ "guidance": rows }), path)
+    printed(session, &json!({ "guidance": rows }), path)
 }
 
 /// Returns the start of the command that generates a page.
@@ -144,7 +144,11 @@ fn command(session: &Session<'_>, bugs: &Bugs) -> Command {
     bugs.model.iter().fold(command, |command, model| command.name(model))
 }
 
-fn told(session: &mut Session<'_>, value: &serde_json::Value, path: &Path) -> Result<u8, Problem> {
+fn printed(
+    session: &mut Session<'_>,
+    value: &serde_json::Value,
+    path: &Path,
+) -> Result<u8, Problem> {
     match session.json {
         true => session.say_json(value)?,
         false => session.say(&format!("written: {}\n", path.display()))?,

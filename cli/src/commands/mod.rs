@@ -3,20 +3,25 @@
 mod advice;
 mod bugs;
 mod check;
+#[cfg(feature = "histories")]
+mod check_isolation;
+mod check_log;
+#[cfg(feature = "completions")]
 mod completions;
-mod cover;
 mod explain;
 mod explore;
-mod follow;
+mod gen_tests;
 mod guided;
+#[cfg(feature = "histories")]
 mod linearize;
 mod list;
+#[cfg(feature = "dev-tools")]
 mod measured;
+#[cfg(feature = "dev-tools")]
 mod pages;
 mod play;
 mod reach;
 mod replay;
-mod serialize;
 mod shards;
 mod show;
 mod shrink;
@@ -24,15 +29,20 @@ mod simulate;
 
 use serde_json::Value;
 
-use crate::arguments::{Asked, Command};
-use crate::files::try_what_is_written;
+use crate::arguments::{Check, Command, Explore, Invocation, Simulate};
+use crate::files::check_outputs;
 use crate::print::Page;
 use crate::session::{Problem, Session};
-use crate::workshop;
 
 /// Runs a command and returns its exit code.
-pub(crate) fn perform(session: &mut Session<'_>, asked: &Asked) -> Result<u8, Problem> {
-    try_what_is_written(&asked.command)?;
+pub(crate) fn perform(session: &mut Session<'_>, asked: &Invocation) -> Result<u8, Problem> {
+    check_outputs(&asked.command)?;
+    session.details = matches!(
+        asked.command,
+        Command::Check(Check { details: true, .. })
+            | Command::Explore(Explore { details: true, .. })
+            | Command::Simulate(Simulate { details: true, .. })
+    );
     match &asked.command {
         Command::List(list) => list::list(session, list),
         Command::Show(show) => show::show(session, show),
@@ -45,12 +55,24 @@ pub(crate) fn perform(session: &mut Session<'_>, asked: &Asked) -> Result<u8, Pr
         Command::Explain(explain) => explain::explain(session, explain),
         Command::Reach(reach) => reach::reach(session, asked, reach),
         Command::Play(play) => play::play(session, asked, play),
-        Command::Follow(follow) => follow::follow(session, asked, follow),
-        Command::Cover(cover) => cover::cover(session, asked, cover),
-        Command::Linearize(asked) => linearize::linearize(session, asked),
-        Command::Serialize(asked) => serialize::serialize(session, asked),
-        Command::Bench(_) => workshop::run(&asked.typed, !session.progress),
-        Command::Completions { shell } => completions::completions(session, *shell),
+        Command::CheckLog(flags) => check_log::check_log(session, asked, flags),
+        Command::GenTests(flags) => gen_tests::gen_tests(session, asked, flags),
+        #[cfg(feature = "histories")]
+        Command::Linearize(flags) => linearize::linearize(session, flags),
+        #[cfg(not(feature = "histories"))]
+        Command::Linearize(_) => Err(Problem::needs_feature("linearize", "histories")),
+        #[cfg(feature = "histories")]
+        Command::CheckIsolation(flags) => check_isolation::check_isolation(session, flags),
+        #[cfg(not(feature = "histories"))]
+        Command::CheckIsolation(_) => Err(Problem::needs_feature("check-isolation", "histories")),
+        #[cfg(feature = "dev-tools")]
+        Command::Bench(_) => crate::bench::run(&asked.typed, !session.progress),
+        #[cfg(not(feature = "dev-tools"))]
+        Command::Bench(_) => Err(Problem::needs_feature("bench", "dev-tools")),
+        #[cfg(feature = "completions")]
+        Command::Completions(flags) => completions::completions(session, flags.shell),
+        #[cfg(not(feature = "completions"))]
+        Command::Completions(_) => Err(Problem::needs_feature("completions", "completions")),
     }
 }
 

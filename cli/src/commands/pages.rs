@@ -11,7 +11,7 @@ use splitbrain::explain::Story;
 use splitbrain::explore::Limits;
 use splitbrain::report::SystemReport;
 
-use crate::arguments::Ends;
+use crate::arguments::ResourceLimits;
 use crate::print::command::Command;
 use crate::print::length;
 use crate::print::pages::{self, Figures, Picture};
@@ -71,12 +71,14 @@ fn counted(
             }
             Engine::Explore | Engine::ExploreDeep => {
                 let title = format!("{} {}", model.name(), info.name);
-                let mut watch = Watch::new(&title, &Ends::default(), session.progress)?;
+                let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
                 model.explore(&request, &Limits::default(), &mut watch)?
             }
         };
         if interrupted() {
-            return Err(Problem("ended before every model was done; nothing is written".into()));
+            return Err(Problem(
+                "interrupted before every model was checked; nothing was written".into(),
+            ));
         }
         if !counts.verdict.holds() {
             return Err(Problem(format!(
@@ -108,17 +110,17 @@ fn picture(session: &Session<'_>, model: &dyn AnyModel) -> Result<(Picture, Stor
             let request = Request { scenario: scenario.clone(), ..Request::default() };
             let goals = model.describe(&request)?.goals;
             let (goal, _) = goals.into_iter().next_back().ok_or_else(|| {
-                Problem(format!("`{} {scenario}` has no goal to picture", model.name()))
+                Problem(format!("`{} {scenario}` has no goal to draw", model.name()))
             })?;
             (scenario, goal)
         }
     };
     let request = Request { scenario: scenario.clone(), ..Request::default() };
     let title = format!("{} {scenario}", model.name());
-    let mut watch = Watch::new(&title, &Ends::default(), session.progress)?;
+    let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
     let story = model.reach(&request, &goal, &Limits::default(), &mut watch)?;
     let goals = model.describe(&request)?.goals;
-    let sentence = goals.into_iter().find(|(name, _)| *name == goal).map(|(_, said)| said);
+    let sentence = goals.into_iter().find(|(name, _)| *name == goal).map(|(_, parts)| parts);
     let length = length(&story);
     Ok((Picture { scenario, goal, sentence: sentence.unwrap_or_default(), length }, story))
 }

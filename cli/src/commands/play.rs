@@ -6,18 +6,22 @@ use std::process::{Command, Stdio};
 use serde_json::json;
 use splitbrain::catalog::Engine;
 
-use crate::arguments::{Asked, Play};
+use crate::arguments::{Invocation, Play};
 use crate::files::{is_standard, text_of};
-use crate::play::Table;
+use crate::play::Server;
 use crate::session::{Problem, Session, exit};
 
 /// Serves the page until the process ends.
-pub(super) fn play(session: &mut Session<'_>, asked: &Asked, play: &Play) -> Result<u8, Problem> {
-    let table = Table::open(session.catalog, subject(session, asked, play)?, play.port)?;
+pub(super) fn play(
+    session: &mut Session<'_>,
+    asked: &Invocation,
+    play: &Play,
+) -> Result<u8, Problem> {
+    let table = Server::open(session.catalog, subject(session, asked, play)?, play.port)?;
     let address = table.address();
     match session.json {
         true => session.say_json(&json!({ "address": address }))?,
-        false => session.say(&format!("{address}  (Ctrl-C ends it)\n"))?,
+        false => session.say(&format!("{address}  (press Ctrl-C to stop)\n"))?,
     }
     if !play.no_open && !session.json {
         open(address);
@@ -29,7 +33,7 @@ pub(super) fn play(session: &mut Session<'_>, asked: &Asked, play: &Play) -> Res
 /// Resolves the argument as a model's name, or else as a file.
 fn subject(
     session: &Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     play: &Play,
 ) -> Result<splitbrain::play::Play, Problem> {
     let unknown = match session.catalog.model(&play.subject) {
@@ -50,12 +54,12 @@ fn subject(
     }
     if play.scenario.is_some() || play.bug.is_some() || !asked.parameters.is_empty() {
         return Err(Problem(format!(
-            "{} is a file, which says itself what scenario it is of: leave out the other flags",
+            "{} is a file, which names its own scenario: omit the other flags",
             play.subject
         )));
     }
     let (place, text) = text_of(path)?;
-    Ok(session.catalog.model_of(&text, &place)?.play_file(&text, &place)?)
+    Ok(crate::files::model_of(session.catalog, &text, &place)?.play_file(&text, &place)?)
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.

@@ -5,8 +5,8 @@ use splitbrain::catalog::{AnyModel, Engine, Request, choose_among};
 use splitbrain::counterexample::write_whole;
 use splitbrain::explore::Limits;
 
-use crate::arguments::{Asked, Format, Reach};
-use crate::commands::explain::told;
+use crate::arguments::{Format, Invocation, Reach};
+use crate::commands::explain::printed;
 use crate::files::is_standard;
 use crate::print::{Mood, Page, length};
 use crate::progress::{Watch, memory_limit};
@@ -15,7 +15,7 @@ use crate::session::{Problem, Session, exit};
 /// Searches for the trace and prints it.
 pub(super) fn reach(
     session: &mut Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     reach: &Reach,
 ) -> Result<u8, Problem> {
     let model = session.catalog.model(&reach.model)?;
@@ -25,38 +25,38 @@ pub(super) fn reach(
     };
     let request = asked.request(&scenario, None);
     let title = format!("{} {scenario}", model.name());
-    let mut watch = Watch::new(&title, &reach.ends, session.progress)?;
-    let bytes = memory_limit(&reach.ends).map(|bytes| bytes as usize);
+    let mut watch = Watch::new(&title, &reach.resources, session.progress)?;
+    let bytes = memory_limit(&reach.resources).map(|bytes| bytes as usize);
     let limits = Limits { bytes, ..Limits::default() };
     let file = model.run_to(&request, &reach.goal, &limits, &mut watch);
     let file =
         file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;
     drop(watch);
     let story = model.story(&file, &title)?;
-    let told = told(model, reach.format, (&file, &title), &story)?;
+    let printed = printed(model, reach.format, (&file, &title), &story)?;
     let out = reach.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
-        write_whole(path, &told)?;
+        write_whole(path, &printed)?;
     }
     let sentence = sentence_of(model, &request, &reach.goal)?;
     if session.json {
         let written = out.map(|path| path.display().to_string());
         session.say_json(&json!({
             "goal": reach.goal, "sentence": sentence, "scenario": scenario,
-            "steps": story.steps.len(), "story": story, "format": reach.format.name(), "told": told,
+            "steps": story.steps.len(), "story": story, "format": reach.format.name(), "told": printed,
             "written": written, "steps_in_words": story.steps_in_words(),
         }))?;
     } else if let Some(path) = out {
         session.say(&format!("wrote {}\n", path.display()))?;
     } else if reach.format != Format::Text {
-        session.say(&told)?;
+        session.say(&printed)?;
     } else {
         let mut page = Page::new(session.colour);
         let length = length(&story);
         let headline = format!("{}: {sentence} ({length}, the fewest in {scenario})", reach.goal);
         page.headline(Mood::Good, &headline);
         page.gap();
-        page.block(&told);
+        page.block(&printed);
         session.say(&page.done())?;
     }
     Ok(exit::HOLDS)

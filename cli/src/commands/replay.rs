@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use splitbrain::report::{Recheck, ReplayReport};
 
-use crate::arguments::{Again, Replay};
+use crate::arguments::{RecheckFlags, Replay};
 use crate::files::{name_of, text_of};
 use crate::print::{self, Page};
 use crate::progress::{Watch, interrupted};
@@ -14,13 +14,13 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, P
     let mut code = exit::HOLDS;
     let mut values: Vec<Value> = Vec::new();
     for (place, file) in replay.files.iter().enumerate() {
-        if session.unheard || interrupted() {
+        if session.closed || interrupted() {
             code = exit::graver(code, exit::INCONCLUSIVE);
             break;
         }
-        let told = text_of(file)
+        let printed = text_of(file)
             .and_then(|(path, text)| Ok((replayed(session, replay, &text, &path)?, path)));
-        match told {
+        match printed {
             Ok((report, path)) => {
                 let its = code_of(&report);
                 code = exit::graver(code, its);
@@ -56,7 +56,7 @@ fn replayed(
     text: &str,
     path: &str,
 ) -> Result<ReplayReport, Problem> {
-    let Again { states, runs, accept_sample, ends } = &replay.again;
+    let RecheckFlags { states, runs, accept_sample, resources } = &replay.again;
     let mut effort = states.map_or(Recheck::default(), |states| Recheck::default().states(states));
     if let Some(runs) = runs {
         effort = effort.runs(*runs);
@@ -64,8 +64,8 @@ fn replayed(
     if *accept_sample {
         effort = effort.accept_sample();
     }
-    let model = session.catalog.model_of(text, path)?;
-    let mut watch = Watch::new(path, ends, session.progress)?;
+    let model = crate::files::model_of(session.catalog, text, path)?;
+    let mut watch = Watch::new(path, resources, session.progress)?;
     Ok(model.recheck(text, path, replay.without_bug, &effort, &mut watch)?)
 }
 

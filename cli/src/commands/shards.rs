@@ -12,8 +12,8 @@ use splitbrain::simulate::{Books, Campaign};
 use splitbrain::{Evidence, Observer, Omission, Progress, Violation};
 
 use super::Answer;
-use crate::arguments::{Ends, Simulate};
-use crate::books::{Keeper, ShardBooks};
+use crate::arguments::{ResourceLimits, Simulate};
+use crate::campaign_file::{CampaignFile, ShardResults};
 use crate::files::text_of;
 use crate::print::{Page, count, of};
 use crate::progress::{Stopwatch, Watch};
@@ -26,14 +26,14 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
     let (shard, merge) = (long.shard.is_some(), !long.merge.is_empty());
     let too_many = long.shard.is_some_and(|shard| u64::from(shard.of) > simulate.runs);
     let refusals = [
-        (shard && merge, "--shard makes one part and --merge reads all parts; give one of them"),
+        (shard && merge, "--shard runs one shard and --merge reads all shards; give one of them"),
         (
             long.for_time.is_some() || long.virtual_time.is_some(),
-            "shards divide a number of runs, which --for and --virtual leave open; give --runs",
+            "shards divide a number of runs, which --for and --virtual-time leave open; give --runs",
         ),
         (
             simulate.guided,
-            "--guided makes each run from earlier ones, so shards cannot divide them",
+            "--guided derives each run from earlier ones, so shards cannot divide them",
         ),
         (
             simulate.print_plan,
@@ -42,13 +42,13 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
         (too_many, "there are more shards than runs; give fewer shards or more --runs"),
         (
             shard && long.campaign.is_none(),
-            "a shard needs a file for its part; give --campaign FILE",
+            "a shard needs a file for its results; give --campaign FILE",
         ),
-        (shard && long.report.is_some(), "a shard knows only its part; give --report to --merge"),
         (
-            merge && long.campaign.is_some(),
-            "--merge keeps no books of its own; leave --campaign out",
+            shard && long.report.is_some(),
+            "a shard has only part of the results; give --report to --merge",
         ),
+        (merge && long.campaign.is_some(), "--merge writes no campaign file; omit --campaign"),
     ];
     match refusals.into_iter().find(|(applies, _)| *applies && (shard || merge)) {
         Some((_, why)) => Err(Problem(why.to_string())),
@@ -62,41 +62,43 @@ pub(super) fn run(
     (model, request): (&dyn AnyModel, &Request),
     whole: &Campaign,
     (shard, path): (Shard, &Path),
-    ends: &Ends,
+    resources: &ResourceLimits,
 ) -> Result<u8, Problem> {
-    let (keeper, place) = (Keeper::new(path, (model, request), whole, None)?, path.display());
+    let (campaign_file, place) =
+        (CampaignFile::new(path, (model, request), whole, None)?, path.display());
     let (mut part, mut digests, mut before) = (shard.part_of(whole), Vec::new(), Duration::ZERO);
     if path.exists() {
-        let there = keeper.read_shard(&read(path)?, model.name())?;
+        let there = campaign_file.read_shard(&read(path)?, model.name())?;
         if there.shard != shard {
-            let why = format!("{place} is shard {}, and {shard} is asked", there.shard);
+            let why = format!("{place} is shard {}, not {shard}", there.shard);
             return Err(Problem(format!("{why}; give each shard a file of its own")));
         }
-        (part.from, digests, before) = (Some(Box::new(there.books)), there.digests, there.elapsed);
+        (part.from, digests, before) =
+            (Some(Box::new(there.results)), there.digests, there.elapsed);
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, ends, session.progress)?;
-    watch.goes_on_for(None, before);
+    let mut watch = Watch::new(&title, resources, session.progress)?;
+    watch.run_for(None, before);
     let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
-    let write = |books| {
+    let write = |results| {
         let elapsed = before + Duration::from_secs_f64(clock.seconds());
-        keeper.write_shard(shard, books, &digests.borrow(), elapsed)
+        campaign_file.write_shard(shard, results, &digests.borrow(), elapsed)
     };
     let mut writer = Writer { watch, write: &write, clock: &clock, due: 0.0, written: Ok(()) };
     let ran =
         model.run_shard(request, &part, &mut |one| digests.borrow_mut().push(one), &mut writer);
     drop(writer.watch);
     writer.written?;
-    let (books, stopped) = ran.map_err(|error| match part.from {
+    let (results, stopped) = ran.map_err(|error| match part.from {
         Some(_) => in_file(&place.to_string(), error),
         None => error.into(),
     })?;
 
     // Goals are left to the merge: another shard may reach the one that this one missed.
-    let unchecked = unchecked_runs(&books);
+    let unchecked = unchecked_runs(&results);
     let omitted = stopped.iter().cloned().map(Omission::Stopped);
     let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();
-    let violation = books
+    let violation = results
         .kept
         .first()
         .map(|it| Violation { invariant: it.invariant.clone(), reason: it.reason.clone() });
@@ -109,32 +111,35 @@ pub(super) fn run(
     };
     let mut page = Page::new(session.colour);
     page.line(&format!("{title}: {state}"));
-    let (made, asked) = (count(books.runs), of(part.runs, "run"));
+    let (made, asked) = (count(results.runs), of(part.runs, "run"));
     page.row(
         "covered",
         &format!("{made} of {asked} (seed {}), from run {} on", part.seed, part.first),
     );
-    if let Some(first) = books.kept.first() {
-        page.row("broken", &format!("{} in run {}: {}", first.invariant, first.run, first.reason));
+    if let Some(first) = results.kept.first() {
+        page.row(
+            "violated",
+            &format!("{} in run {}: {}", first.invariant, first.run, first.reason),
+        );
     }
     if let Some(why) = &stopped {
-        page.row("stopped", &format!("{why}; the same command goes on"));
+        page.row("stopped", &format!("{why}; run the same command to resume"));
     }
     page.row("why", &unchecked.join("; "));
     page.whole_row("saved", &format!("{place}, for --merge"));
     let value = json!({
-        "shard": shard, "first_run": part.first, "asked": part.runs, "runs": books.runs,
-        "failures": books.failures, "failure": books.kept.first(), "stopped": stopped,
+        "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
+        "failures": results.failures, "failure": results.kept.first(), "stopped": stopped,
         "unchecked": unchecked, "saved": place.to_string(), "exit_code": code,
     });
     Answer { page, value, code, unsaved: None }.print(session)
 }
 
 /// Describes the runs of a shard that were not checked to their end.
-fn unchecked_runs(books: &Books) -> Vec<String> {
+fn unchecked_runs(results: &Books) -> Vec<String> {
     let kinds = [
-        (books.cut_short, "reached the limit on steps"),
-        (books.recovery_undecided, "left recovery undecided"),
+        (results.cut_short, "reached the limit on steps"),
+        (results.recovery_undecided, "left recovery undecided"),
     ];
     let occurred = kinds.into_iter().filter(|(runs, _)| *runs > 0);
     occurred.map(|(runs, what)| format!("{} {what}", of(runs, "run"))).collect()
@@ -162,10 +167,10 @@ impl Observer for Writer<'_> {
         self.watch.interrupt(grace)
     }
 
-    fn keep(&mut self, books: &dyn Fn() -> Books, last: bool) {
+    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
         let began = self.clock.seconds();
         if last || began >= self.due {
-            self.written = (self.write)(books());
+            self.written = (self.write)(results());
             // The file grows with each run. Spend at most 2 % of the time writing it.
             self.due = began + ((self.clock.seconds() - began) * 50.0).max(2.0);
         }
@@ -184,17 +189,18 @@ pub(super) fn merge(
     let mut gaps = Vec::new();
     for number in 1..=shards {
         let shard = Shard { number, of: shards };
-        let Some((place, ShardBooks { books, digests, .. })) = parts.get(&number) else {
+        let Some((place, ShardResults { results, digests, .. })) = parts.get(&number) else {
             gaps.push(format!("shard {shard} is missing"));
             continue;
         };
-        let (asked, is_last) = (shard.part_of(whole).runs, books.failures > 0 && !whole.keep_going);
-        if books.runs != asked && !is_last {
-            let (made, asked) = (count(books.runs), of(asked, "run"));
-            gaps.push(format!("shard {shard} ({place}) has made {made} of {asked}"));
+        let (asked, is_last) =
+            (shard.part_of(whole).runs, results.failures > 0 && !whole.keep_going);
+        if results.runs != asked && !is_last {
+            let (made, asked) = (count(results.runs), of(asked, "run"));
+            gaps.push(format!("shard {shard} ({place}) has finished {made} of {asked}"));
         }
         if gaps.is_empty() {
-            let sum = model.append_shard(request, whole, books, digests);
+            let sum = model.append_shard(request, whole, results, digests);
             whole.from = Some(Box::new(sum.map_err(|error| in_file(place, error))?));
         }
         if is_last && number < shards {
@@ -211,7 +217,7 @@ pub(super) fn merge(
         let more = gaps.split_off(MOST_GAPS).len();
         gaps.push(format!("and {more} more"));
     }
-    Err(Problem(format!("{}; run each shard to its end, and name all files", gaps.join(", "))))
+    Err(Problem(format!("{}; finish every shard, and name all files", gaps.join(", "))))
 }
 
 /// The maximum number of missing or unfinished shards that an error lists.
@@ -222,16 +228,16 @@ fn read_all(
     (model, request): (&dyn AnyModel, &Request),
     whole: &Campaign,
     paths: &[PathBuf],
-) -> Result<BTreeMap<u16, (String, ShardBooks)>, Problem> {
-    let mut parts: BTreeMap<u16, (String, ShardBooks)> = BTreeMap::new();
+) -> Result<BTreeMap<u16, (String, ShardResults)>, Problem> {
+    let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();
     for path in paths {
         let (place, text) = text_of(path)?;
-        let keeper = Keeper::new(Path::new(&place), (model, request), whole, None)?;
-        let part = keeper.read_shard(&text, model.name())?;
+        let campaign_file = CampaignFile::new(Path::new(&place), (model, request), whole, None)?;
+        let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
         if let Some((other, first)) = parts.values().next().filter(|it| it.1.shard.of != shard.of) {
             return Err(Problem(format!(
-                "{other} is shard {}, and {place} is shard {shard}; name the files of one division",
+                "{other} is shard {}, and {place} is shard {shard}; all files must have the same number of shards",
                 first.shard
             )));
         }

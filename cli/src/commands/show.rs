@@ -1,7 +1,7 @@
 //! `show`: describes one model.
 
 use serde_json::json;
-use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::report::SystemReport;
 
 use crate::arguments::Show;
@@ -22,11 +22,11 @@ pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem
     match (&show.scenario, &show.bug) {
         (None, None) => {
             catalog::model(&mut page, model);
-            promises(&mut page, model, &systems)?;
+            properties(&mut page, model, &systems);
             catalog::bugs(&mut page, model);
         }
         (_, Some(bug)) => {
-            bug_at_length(&mut page, model, bug)?;
+            describe_bug(&mut page, model, bug)?;
             systems.iter().for_each(|system| bounds(&mut page, system));
         }
         (Some(name), None) => {
@@ -34,7 +34,7 @@ pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem
             page.headline(Mood::Plain, &format!("{} {}", model.name(), scenario.name));
             page.row_of(0, "", scenario.about);
             systems.iter().for_each(|system| bounds(&mut page, system));
-            promises(&mut page, model, &systems)?;
+            properties(&mut page, model, &systems);
         }
     }
     session.say(&page.done())?;
@@ -65,7 +65,7 @@ fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, Probl
 fn bounds(page: &mut Page, system: &SystemReport) {
     page.gap();
     page.row("scenario", &system.scenario);
-    crate::print::parameters(page, system);
+    crate::print::parameters(page, system, &[]);
     let mut label = "bounds";
     for bound in &system.bounds {
         page.row(label, bound);
@@ -75,11 +75,7 @@ fn bounds(page: &mut Page, system: &SystemReport) {
 
 /// Prints the invariants and goals without duplicates, and the progress goals of simulated
 /// scenarios.
-fn promises(
-    page: &mut Page,
-    model: &dyn AnyModel,
-    systems: &[SystemReport],
-) -> Result<(), Problem> {
+fn properties(page: &mut Page, model: &dyn AnyModel, systems: &[SystemReport]) {
     let mut invariants: Vec<(String, String)> = Vec::new();
     let mut goals: Vec<(String, String)> = Vec::new();
     let mut progress: Vec<(String, String)> = Vec::new();
@@ -90,7 +86,7 @@ fn promises(
                 invariants.push(row);
             }
         }
-        let simulated = model.scenario(&system.scenario)?.engine == Engine::Simulate;
+        let simulated = super::simulate::is_simulated(model, &system.scenario);
         if let Some(row) =
             progress_in_words(system).filter(|row| simulated && !progress.contains(row))
         {
@@ -105,16 +101,15 @@ fn promises(
     page.table("invariants", &invariants);
     page.table("goals", &goals);
     page.table("progress", &progress);
-    Ok(())
 }
 
-fn bug_at_length(page: &mut Page, model: &dyn AnyModel, bug: &str) -> Result<(), Problem> {
+fn describe_bug(page: &mut Page, model: &dyn AnyModel, bug: &str) -> Result<(), Problem> {
     let bug = model.bug(bug)?;
     page.headline(Mood::Plain, &format!("{} {}", model.name(), bug.name));
     page.row_of(0, "", bug.about);
     page.gap();
     page.row("source", bug.source);
-    page.row("breaks", bug.invariant);
+    page.row("violates", bug.invariant);
     if let Some(why) = model.why_only_explored(bug.name) {
         page.row("not simulated", why);
     }

@@ -21,19 +21,19 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
     let (place, text) = text_of(&shrink.file)?;
     let path = shrink.out.clone().map_or_else(|| beside(&shrink.file), Ok)?;
     let path = Some(path).filter(|path| !is_standard(path));
-    let model = session.catalog.model_of(&text, &place)?;
+    let model = crate::files::model_of(session.catalog, &text, &place)?;
     let usual = Effort::default();
     let effort = Effort {
         tries: shrink.tries.unwrap_or(usual.tries),
         states: shrink.states.unwrap_or(usual.states),
         ..usual
     };
-    let mut watch = Watch::new(&place, &shrink.ends, session.progress)?;
+    let mut watch = Watch::new(&place, &shrink.resources, session.progress)?;
     let program = session.program;
     let report = model.shrink(&text, &place, effort, &mut watch).map_err(|error| match error {
         // The engine's own message does not know this program's name.
         Error::NothingToShrink(why) => Problem(format!(
-            "there is nothing to shrink: {why}; `{}` says what became of it",
+            "there is nothing to shrink: {why}; `{}` shows what happens instead",
             Command::new(program, "replay").file(&place)
         )),
         other => Problem::from(other),
@@ -66,7 +66,7 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
 fn beside(file: &Path) -> Result<PathBuf, Problem> {
     match is_standard(file) {
         true => Err(Problem(
-            "say where the short one goes: --out PATH, or --out - for standard output".to_string(),
+            "name a file for the result: --out PATH, or --out - for standard output".to_string(),
         )),
         false => Ok(file.with_extension("shrunk.json")),
     }

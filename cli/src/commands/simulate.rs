@@ -12,11 +12,12 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Plans, Until};
 
 use super::{Answer, advice, file_name, guided, shards};
-use crate::arguments::{Asked, Ends, Long, Saving, Simulate};
-use crate::books::{Found, Keeper};
+use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, Saving, Simulate};
+use crate::campaign_file::{CampaignFile, Found};
 use crate::files::text_of;
+use crate::print::check::Summary;
 use crate::print::command::Command;
-use crate::print::simulate::Beside;
+use crate::print::simulate::Context;
 use crate::print::{self, Page, measures, report};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, code_of, exit};
@@ -24,7 +25,7 @@ use crate::session::{Problem, Session, code_of, exit};
 /// Simulates a scenario.
 pub(super) fn simulate(
     session: &mut Session<'_>,
-    asked: &Asked,
+    asked: &Invocation,
     simulate: &Simulate,
 ) -> Result<u8, Problem> {
     let model = session.catalog.model(&simulate.model)?;
@@ -39,7 +40,7 @@ pub(super) fn simulate(
     super::explore::known_invariant(model, &request, only, Engine::Simulate)?;
     if simulate.first_run.checked_add(simulate.runs).is_none() {
         return Err(Problem(format!(
-            "there are no {} runs from run {} on: numbers end at {}",
+            "{} runs from run {} on are too many: run numbers end at {}",
             simulate.runs,
             simulate.first_run,
             u64::MAX
@@ -55,19 +56,27 @@ pub(super) fn simulate(
         first: simulate.first_run,
         threads: simulate.threads.map_or_else(cores, usize::from),
         keep_going: simulate.keep_going,
-        twice: simulate.twice,
+        twice: simulate.check_determinism,
         only: simulate.only.clone(),
         guided: guided::guidance(model, &request, simulate)?,
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
-        return shards::run(session, (model, &request), &campaign, (shard, path), &simulate.ends);
+        return shards::run(
+            session,
+            (model, &request),
+            &campaign,
+            (shard, path),
+            &simulate.resources,
+        );
     }
     shards::merge(session, (model, &request), &mut campaign, &simulate.long.merge)?;
     let effort = (!simulate.no_shrink).then(Effort::default);
-    let (ends, saving) = (&simulate.ends, &simulate.saving);
+    let (resources, saving) = (&simulate.resources, &simulate.saving);
     let what = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
-    answer(session, model, &request, what, effort, &simulate.long, ends, saving)?.print(session)
+    answer(session, model, &request, what, effort, &simulate.long, resources, saving)?
+        .0
+        .print(session)
 }
 
 /// Returns the source of the fault plans.
@@ -100,8 +109,8 @@ fn print_plan(
         return Ok(exit::HOLDS);
     }
     let title = format!("{} {}, run {run} of seed {seed}", model.name(), request.scenario);
-    let told: String = timeline.lines().map(|line| format!("# {line}\n")).collect();
-    session.say(&format!("# {title}\n{told}\n{toml}"))?;
+    let printed: String = timeline.lines().map(|line| format!("# {line}\n")).collect();
+    session.say(&format!("# {title}\n{printed}\n{toml}"))?;
     Ok(exit::HOLDS)
 }
 
@@ -116,39 +125,40 @@ fn made(
     (model, request): (&dyn AnyModel, &Request),
     campaign: &Campaign,
     effort: Option<Effort>,
-    long: &Long,
-    ends: &Ends,
+    long: &CampaignFlags,
+    resources: &ResourceLimits,
 ) -> Result<(SimulateReport, Option<Problem>), Problem> {
     let title = format!("{} {}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, ends, session.progress)?;
+    let mut watch = Watch::new(&title, resources, session.progress)?;
     let Some(path) = &long.campaign else {
-        watch.goes_on_for(long.for_time, Duration::ZERO);
+        watch.run_for(long.for_time, Duration::ZERO);
         return Ok((model.simulate(request, campaign, effort, &mut watch)?, None));
     };
-    let (keeper, there) = Keeper::open(path, (model, request), campaign, long.for_time)?;
-    let Some(Found { books, elapsed, system, since }) = there else {
-        watch.keeps_books(keeper);
-        watch.goes_on_for(long.for_time, Duration::ZERO);
+    let (campaign_file, there) =
+        CampaignFile::open(path, (model, request), campaign, long.for_time)?;
+    let Some(Found { results, elapsed, system, since }) = there else {
+        watch.save_to(campaign_file);
+        watch.run_for(long.for_time, Duration::ZERO);
         let report = model.simulate(request, campaign, effort, &mut watch)?;
-        return Ok((report, watch.books_kept().and_then(|(_, problem)| problem)));
+        return Ok((report, watch.take_campaign_file().and_then(|(_, problem)| problem)));
     };
-    let campaign = Campaign { from: Some(Box::new(books)), ..campaign.clone() };
-    watch.goes_on_for(long.for_time, elapsed);
-    let (keeper, why) = match since {
-        Some(since) => (keeper, format!("{since}; name another file to begin anew")),
+    let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
+    watch.run_for(long.for_time, elapsed);
+    let (campaign_file, why) = match since {
+        Some(since) => (campaign_file, format!("{since}; name another file to start over")),
         None => {
-            watch.keeps_books(keeper);
+            watch.save_to(campaign_file);
             let report = model.simulate(request, &campaign, effort, &mut watch);
-            let (keeper, problem) = watch.books_kept().expect("it keeps them");
+            let (campaign_file, problem) = watch.take_campaign_file().expect("it keeps them");
             match report {
-                Err(Error::Scenario(why)) => (keeper, why),
+                Err(Error::Scenario(why)) => (campaign_file, why),
                 report => return Ok((report?, problem)),
             }
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
     match model.as_it_stood(request, &campaign, &why, &mut watch) {
-        Err(Error::Scenario(why)) => Err(keeper.unfit(&why)),
+        Err(Error::Scenario(why)) => Err(campaign_file.invalid(&why)),
         report => Ok((system.of(report?), None)),
     }
 }
@@ -162,11 +172,12 @@ pub(super) fn answer(
     request: &Request,
     (campaign, script, corpus): (&Campaign, Option<&str>, Option<&Path>),
     effort: Option<Effort>,
-    long: &Long,
-    ends: &Ends,
+    long: &CampaignFlags,
+    resources: &ResourceLimits,
     saving: &Saving,
-) -> Result<Answer, Problem> {
-    let (mut report, mut unsaved) = made(session, (model, request), campaign, effort, long, ends)?;
+) -> Result<(Answer, Summary), Problem> {
+    let (mut report, mut unsaved) =
+        made(session, (model, request), campaign, effort, long, resources)?;
     advice::adapt(&mut report.verdict);
     let what = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
@@ -197,33 +208,35 @@ pub(super) fn answer(
         vec![None; failures(&report).count()]
     });
     let program = session.program;
-    let once_more = |run: (u64, u64), plan: Option<&str>| {
+    let rerun = |run: (u64, u64), plan: Option<&str>| {
         again((program, model, request), (campaign, script), &report, (run, plan))
     };
     let commands = failures(&report).zip(&plans);
-    let commands = commands.map(|(one, plan)| once_more((one.seed, one.run), plan.as_deref()));
+    let commands = commands.map(|(one, plan)| rerun((one.seed, one.run), plan.as_deref()));
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
     let asked = (campaign.until == Until::Runs).then_some(campaign.runs);
     let of_first = commands.first().cloned().unwrap_or_default();
-    let instead = instead(program, model, request, &report.verdict)?;
-    let unserved = report.unserved.map_or(String::new(), |run| once_more((report.seed, run), None));
-    let beside = Beside {
-        asked,
-        again: of_first,
-        saved: first,
-        unserved: &unserved,
-        program,
-        instead: &instead,
-    };
-    print::simulate::simulated(&mut page, &report, &beside);
+    let instead = instead(program, model, request, &report.verdict);
+    let unserved = report.unserved.map_or(String::new(), |run| rerun((report.seed, run), None));
+    let beside =
+        Context { asked, again: of_first, saved: first, unserved: &unserved, instead: &instead };
+    print::simulate::simulated(&mut page, &report, &beside, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
     measures::others(&mut page, program, &report, (others, other_commands));
     if let Some(path) = &long.report {
         let (saved, again, instead) = (&saved[..], &commands[..], &instead[..]);
-        let told = report::Told { report: &report, asked, program, saved, again, instead };
-        match write_whole(path, &report::page(&told)) {
+        let printed = report::Contents {
+            report: &report,
+            asked,
+            parameters: model.parameters(),
+            program,
+            saved,
+            again,
+            instead,
+        };
+        match write_whole(path, &report::page(&printed)) {
             Ok(()) => {
                 page.gap();
                 page.whole_row("report", &path.display().to_string());
@@ -243,7 +256,7 @@ pub(super) fn answer(
     for (place, path) in others.iter().enumerate() {
         value["other_failures"][place]["saved"] = json!(path);
     }
-    Ok(Answer { page, value, code, unsaved })
+    Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report)))
 }
 
 /// Returns the commands to suggest if a scenario that is meant for exploration does not hold.
@@ -252,9 +265,9 @@ fn instead(
     model: &dyn AnyModel,
     request: &Request,
     verdict: &Verdict,
-) -> Result<Vec<String>, Problem> {
-    if verdict.holds() || model.scenario(&request.scenario)?.engine == Engine::Simulate {
-        return Ok(Vec::new());
+) -> Vec<String> {
+    if verdict.holds() || is_simulated(model, &request.scenario) {
+        return Vec::new();
     }
     let command = |name| Command::new(program, name).name(model.name());
     let [explore, simulate] = ["explore", "simulate"].map(command);
@@ -262,7 +275,12 @@ fn instead(
         Some(bug) => [explore.with("bug", bug), simulate.with("bug", bug)],
         None => [explore.with("scenario", &request.scenario), simulate],
     };
-    Ok(instead.map(|command| command.to_string()).to_vec())
+    instead.map(|command| command.to_string()).to_vec()
+}
+
+/// Returns whether a scenario is meant for simulation. It may be meant for exploration too.
+pub(super) fn is_simulated(model: &dyn AnyModel, scenario: &str) -> bool {
+    model.scenarios().iter().any(|info| info.name == scenario && info.engine == Engine::Simulate)
 }
 
 /// Returns the kept failures, the earliest first.
@@ -294,7 +312,7 @@ fn again(
         command = command.with("only", only);
     }
     if campaign.twice {
-        command = command.flag("twice");
+        command = command.flag("check-determinism");
     }
     // A guided run's plan depends on all earlier runs.
     let all = campaign.guided.is_some() && made.is_none();

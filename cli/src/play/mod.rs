@@ -25,14 +25,14 @@ use http::{Answer, Connection, response_head};
 /// The number of connections that are served at once. A browser opens up to six.
 const THREADS: usize = 8;
 /// The time limit of a search, in seconds.
-const PATIENCE: f64 = 20.0;
+const SEARCH_SECONDS: f64 = 20.0;
 /// The interval between progress reports, in seconds.
 const PAUSE: f64 = 0.25;
 /// The maximum number of states in a search.
 const STATES: usize = 5_000_000;
 
 /// The server.
-pub(crate) struct Table<'a> {
+pub(crate) struct Server<'a> {
     listener: TcpListener,
     catalog: &'a Catalog,
     play: Play,
@@ -41,7 +41,7 @@ pub(crate) struct Table<'a> {
 
 /// The body of a request from the page.
 #[derive(Deserialize)]
-struct Asked {
+struct Invocation {
     /// The codes of the steps so far.
     way: String,
     /// The text of the file that was opened on the page, if one was.
@@ -51,16 +51,16 @@ struct Asked {
     sought: String,
 }
 
-impl<'a> Table<'a> {
+impl<'a> Server<'a> {
     /// Listens on the loopback interface. Port 0 picks a free port.
     pub(crate) fn open(catalog: &'a Catalog, play: Play, port: u16) -> Result<Self, Problem> {
         let refused = |error: &dyn std::fmt::Display| {
-            Problem(format!("cannot listen at port {port}: {error}; `--port 0` takes a free one"))
+            Problem(format!("cannot listen on port {port}: {error}; `--port 0` picks a free one"))
         };
         let listener = TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let listener = listener.map_err(|error| refused(&error))?;
         let port = listener.local_addr().map_err(|error| refused(&error))?.port();
-        Ok(Table { listener, catalog, play, port })
+        Ok(Server { listener, catalog, play, port })
     }
 
     /// Returns the page's URL.
@@ -91,7 +91,7 @@ impl<'a> Table<'a> {
         let answer = match self.asked(&mut connection) {
             Ok((path, asked)) => match self.subject(&asked) {
                 Ok(play) if path == "/find" => return find(&play, &asked, socket.try_clone()?),
-                Ok(play) => told(&play, &asked, &path),
+                Ok(play) => printed(&play, &asked, &path),
                 Err(refused) => refused,
             },
             Err(other) => other,
@@ -100,10 +100,10 @@ impl<'a> Table<'a> {
     }
 
     /// Returns the path and body of a request from the page, or the response to any other request.
-    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Asked), Answer> {
+    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Invocation), Answer> {
         let head = connection.head()?;
         if !is_ours(self.port, head.header("Host"), head.header("Origin")) {
-            let text = format!("this page is at {}, and answers nobody else", self.address());
+            let text = format!("this server answers only requests for {}", self.address());
             return Err((403, "text/plain", text));
         }
         match (head.method.as_str(), head.path.as_str()) {
@@ -113,15 +113,16 @@ impl<'a> Table<'a> {
         }
         match serde_json::from_slice(&connection.body(&head)?) {
             Ok(asked) => Ok((head.path, asked)),
-            Err(error) => Err((400, "text/plain", format!("this is no question: {error}"))),
+            Err(error) => Err((400, "text/plain", format!("invalid request: {error}"))),
         }
     }
 
     /// Returns what to play: the file that was opened on the page, or else the command's argument.
-    fn subject(&self, asked: &Asked) -> Result<Cow<'_, Play>, Answer> {
+    fn subject(&self, asked: &Invocation) -> Result<Cow<'_, Play>, Answer> {
         let Some(text) = &asked.file else { return Ok(Cow::Borrowed(&self.play)) };
         let place = "this file";
-        let model = self.catalog.model_of(text, place).map_err(splitbrain::catalog::Error::from);
+        let model = crate::files::model_of(self.catalog, text, place)
+            .map_err(splitbrain::catalog::Error::from);
         let play = model.and_then(|model| model.play_file(text, place));
         play.map(Cow::Owned).map_err(|error| (400, "text/plain", error.to_string()))
     }
@@ -139,7 +140,7 @@ fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
 }
 
 /// Responds with the current view, or with the trace as a file or a standalone page.
-fn told(play: &Play, asked: &Asked, url: &str) -> Answer {
+fn printed(play: &Play, asked: &Invocation, url: &str) -> Answer {
     match url {
         "/save" => (200, "application/json", play.save(&asked.way).unwrap_or_default()),
         "/page" => (200, "text/html", play.page(&asked.way)),
@@ -149,11 +150,11 @@ fn told(play: &Play, asked: &Asked, url: &str) -> Answer {
 
 /// Runs a search, streaming one line per progress report and then the result. The client cancels
 /// the search by disconnecting.
-fn find(play: &Play, asked: &Asked, socket: TcpStream) -> io::Result<()> {
+fn find(play: &Play, asked: &Invocation, socket: TcpStream) -> io::Result<()> {
     let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
     let limits = Limits { states: Some(STATES), ..Limits::default() };
-    let mut search = Search { lines, watch: Stopwatch::start(), said: 0.0 };
+    let mut search = Search { lines, watch: Stopwatch::start(), reported_at: 0.0 };
     let answer = match play.find(&asked.way, &asked.sought, &limits, &mut search) {
         Ok(found) => json!(found),
         Err(why) => json!({ "none": why }),
@@ -188,22 +189,22 @@ struct Search {
     lines: Lines,
     watch: Stopwatch,
     /// The time of the last progress report.
-    said: f64,
+    reported_at: f64,
 }
 
 impl Observer for Search {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let seconds = self.watch.seconds();
-        if seconds > PATIENCE {
-            return Some(format!("out of time ({PATIENCE} s)"));
+        if seconds > SEARCH_SECONDS {
+            return Some(format!("out of time ({SEARCH_SECONDS} s)"));
         }
         let Progress::Exploring { states, depth, .. } = progress else { return None };
-        if seconds < self.said + PAUSE {
+        if seconds < self.reported_at + PAUSE {
             return None;
         }
-        self.said = seconds;
+        self.reported_at = seconds;
         let far = json!({
-            "states": states, "depth": depth, "seconds": seconds as u64, "of": PATIENCE as u64,
+            "states": states, "depth": depth, "seconds": seconds as u64, "of": SEARCH_SECONDS as u64,
         });
         self.lines.say(&far).is_err().then(|| "cancelled".to_string())
     }
@@ -228,6 +229,7 @@ mod tests {
     }
 
     /// Returns a file of a scenario other than the one that is served.
+    #[cfg(feature = "models")]
     fn play_a_file(catalog: &Catalog) -> String {
         let model = catalog.model("raft").expect("a model of the catalog");
         let (scenario, bug) = ("election".to_string(), Some("forgot-vote".to_string()));
@@ -247,7 +249,7 @@ mod tests {
             }
         }
         let (lines, watch) = (Lines(Box::new(Gone)), Stopwatch::start());
-        let mut search = Search { lines, watch, said: -1.0 };
+        let mut search = Search { lines, watch, reported_at: -1.0 };
         let (states, transitions, depth, frontier) = (1, 0, 0, 1);
         let levels = &[0];
         let far =
@@ -271,6 +273,7 @@ mod tests {
         }
     }
 
+    #[cfg(feature = "models")]
     #[test]
     fn it_answers_its_own_page_and_nobody_else() {
         let catalog = splitbrain_models::catalog();
@@ -278,7 +281,7 @@ mod tests {
         let request =
             catalog::Request { scenario: "election".to_string(), ..catalog::Request::default() };
         let play = model.play(&request).expect("a scenario");
-        let table = Table::open(&catalog, play, 0).expect("a free port");
+        let table = Server::open(&catalog, play, 0).expect("a free port");
         let host = "Host: 127.0.0.1:PORT\nConnection: close\n";
         let post = |verb: &str, body: &str| {
             format!("POST /{verb} HTTP/1.1\n{host}Content-Length: {}\n\n{body}", body.len())
@@ -320,8 +323,8 @@ mod tests {
             asked.iter().map(|(lines, ..)| ask(table.port, lines)).collect()
         });
         for ((lines, code, part), answer) in asked.iter().zip(answers) {
-            let told = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
-            assert!(told, "{lines}\n{answer}");
+            let printed = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
+            assert!(printed, "{lines}\n{answer}");
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
         page.row_of(0, "", model.about());
         let scenarios = model.scenarios().iter().map(|one| {
             let how = engine_in_words(one.engine);
-            (one.name, format!("{} ({how})", one.about))
+            (one.name, format!("{} ({how})", one.about).trim_start().to_string())
         });
         let bugs = model.bugs().iter().map(|bug| (bug.name, bug.about.to_string()));
         let (scenarios, bugs): (Vec<_>, Vec<_>) = (scenarios.collect(), bugs.collect());
@@ -43,7 +43,7 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
             page.gap();
             let [show, check] =
                 ["show", "check"].map(|it| Command::new(program, it).name(model.name()));
-            page.line(&format!("`{show}` says more; `{check}` checks it."));
+            page.line(&format!("`{show}` describes a model; `{check}` checks it."));
         }
         None => page.line("The catalog has no models."),
     }
@@ -72,7 +72,7 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
             true => String::new(),
             false => format!(": {}", settings.join(", ")),
         };
-        (one.name.to_string(), format!("{} ({how}{with})", one.about))
+        (one.name.to_string(), format!("{} ({how}{with})", one.about).trim_start().to_string())
     });
     page.table("scenarios", &scenarios.collect::<Vec<_>>());
 }
@@ -86,7 +86,10 @@ pub(crate) fn bugs(page: &mut Page, model: &dyn AnyModel) {
             None => format!("exploring {explored} and by simulating {simulated}"),
         };
         let (about, invariant, source) = (bug.about, bug.invariant, bug.source);
-        (bug.name.to_string(), format!("{about} Breaks {invariant}; found by {found}. ({source})"))
+        (
+            bug.name.to_string(),
+            format!("{about} Violates {invariant}; found by {found}. ({source})"),
+        )
     });
     page.table("bugs", &bugs.collect::<Vec<_>>());
 }

@@ -1,4 +1,4 @@
-//! A counterexample: how long it is, what happens in it, where it is saved and how to replay it.
+//! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
 use splitbrain::counterexample::FoundBy;
 use splitbrain::report::CounterexampleReport;
@@ -7,44 +7,44 @@ use splitbrain::shrink::Minimality;
 use super::command::Command;
 use super::{Page, of};
 
-/// How short it is known to be, in words.
+/// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
     match &counterexample.minimality {
         Minimality::Shortest { within } => {
-            format!("the shortest there is ({})", within.join("; "))
+            format!("the shortest possible ({})", within.join("; "))
         }
         Minimality::LocallyMinimal if counterexample.plan.is_some() => {
-            "its plan made as simple as the effort went".to_string()
+            "with a shrunk fault plan".to_string()
         }
         Minimality::LocallyMinimal => {
-            "locally minimal: no step, pair or short window can be left out".to_string()
+            "locally minimal: no step, pair of steps or short range can be removed".to_string()
         }
-        Minimality::AsFound => "as found".to_string(),
+        Minimality::AsFound => "not shrunk".to_string(),
     }
 }
 
-/// Its size and how short it is known to be.
+/// Prints the size of a counterexample, and how short it is known to be.
 pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
     let (steps, nodes) = (of(counterexample.steps as u64, "step"), counterexample.nodes as u64);
-    let among = of(nodes, "node");
-    // What exploration proves the shortest within is the scenario's bounds, printed already.
+    let nodes = of(nodes, "node");
+    // The report of an exploration prints the bounds anyway.
     let short = match (&counterexample.minimality, &counterexample.found_by) {
         (Minimality::Shortest { .. }, FoundBy::Explore) => {
-            "the shortest there is within these bounds".to_string()
+            "the shortest within these bounds".to_string()
         }
         _ => minimality(counterexample),
     };
     match &counterexample.later {
-        None => page.row("trace", &format!("{steps} among {among}, {short}")),
+        None => page.row("trace", &format!("{steps}, {nodes}; {short}")),
         Some(later) => {
-            page.row("run", &format!("{steps} among {among}; {short}"));
-            page.row("later", later.in_words());
+            page.row("run", &format!("{steps}, {nodes}; {short}"));
+            page.row("outlook", later.in_words());
         }
     }
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
 
-/// What happens in it.
+/// Prints the diagram.
 pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
     // Rendering was interrupted, and the hint says so.
     if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
@@ -58,7 +58,7 @@ pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
     page.block(&text);
 }
 
-/// Where it is saved and how to see it again.
+/// Prints the path of the file, and the command that replays it.
 pub(crate) fn saved(page: &mut Page, program: &str, path: Option<&str>) {
     if let Some(path) = path {
         page.gap();
@@ -67,19 +67,19 @@ pub(crate) fn saved(page: &mut Page, program: &str, path: Option<&str>) {
     }
 }
 
-/// Another one, in a line.
+/// Describes a counterexample in one line.
 pub(crate) fn in_a_line(counterexample: &CounterexampleReport) -> String {
     let steps = of(counterexample.steps as u64, "step");
     format!("{} ({steps}): {}", counterexample.invariant, counterexample.reason)
 }
 
-/// What each stage of shrinking left, where it left something else than the one before.
+/// Describes the size after each stage of shrinking that changed it.
 pub(crate) fn stages(stages: &[(&'static str, usize, usize)]) -> String {
-    let mut said: Vec<String> = Vec::new();
+    let mut parts: Vec<String> = Vec::new();
     let mut before = None;
     for (stage, nodes, steps) in stages {
         if before != Some((nodes, steps)) {
-            said.push(format!(
+            parts.push(format!(
                 "{stage} {}, {}",
                 of(*steps as u64, "step"),
                 of(*nodes as u64, "node")
@@ -87,5 +87,5 @@ pub(crate) fn stages(stages: &[(&'static str, usize, usize)]) -> String {
         }
         before = Some((nodes, steps));
     }
-    said.join(" → ")
+    parts.join(" → ")
 }

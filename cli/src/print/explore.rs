@@ -1,65 +1,80 @@
-//! An exploration.
+//! The report of `explore`.
 
 use splitbrain::Verdict;
 use splitbrain::explore::{DeadMail, Fingerprint, Searched, Symmetry};
 use splitbrain::report::ExploreReport;
 
-use super::{Page, count, counterexample, headline, of, reasons, system};
+use super::{Page, Style, count, counterexample, headline, of, reasons, system};
 
-/// Prints an exploration; `saved` says where each of its counterexamples is.
+/// Prints an exploration, with any counterexample first. `saved` has the path of each one.
 pub(crate) fn explored(
     page: &mut Page,
     report: &ExploreReport,
     saved: &[Option<String>],
-    program: &str,
+    style: &Style,
 ) {
     headline(page, "explored", &report.system, &report.verdict);
     reasons(page, &report.verdict);
+    counterexamples(page, report, saved, style.program);
     page.row("covered", &covered(report));
-    page.row("searched", &searched(&report.searched));
-    system(page, &report.system);
+    if style.details {
+        page.row("searched", &searched(&report.searched));
+    }
+    system(page, &report.system, style);
     page.list("bounds", &report.system.bounds, " · ");
     page.list("cut off by", &report.cut, " · ");
-    page.list("goals", &goals(&report.goals), ", ");
+    if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
+        page.list("goals", &goals(&report.goals), ", ");
+    }
     page.list("after faults", &report.recovery, " · ");
     page.row("bug lines", &marks(report));
-    page.list("note", &report.untested, " · ");
-    let ways = report
-        .waypoints
-        .iter()
-        .map(|(way, steps)| format!("{way} ({} on)", of(*steps as u64, "step")));
-    page.row("by way of", &ways.collect::<Vec<_>>().join(" · "));
-    counterexamples(page, report, saved, program);
+    page.list("note", &notes(report), " · ");
+    let waypoints = report.waypoints.iter();
+    let waypoints =
+        waypoints.map(|(name, steps)| format!("{name} (after {})", of(*steps as u64, "step")));
+    page.list("waypoints", &waypoints.collect::<Vec<_>>(), " · ");
 }
 
-/// The counterexample of the verdict at length, others in a line each.
+/// Returns what qualifies the verdict: what may not have been tested, and how the search differed
+/// from an exact one with all reductions.
+pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
+    let mut notes = report.untested.clone();
+    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict
+        && report.searched.fingerprint.is_some()
+    {
+        // The odds of a missed state come last.
+        notes.extend(covered.rsplit("; ").next().map(str::to_string));
+    }
+    if let DeadMail::Refuted { why } = &report.searched.dead_mail {
+        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));
+    }
+    notes
+}
+
+/// Prints the verdict's counterexample in full, and one line for each of the others.
 fn counterexamples(
     page: &mut Page,
     report: &ExploreReport,
     saved: &[Option<String>],
     program: &str,
 ) {
-    let Verdict::Violated { invariant: sought, .. } = &report.verdict else {
+    let Verdict::Violated { invariant, .. } = &report.verdict else {
         return;
     };
-    let all = || report.counterexamples.iter().zip(saved);
-    let of_sought = all().filter(|(one, _)| one.invariant == *sought);
-    let others = [
-        ("also broken", all().filter(|(one, _)| one.invariant != *sought).collect::<Vec<_>>()),
-        ("another way", of_sought.skip(1).collect()),
-    ];
-    for (mut label, others) in others {
+    let all = report.counterexamples.iter().zip(saved);
+    let (same, others): (Vec<_>, Vec<_>) = all.partition(|(one, _)| one.invariant == *invariant);
+    let Some(((first, path), same)) = same.split_first() else { return };
+    counterexample::size(page, first);
+    counterexample::story(page, first);
+    counterexample::saved(page, program, path.as_deref());
+    for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {
         for (other, path) in others {
             page.row(label, &counterexample::in_a_line(other));
             page.row("", path.as_deref().unwrap_or_default());
             label = "";
         }
     }
-    if let Some((one, path)) = all().find(|(one, _)| one.invariant == *sought) {
-        counterexample::size(page, one);
-        counterexample::story(page, one);
-        counterexample::saved(page, program, path.as_deref());
-    }
+    page.gap();
 }
 
 fn covered(report: &ExploreReport) -> String {
@@ -69,9 +84,9 @@ fn covered(report: &ExploreReport) -> String {
         of(report.transitions, "transition"),
         report.depth
     );
-    let quiet = report.system.invariants.iter().any(|(_, _, looks_at)| looks_at == "quiet");
+    let quiet = report.system.invariants.iter().any(|(_, _, kind)| kind == "quiet");
     let quiet = match quiet {
-        true => format!(", {} with nothing in flight", count(report.quiet)),
+        true => format!(", {} quiescent", count(report.quiet)),
         false => String::new(),
     };
     let end = match (report.exhausted, &report.verdict) {
@@ -79,25 +94,25 @@ fn covered(report: &ExploreReport) -> String {
         (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
         (false, _) => match report.completed {
             Some(depth) => format!("every schedule of up to {}", of(u64::from(depth), "step")),
-            None => "not to the end".to_string(),
+            None => "incomplete".to_string(),
         },
     };
     format!("{sizes}{quiet}: {end}")
 }
 
-/// By which engine, and what was left out as dead.
+/// Describes the search: its engine, statistics and reductions.
 fn searched(searched: &Searched) -> String {
     let how = match (&searched.fallback, searched.packed) {
-        (Some(why), _) => format!("plainly, over whole worlds, because {why}"),
-        (None, false) => "plainly, state by state".to_string(),
+        (Some(why), _) => format!("with the reference search, because {why}"),
+        (None, false) => "state by state, without packing".to_string(),
         (None, true) => {
-            let told_apart = match searched.fingerprint {
-                Some(bits) => format!(" told apart by {bits}-bit fingerprints"),
+            let compared = match searched.fingerprint {
+                Some(bits) => format!(", compared by {bits}-bit fingerprints"),
                 None => String::new(),
             };
             format!(
-                "{} of a node with its mail, {}, states of {}{told_apart}",
-                of(searched.slots as u64, "form"),
+                "{} with pending messages, {}, states of {}{compared}",
+                of(searched.slots as u64, "local state"),
                 of(searched.handler_calls, "handler call"),
                 of(u64::from(searched.key_bits), "bit")
             )
@@ -105,49 +120,46 @@ fn searched(searched: &Searched) -> String {
     };
     let how = match &searched.symmetry {
         Symmetry::Unsought => how,
-        Symmetry::None { why } => format!("{how}; each state by the names of its nodes: {why}"),
+        Symmetry::None { why } => format!("{how}; no symmetry reduction: {why}"),
         Symmetry::Found { interchangeable, states } => {
             let names: Vec<String> = interchangeable.iter().map(|these| these.join(", ")).collect();
             let stored = of(*states as u64, "state");
-            format!("{how}; {stored} stored, as these are interchangeable: {}", names.join("; "))
+            format!("{how}; {stored} stored after symmetry reduction of {}", names.join("; "))
         }
     };
-    let how = if searched.on_disk { format!("{how}; on disk, for memory was full") } else { how };
+    let how = if searched.on_disk { format!("{how}; spilled to disk") } else { how };
     match &searched.dead_mail {
-        DeadMail::None | DeadMail::Kept { .. } => how,
+        DeadMail::None | DeadMail::Kept { .. } | DeadMail::Refuted { .. } => how,
         DeadMail::Forgotten { letters, checks } => format!(
-            "{how}; {} forgotten once dead, proved by {}",
-            of(*letters as u64, "message"),
+            "{how}; {} discarded, verified by {}",
+            of(*letters as u64, "obsolete message"),
             of(*checks, "check")
         ),
-        DeadMail::Refuted { why } => {
-            format!("{how}; in full, for the claim on dead mail is false: {why}")
-        }
     }
 }
 
-/// Why states were told apart exactly, though fingerprints were allowed.
+/// Explains why states were compared exactly although fingerprints were allowed.
 pub(crate) fn not_needed(print: Fingerprint, searched: &Searched) -> String {
     match searched.packed && searched.fallback.is_none() {
         true => format!("not needed: exact states take no more than {} bits", print.bits()),
-        false => "not used: whole worlds were compared".to_string(),
+        false => "not used: the reference search compares whole states".to_string(),
     }
 }
 
 fn goals(goals: &[(String, Option<u32>)]) -> Vec<String> {
-    let said = goals.iter().map(|(goal, depth)| match depth {
+    let parts = goals.iter().map(|(goal, depth)| match depth {
         Some(depth) => format!("{goal} at depth {depth}"),
         None => format!("{goal} never"),
     });
-    said.collect()
+    parts.collect()
 }
 
-/// How often the lines of a bug ran: never reached, and reached without harm, are different.
+/// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &ExploreReport) -> String {
-    let said = report.marks.iter().map(|(mark, times)| format!("{mark} {}", of(*times, "time")));
-    let said: Vec<String> = said.collect();
-    match (said.is_empty(), &report.system.bug) {
+    let parts = report.marks.iter().map(|(mark, times)| format!("{mark} {}", of(*times, "time")));
+    let parts: Vec<String> = parts.collect();
+    match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),
-        (true, None) | (false, _) => said.join(", "),
+        (true, None) | (false, _) => parts.join(", "),
     }
 }

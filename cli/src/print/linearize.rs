@@ -5,7 +5,7 @@ use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::objects::{Checked, Looked, Operation, Situation, Told};
 use splitbrain_histories::record::Process;
 
-use super::lanes::{Bar, picture};
+use super::timeline::{Bar, picture};
 use super::{Mood, Page, count, of};
 
 /// The maximum width of the picture.
@@ -30,7 +30,7 @@ fn evidence(checked: &Checked, limit: &str) -> Evidence {
     let looked = &checked.looked;
     let places = Places::of(looked);
     let mut evidence = Evidence { covered: covered(checked), ..Evidence::default() };
-    match &looked.told {
+    match &looked.printed {
         Told::Holds => {}
         Told::Violated { operation, key, situations, .. } => {
             let reason = broken(looked, &places, *operation, key.as_deref(), situations);
@@ -39,8 +39,8 @@ fn evidence(checked: &Checked, limit: &str) -> Evidence {
         Told::Inconclusive { reached, key } => {
             let (key, one) = (of_key(key.as_deref()), &looked.operations[*reached]);
             evidence.omitted.push(Omission::Stopped(format!(
-                "{limit}, about to place {} by process {}{key} ({})",
-                told(one),
+                "{limit}, while linearizing {} by process {}{key} ({})",
+                printed(one),
                 one.process,
                 places.of_operation(one)
             )));
@@ -59,9 +59,11 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
     let subject = format!("{name}, as a {}, linearizable", looked.object.words());
     let mut value = heading(page, &subject, &verdict);
     let (why, end) = match &verdict {
-        Verdict::Holds { .. } => (String::new(), ": every operation that ended has a place"),
+        Verdict::Holds { .. } => {
+            (String::new(), ": every completed operation has a linearization point")
+        }
         Verdict::Violated { reason, .. } => {
-            page.row("broken", reason);
+            page.row("violated", reason);
             (String::new(), "")
         }
         Verdict::Inconclusive { why, .. } => (why.clone(), ""),
@@ -73,7 +75,7 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
     page.row("answers", &answers(checked));
     page.row("note", &note);
     explain(page, looked);
-    let why = if matches!(looked.told, Told::Inconclusive { .. }) { limit } else { &why };
+    let why = if matches!(looked.printed, Told::Inconclusive { .. }) { limit } else { &why };
     for (key, text) in [("history", name), ("why", why), ("note", &note)] {
         if !text.is_empty() {
             value[key] = json!(text);
@@ -85,19 +87,19 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
 
 /// Describes how many answers were checked and ignored.
 fn answers(checked: &Checked) -> String {
-    let is_stopped = matches!(checked.looked.told, Told::Inconclusive { .. });
+    let is_stopped = matches!(checked.looked.printed, Told::Inconclusive { .. });
     let verb = if is_stopped { "to check" } else { "checked" };
-    let mut said = format!("{} {verb}", count(checked.answers.checked as u64));
+    let mut parts = format!("{} {verb}", count(checked.answers.checked as u64));
     for (reason, number) in &checked.answers.unchecked {
-        said += &format!("; {} ignored: {reason}", of(*number as u64, "answer"));
+        parts += &format!("; {} ignored: {reason}", of(*number as u64, "answer"));
     }
-    if checked.answers.unchecked.is_empty() { said + ", none ignored" } else { said }
+    if checked.answers.unchecked.is_empty() { parts + ", none ignored" } else { parts }
 }
 
 /// Prints the context of a violation.
 fn explain(page: &mut Page, looked: &Looked) {
     let Told::Violated { operation, own, placed, situations, others, undecided, key } =
-        &looked.told
+        &looked.printed
     else {
         return;
     };
@@ -113,20 +115,20 @@ fn explain(page: &mut Page, looked: &Looked) {
     page.gap();
     let of_key = of_key(key.as_deref());
     if window.placed.is_empty() {
-        page.line(&format!("Nothing{of_key} has to be placed before it."));
+        page.line(&format!("Nothing{of_key} must be linearized before it."));
     } else {
         let all = match window.placed.len() == placed.len() {
-            true => format!("What can be placed before it{of_key}, in this order:"),
+            true => format!("The longest linearization before it{of_key}:"),
             false => format!(
-                "{} can be placed before it{of_key}. The last of them, in this order:",
+                "{} can be linearized before it{of_key}. The last of them, in this order:",
                 count(placed.len() as u64)
             ),
         };
         page.line(&all);
         for (at, number) in window.placed.iter().enumerate() {
             let one = &looked.operations[*number];
-            let (told, place) = (told(one), places.of_operation(one));
-            page.line(&format!("  [{}] process {}: {told} ({place})", at + 1, one.process));
+            let (printed, place) = (printed(one), places.of_operation(one));
+            page.line(&format!("  [{}] process {}: {printed} ({place})", at + 1, one.process));
         }
     }
     if window.left_out > 0 {
@@ -164,15 +166,15 @@ fn of_key(key: Option<&str>) -> String {
     key.map(|key| format!(" of key {key}")).unwrap_or_default()
 }
 
-fn told(one: &Operation) -> String {
+fn printed(one: &Operation) -> String {
     match &one.answered {
-        Some(answer) if says_something(answer) => format!("{} → {answer}", one.asked),
+        Some(answer) if is_informative(answer) => format!("{} → {answer}", one.asked),
         Some(_) | None => one.asked.clone(),
     }
 }
 
 /// Returns whether a response is more than an acknowledgement.
-fn says_something(answer: &str) -> bool {
+fn is_informative(answer: &str) -> bool {
     !["written", "swapped", "granted", "released", "enqueued", "done"].contains(&answer)
 }
 
@@ -192,25 +194,24 @@ fn broken(
     answers.truncate(SHOWN);
     let possible = match answers.as_slice() {
         // Other responses may be valid too: the search does not always list every state.
-        [one] => format!("{one} would fit"),
+        [one] => format!("{one} would be valid"),
         answers if more > 0 => {
-            format!("{} or {} more would fit", answers.join(", "), count(more as u64))
+            format!("{} or {} more would be valid", answers.join(", "), count(more as u64))
         }
-        [first @ .., last] => format!("{} or {last} would fit", first.join(", ")),
-        [] => "no answer would fit".to_string(),
+        [first @ .., last] => format!("{} or {last} would be valid", first.join(", ")),
+        [] => "no answer would be valid".to_string(),
     };
     let asked = &one.asked;
     let answer = one.answered.as_deref().unwrap_or_default();
     let (process, key, place) = (&one.process, of_key(key), places.of_operation(one));
-    format!("process {process}: {asked}{key} → {answer} ({place}) cannot be placed: {possible}")
+    format!("process {process}: {asked}{key} → {answer} ({place}) cannot be linearized: {possible}")
 }
 
 /// Suggests a recording convention that could explain an invalid response.
 fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
     let answer = one.answered.as_deref()?;
     if answer == "nil" && one.asked == "read" {
-        let how =
-            "if your clients write nil for a read that they know nothing of: --nil-is-unknown";
+        let how = "if your clients write nil for a read with an unknown result: --nil-is-unknown";
         return Some(how.to_string());
     }
     if ["0", "\"\""].contains(&answer) && situations.iter().any(|other| other.answer == "nil") {
@@ -224,7 +225,7 @@ fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
     };
     let alike = situations.iter().find(|other| bare(&other.answer) == bare(answer))?;
     let other = &alike.answer;
-    Some(format!("{other} and {answer} are one value to your clients: then write both alike"))
+    Some(format!("{other} and {answer} are one value to your clients: write both the same way"))
 }
 
 /// Lists the first few states that the object could be in.
@@ -242,24 +243,21 @@ fn states(situations: &[Situation]) -> Vec<String> {
 
 fn covered(checked: &Checked) -> String {
     let looked = &checked.looked;
-    let mut said = of(checked.operations as u64, "operation");
-    said.push_str(&format!(" of {}", many(looked.processes as u64, "process", "processes")));
+    let mut parts = of(checked.operations as u64, "operation");
+    parts.push_str(&format!(" of {}", many(looked.processes as u64, "process", "processes")));
     if let Some(keys) = looked.keys {
-        said.push_str(&format!(" on {}", of(keys as u64, "key")));
+        parts.push_str(&format!(" on {}", of(keys as u64, "key")));
     }
     if looked.unknown > 0 {
-        said.push_str(&format!(", {} of unknown outcome", count(looked.unknown as u64)));
+        parts.push_str(&format!(", {} of unknown outcome", count(looked.unknown as u64)));
     }
     if looked.failed > 0 {
-        said.push_str(&format!(
-            ", {} that failed and count as never done",
-            count(looked.failed as u64)
-        ));
+        parts.push_str(&format!(", {} failed without effect", count(looked.failed as u64)));
     }
     if looked.skipped > 0 {
-        said.push_str(&format!("; {} skipped", of(looked.skipped as u64, "other event")));
+        parts.push_str(&format!("; {} skipped", of(looked.skipped as u64, "other event")));
     }
-    format!("{said}; {} visited", of(looked.states, "state"))
+    format!("{parts}; {} visited", of(looked.states, "state"))
 }
 
 pub(super) fn many(number: u64, one: &str, more: &str) -> String {
@@ -292,7 +290,7 @@ impl Places {
             // The invocation and the response are one record.
             Some(ended) if ended == one.begun => format!("line {}", place(ended)),
             Some(ended) => format!("lines {} and {}", place(one.begun), place(ended)),
-            None => format!("line {}, without an end", place(one.begun)),
+            None => format!("line {}, never completed", place(one.begun)),
         }
     }
 }
@@ -358,7 +356,7 @@ fn draw(
             None if at == operation => "✗ ".to_string(),
             None => String::new(),
         };
-        let mut text = format!("{mark}{}", told(one));
+        let mut text = format!("{mark}{}", printed(one));
         if text.chars().count() > LONGEST {
             text = text.chars().take(LONGEST - 1).chain(['…']).collect();
         }
@@ -402,7 +400,7 @@ fn add_details(value: &mut Value, checked: &Checked) {
         .iter()
         .map(|(why, answers)| json!({ "reason": why.to_string(), "answers": answers }));
     value["ignored"] = reasons.collect();
-    match &looked.told {
+    match &looked.printed {
         Told::Holds | Told::Vacuous { .. } => {}
         Told::Inconclusive { reached, key } => {
             value["key"] = json!(key);

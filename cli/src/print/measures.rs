@@ -7,14 +7,19 @@ use super::command::Command;
 use super::{Page, count};
 
 /// Prints the measurements. Without `details`, only the requests are counted.
-pub(crate) fn measured(page: &mut Page, report: &SimulateReport) {
+pub(crate) fn measured(page: &mut Page, report: &SimulateReport, details: bool) {
     let Some(measured) = &report.measured else { return taken(page, report) };
     if let Some(requests) = &measured.requests {
-        page.row("requests", &what_became(requests));
-        page.row("latency", &latency(requests));
-        page.row("available", &availability(requests));
+        page.row("requests", &outcomes(requests));
     } else {
         taken(page, report);
+    }
+    if !details {
+        return;
+    }
+    if let Some(requests) = &measured.requests {
+        page.row("latency", &latency(requests));
+        page.row("available", &availability(requests));
     }
     let counts = measured.counts.iter().map(|(name, times)| format!("{} {name}", count(*times)));
     page.list("counted", &counts.collect::<Vec<_>>(), ", ");
@@ -25,21 +30,21 @@ fn taken(page: &mut Page, report: &SimulateReport) {
     let requests = report.tally.requests;
     let each = (requests * 10).checked_div(report.runs).unwrap_or(0);
     if requests > 0 {
-        page.row("requests", &format!("{}, {} a run", count(requests), tenths_in_words(each)));
+        page.row("requests", &format!("{}, {} per run", count(requests), tenths_in_words(each)));
     }
 }
 
-fn what_became(requests: &Requests) -> String {
-    let mut said = format!(
-        "{} asked, {} answered, {} given up",
+fn outcomes(requests: &Requests) -> String {
+    let mut parts = format!(
+        "{} sent, {} answered, {} abandoned",
         count(requests.asked),
         count(requests.answered),
         count(requests.given_up)
     );
     if let Some(tenths) = requests.tenths_of_messages_each {
-        said.push_str(&format!("; {} messages sent for each answer", tenths_in_words(tenths)));
+        parts.push_str(&format!("; {} messages per answer", tenths_in_words(tenths)));
     }
-    said
+    parts
 }
 
 /// Formats the latency percentiles.
@@ -52,21 +57,23 @@ fn latency(requests: &Requests) -> String {
         ("p99.9", latency.p99_9),
         ("max", latency.max),
     ];
-    let said = named.map(|(name, micros)| format!("{name} {}", short(micros)));
-    said.join(", ")
+    let parts = named.map(|(name, micros)| format!("{name} {}", short(micros)));
+    parts.join(", ")
 }
 
 fn availability(requests: &Requests) -> String {
-    let phases =
-        [("stormy", &requests.availability.stormy), ("healed", &requests.availability.healed)];
-    let said = phases.iter().filter_map(|(phase, slices)| {
+    let phases = [
+        ("during faults", &requests.availability.stormy),
+        ("afterwards", &requests.availability.healed),
+    ];
+    let parts = phases.iter().filter_map(|(phase, slices)| {
         let sum = Slice::sum(slices);
-        share(sum.served, sum.wanted).map(|share| format!("{share} of {phase} seconds"))
+        share(sum.served, sum.wanted).map(|share| format!("{share} {phase}"))
     });
-    let said: Vec<String> = said.collect();
-    match said.is_empty() {
+    let parts: Vec<String> = parts.collect();
+    match parts.is_empty() {
         true => String::new(),
-        false => format!("{} in which a client waited", said.join(", ")),
+        false => format!("{} (of the seconds in which a client waited)", parts.join(", ")),
     }
 }
 
@@ -120,7 +127,7 @@ pub(crate) fn others(
     ));
     for ((failure, path), again) in report.other_failures.iter().zip(saved).zip(again) {
         page.gap();
-        page.row("broken", &format!("{}: {}", failure.invariant, failure.reason));
+        page.row("violated", &format!("{}: {}", failure.invariant, failure.reason));
         let (run, seed) = (failure.run, failure.seed);
         page.row("failed", &format!("run {run} of seed {seed}, {}", alike(failure)));
         if let Some(one) = &failure.counterexample {
@@ -130,7 +137,7 @@ pub(crate) fn others(
             Some(path) => {
                 page.whole_row("replay", &Command::new(program, "replay").file(path).to_string());
             }
-            None => page.whole_row("again", again),
+            None => page.whole_row("rerun", again),
         }
     }
 }

@@ -1,97 +1,116 @@
-//! Reports as text: a file for each kind of report, and the page they are all written on.
+//! Formats reports as text: one module for each kind of report, and the [`Page`] that they share.
 
 pub(crate) mod bugs;
 pub(crate) mod catalog;
+pub(crate) mod check;
 pub(crate) mod command;
 pub(crate) mod counterexample;
 pub(crate) mod coverage;
 pub(crate) mod explore;
-mod lanes;
+#[cfg(feature = "histories")]
+pub(crate) mod isolation;
+#[cfg(feature = "histories")]
 pub(crate) mod linearize;
+#[cfg(feature = "dev-tools")]
 pub(crate) mod measured;
 pub(crate) mod measures;
 pub(crate) mod numbers;
+#[cfg(feature = "dev-tools")]
 pub(crate) mod pages;
 pub(crate) mod replay;
 pub(crate) mod report;
-pub(crate) mod serialize;
 pub(crate) mod shrink;
 pub(crate) mod simulate;
+#[cfg(feature = "histories")]
+mod timeline;
 
 use splitbrain::Verdict;
+use splitbrain::catalog::Parameter;
 use splitbrain::explain::Story;
 use splitbrain::report::SystemReport;
 
-/// Columns of a page.
+/// The width of a page.
 const WIDTH: usize = 100;
-/// Columns of a label, with the gap behind it.
+/// The width of a label, including the gap after it.
 const LABEL: usize = 14;
-/// Columns before a label.
+/// The indentation of a label.
 const INDENT: usize = 2;
 
-/// A text being laid out: headlines, labelled rows, blank lines between parts.
+/// How to print the report of an exploration or a simulation.
+pub(crate) struct Style {
+    /// The program's name, for commands that can be pasted.
+    pub(crate) program: &'static str,
+    /// Whether `--details` was given.
+    pub(crate) details: bool,
+    /// The model's parameters, with their defaults.
+    pub(crate) parameters: &'static [Parameter],
+}
+
+/// A report under construction: headlines and labelled rows.
 pub struct Page {
     text: String,
     colour: bool,
 }
 
-/// The mood of a headline.
+/// The colour of a headline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mood {
-    /// All is well.
+    /// A check holds.
     Good,
-    /// Something is broken.
+    /// A check is violated.
     Bad,
-    /// Nobody knows.
+    /// A check is inconclusive or vacuous.
     Unsure,
-    /// No mood at all.
+    /// A heading without a verdict.
     Plain,
 }
 
 impl Page {
-    /// An empty page, in colours or without.
+    /// Creates an empty page.
     pub fn new(colour: bool) -> Page {
         Page { text: String::new(), colour }
     }
 
-    /// The text.
+    /// Returns the text.
     pub fn done(self) -> String {
         self.text
     }
 
-    /// The text so far.
+    /// Returns the text so far.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// A line that stands out.
+    /// Appends a highlighted line.
     pub fn headline(&mut self, mood: Mood, text: &str) {
+        self.line(&self.paint(mood, text));
+    }
+
+    /// Returns `text` highlighted, if the page has colours.
+    fn paint(&self, mood: Mood, text: &str) -> String {
         let code = match mood {
             Mood::Good => "1;32",
             Mood::Bad => "1;31",
             Mood::Unsure => "1;33",
             Mood::Plain => "1",
         };
-        match self.colour {
-            true => self.line(&format!("\u{1b}[{code}m{text}\u{1b}[0m")),
-            false => self.line(text),
-        }
+        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_string() }
     }
 
-    /// A line as it is.
+    /// Appends a line.
     pub fn line(&mut self, text: &str) {
         self.text.push_str(text);
         self.text.push('\n');
     }
 
-    /// One blank line, however often it is asked for.
+    /// Appends a blank line, unless there is one already.
     pub fn gap(&mut self) {
         if !self.text.is_empty() && !self.text.ends_with("\n\n") {
             self.text.push('\n');
         }
     }
 
-    /// Text that was laid out elsewhere.
+    /// Appends preformatted text.
     pub fn block(&mut self, text: &str) {
         if !text.is_empty() {
             self.text.push_str(text.trim_end_matches('\n'));
@@ -99,39 +118,44 @@ impl Page {
         }
     }
 
-    /// A label and what it says, wrapped under itself. Nothing to say leaves no row.
+    /// Appends a label and its wrapped text, unless the text is empty.
     pub fn row(&mut self, label: &str, text: &str) {
         self.row_of(LABEL, label, text);
     }
 
-    /// A label and several things, whole as long as they fit in a line.
-    pub fn list(&mut self, label: &str, things: &[String], separator: &str) {
-        let margin = INDENT + LABEL;
+    /// Appends a label and a list. Lines break between items where possible.
+    pub fn list(&mut self, label: &str, items: &[String], separator: &str) {
+        self.list_of(LABEL, label, items, separator);
+    }
+
+    /// Like [`list`](Page::list), with a label that is `columns` wide.
+    fn list_of(&mut self, columns: usize, label: &str, items: &[String], separator: &str) {
+        let margin = INDENT + columns;
         let mut lines: Vec<String> = Vec::new();
-        for (place, thing) in things.iter().enumerate() {
-            let last = place + 1 == things.len();
-            let thing = format!("{thing}{}", if last { "" } else { separator });
-            let needed = thing.trim_end().chars().count();
+        for (place, item) in items.iter().enumerate() {
+            let last = place + 1 == items.len();
+            let item = format!("{item}{}", if last { "" } else { separator });
+            let needed = item.trim_end().chars().count();
             match lines.last_mut() {
                 Some(line) if margin + line.chars().count() + needed <= WIDTH => {
-                    line.push_str(&thing);
+                    line.push_str(&item);
                 }
-                Some(_) | None => lines.push(thing),
+                Some(_) | None => lines.push(item),
             }
         }
         let mut label = label;
         for line in lines {
-            self.row(label, line.trim_end());
+            self.row_of(columns, label, line.trim_end());
             label = "";
         }
     }
 
-    /// A label and something to be copied, which is never broken.
+    /// Appends a label and a text that is never wrapped, so that it can be pasted.
     pub fn whole_row(&mut self, label: &str, text: &str) {
         self.line(&format!("{:INDENT$}{label:<LABEL$}{text}", ""));
     }
 
-    /// A row whose label takes that many columns.
+    /// Like [`row`](Page::row), with a label that is `columns` wide.
     pub fn row_of(&mut self, columns: usize, label: &str, text: &str) {
         if text.is_empty() {
             return;
@@ -144,7 +168,7 @@ impl Page {
         }
     }
 
-    /// A table of names and what they mean, under a title. No names leave no table.
+    /// Appends a table of names and descriptions, unless it is empty.
     pub fn table(&mut self, title: &str, rows: &[(String, String)]) {
         if rows.is_empty() {
             return;
@@ -158,7 +182,7 @@ impl Page {
     }
 }
 
-/// A text in lines of at most that many columns, broken at spaces.
+/// Wraps `text` at spaces into lines of at most `width` columns.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
@@ -176,12 +200,12 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// The headline of a verdict, and its mood.
+/// Prints the headline of a verdict.
 pub(crate) fn headline(page: &mut Page, how: &str, system: &SystemReport, verdict: &Verdict) {
     let bug = system.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
     let (mood, sign, word) = match (verdict, &system.bug) {
         (Verdict::Holds { .. }, None) => (Mood::Good, "✓", "holds"),
-        // Random runs rule nothing out.
+        // Simulation cannot prove that the bug is unreachable.
         (Verdict::Holds { .. }, Some(_)) if how == "simulated" => {
             (Mood::Unsure, "?", "not found in these runs")
         }
@@ -196,12 +220,12 @@ pub(crate) fn headline(page: &mut Page, how: &str, system: &SystemReport, verdic
     page.headline(mood, &format!("{sign} {model} {scenario}{bug}, {how}: {word}"));
 }
 
-/// Why a verdict is what it is.
+/// Prints the reason for a verdict.
 pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
     match verdict {
         Verdict::Holds { .. } => {}
         Verdict::Violated { invariant, reason } => {
-            page.row("broken", &format!("{invariant}: {reason}"));
+            page.row("violated", &format!("{invariant}: {reason}"));
         }
         Verdict::Inconclusive { why, .. } => page.row("why", why),
         Verdict::Vacuous { missing } => {
@@ -210,48 +234,57 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
     }
 }
 
-/// What was checked: invariants and parameters.
-pub(crate) fn system(page: &mut Page, system: &SystemReport) {
+/// Prints the invariants that were checked, and the parameters.
+///
+/// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
+/// both engines, so many of them have no effect on a given check.
+pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
     let invariants: Vec<String> = system.invariants.iter().map(|(name, ..)| name.clone()).collect();
     match &system.only {
-        Some(only) => page.row("invariants", &format!("{only} alone; no other was looked at")),
+        Some(only) => page.row("invariants", &format!("only {only}; no other was checked")),
         None => page.list("invariants", &invariants, ", "),
     }
-    parameters(page, system);
+    parameters(page, system, if style.details { &[] } else { style.parameters });
 }
 
-/// What each simulated run of a system must come to.
-pub(crate) fn progress(page: &mut Page, system: &SystemReport) {
-    if let Some((name, _, within)) = &system.progress {
-        page.row("progress", &format!("{name}, in each run within {within} after its storm"));
-    }
+/// Describes the progress goal of a simulation in a few words.
+pub(crate) fn progress_goal(system: &SystemReport) -> Option<String> {
+    let (name, _, within) = system.progress.as_ref()?;
+    Some(format!("{name} within {within} after faults stop"))
 }
 
-/// What each simulated run of a system must come to: its name, and all that is said of it.
+/// Returns the name and the full description of the progress goal.
 pub(crate) fn progress_in_words(system: &SystemReport) -> Option<(String, String)> {
     let (name, sentence, within) = system.progress.as_ref()?;
-    Some((name.clone(), format!("{sentence} In each run within {within} after its storm.")))
+    Some((name.clone(), format!("{sentence} In each run, within {within} after faults stop.")))
 }
 
-/// The numbers a system was built from.
-pub(crate) fn parameters(page: &mut Page, system: &SystemReport) {
-    let set = system.parameters.iter().map(|(name, value)| format!("{name} {value}"));
-    page.list("parameters", &set.collect::<Vec<_>>(), ", ");
+/// Prints the parameters, except for those that have their default in `defaults`.
+pub(crate) fn parameters(page: &mut Page, system: &SystemReport, defaults: &[Parameter]) {
+    page.list("parameters", &changed_parameters(system, defaults), ", ");
 }
 
-/// How long a run is: `6 steps`, or `11 steps behind the 14 given` where a scenario begins with some.
+/// Formats the parameters that do not have their default in `defaults`.
+fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<String> {
+    let is_default =
+        |name: &str, value| defaults.iter().any(|it| it.name == name && it.default == value);
+    let shown = system.parameters.iter().filter(|(name, value)| !is_default(name, **value));
+    shown.map(|(name, value)| format!("{name} {value}")).collect()
+}
+
+/// Formats the length of a trace: `6 steps`, or `11 steps after a prefix of 14`.
 pub(crate) fn length(story: &Story) -> String {
     let steps = story.steps.len();
     match &story.prefix {
         None => of(steps as u64, "step"),
         Some((given, _)) => {
             let own = of((steps - (*given).min(steps)) as u64, "step");
-            format!("{own} behind the {given} given")
+            format!("{own} after a prefix of {given}")
         }
     }
 }
 
-/// A number with its thousands set apart: `1,234,567`.
+/// Formats a number with thousands separators: `1,234,567`.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut grouped = String::new();
@@ -264,7 +297,7 @@ pub fn count(number: u64) -> String {
     grouped
 }
 
-/// A number that is only guessed, in two digits: `350 k`, `12 M`, `1.2 G`.
+/// Formats an estimate with two digits: `350 k`, `12 M`, `1.2 G`.
 pub(crate) fn roughly(number: u64) -> String {
     let digits = number.max(1).ilog10();
     let unit = 10_u64.pow(digits.saturating_sub(1));
@@ -279,7 +312,7 @@ pub(crate) fn roughly(number: u64) -> String {
     }
 }
 
-/// So many of something: `1 step`, `2 steps`.
+/// Formats a count with its noun: `1 step`, `2 steps`.
 pub(crate) fn of(number: u64, one: &str) -> String {
     match number {
         1 => format!("1 {one}"),
@@ -287,12 +320,12 @@ pub(crate) fn of(number: u64, one: &str) -> String {
     }
 }
 
-/// So many tries.
+/// Formats a number of tries.
 pub(crate) fn tries_of(number: u64) -> String {
     if number == 1 { "1 try".to_string() } else { format!("{} tries", count(number)) }
 }
 
-/// A size in the largest binary unit that leaves a whole number of at least 1.
+/// Formats a size in the largest binary unit that suits it.
 pub(crate) fn bytes_in_words(bytes: u64) -> String {
     let units = [("G", 1_u64 << 30), ("M", 1 << 20), ("K", 1 << 10)];
     let unit = units.iter().find(|(_, worth)| bytes >= 10 * worth || bytes.is_multiple_of(*worth));
@@ -307,7 +340,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_guess_has_two_digits() {
+    fn an_estimate_has_two_digits() {
         for (number, text) in [
             (0, "0"),
             (7, "7"),
@@ -324,14 +357,14 @@ mod tests {
     }
 
     #[test]
-    fn thousands_are_set_apart() {
+    fn thousands_are_separated() {
         for (number, text) in [(0, "0"), (999, "999"), (1_000, "1,000"), (1_234_567, "1,234,567")] {
             assert_eq!(count(number), text);
         }
     }
 
     #[test]
-    fn sizes_are_written_as_they_are_asked_for() {
+    fn sizes_are_formatted_like_flag_values() {
         for (bytes, text) in
             [(8 << 30, "8G"), (512 << 20, "512M"), (1_500 << 20, "1500M"), (7, "7")]
         {
@@ -340,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn long_rows_go_on_under_themselves() {
+    fn long_rows_wrap_at_spaces() {
         assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
         assert_eq!(wrapped("incomprehensibilities", 7), ["incomprehensibilities"]);
     }

@@ -12,24 +12,21 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
     match &report.outcome {
         ReplayOutcome::Breaks { after, reason, as_recorded } => {
             let (mood, how) = match as_recorded {
-                true => (Mood::Bad, "breaks its invariant, exactly as recorded"),
-                false => (Mood::Bad, "breaks its invariant, but not as recorded"),
+                true => (Mood::Bad, "violates its invariant, exactly as recorded"),
+                false => (Mood::Bad, "violates its invariant, but not as recorded"),
             };
             page.headline(mood, &format!("✗ {path}: {how}"));
-            page.row("broken", &format!("{}: {reason}", report.invariant));
-            let behind = match *after as u64 == recorded {
-                _ if report.of_run => format!("a run of {}, made again", of(*after as u64, "step")),
+            page.row("violated", &format!("{}: {reason}", report.invariant));
+            let rest = match *after as u64 == recorded {
+                _ if report.of_run => format!("a repeated run of {}", of(*after as u64, "step")),
                 true => format!("the last of {}", of(recorded, "step")),
                 false => format!("step {after} of {recorded}"),
             };
-            page.row("behind", &behind);
+            page.row("after", &rest);
         }
         ReplayOutcome::RanToEnd if report.invariant.is_empty() => {
-            page.headline(
-                Mood::Good,
-                &format!("✓ {path}: happens as it was saved, and breaks nothing"),
-            );
-            page.row("behind", &format!("all of {}", of(recorded, "step")));
+            page.headline(Mood::Good, &format!("✓ {path}: replays as saved, without a violation"));
+            page.row("after", &format!("all of {}", of(recorded, "step")));
         }
         ReplayOutcome::RanToEnd => {
             rechecked(page, path, report);
@@ -41,13 +38,13 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
         }
         ReplayOutcome::WentAnotherWay { at, step, why, enabled } => {
             if report.of_run {
-                page.headline(Mood::Unsure, &format!("? {path}: its run ends in another way"));
+                page.headline(Mood::Unsure, &format!("? {path}: its run ends differently"));
                 page.row("ended at", &format!("step {at}: {step}"));
                 page.row("why", why);
-                return in_what(page, report);
+                return scenario_row(page, report);
             }
             rechecked(page, path, report);
-            page.row("parted at", &format!("step {at} of {recorded}: {step}"));
+            page.row("diverges at", &format!("step {at} of {recorded}: {step}"));
             page.row("why", why);
             let mut label = "possible";
             for other in enabled {
@@ -55,11 +52,11 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
                 label = "";
             }
             if enabled.is_empty() {
-                page.row(label, "nothing at all");
+                page.row(label, "nothing");
             }
         }
     }
-    in_what(page, report);
+    scenario_row(page, report);
 }
 
 /// Prints what looking for the violation again found.
@@ -69,47 +66,47 @@ fn rechecked(page: &mut Page, path: &str, report: &ReplayReport) {
         page.headline(Mood::Unsure, &format!("? {path}: {what}"));
     };
     match (&report.result, &report.bug) {
-        _ if invariant.is_empty() => unsure(page, "cannot happen any more"),
+        _ if invariant.is_empty() => unsure(page, "can no longer be replayed"),
         (Verdict::Violated { reason, .. }, _) => {
             page.headline(
                 Mood::Bad,
-                &format!("✗ {path}: still breaks its invariant, in another way"),
+                &format!("✗ {path}: still violates its invariant, with another trace"),
             );
-            page.row("broken", &format!("{invariant}: {reason}"));
+            page.row("violated", &format!("{invariant}: {reason}"));
             if let Some(Standing::StillBreaks { steps, .. }) = report.standing {
                 let steps = of(steps as u64, "step");
-                page.row("behind", &format!("{steps}; find it again to save them"));
+                page.row("after", &format!("{steps}; find it again to save them"));
             }
         }
         (Verdict::Inconclusive { why, .. }, _) if report.standing == Some(Standing::Stale) => {
-            unsure(page, "says nothing any more");
-            page.row("so", why);
+            unsure(page, "is stale");
+            page.row("note", why);
         }
         (_, Some(bug)) => {
-            unsure(page, "does not show its bug any more");
-            page.row("so", &format!("{bug} is still there: find it again, or fix the file"));
+            unsure(page, "no longer shows its bug");
+            page.row("note", &format!("{bug} is still enabled: find it again, or fix the file"));
         }
         (Verdict::Holds { covered }, None) => {
-            page.headline(Mood::Good, &format!("✓ {path}: no longer breaks its invariant"));
-            page.row("held", &format!("{invariant}, {covered}"));
+            page.headline(Mood::Good, &format!("✓ {path}: no longer violates its invariant"));
+            page.row("holds", &format!("{invariant}, {covered}"));
         }
         (Verdict::Inconclusive { why, covered }, None) => {
             unsure(page, "not shown to be fixed");
-            page.row("because", why);
+            page.row("why", why);
             page.row("covered", covered);
             if matches!(report.standing, Some(Standing::FixedAsDrawn { .. })) {
                 let search = if report.of_run { "" } else { ", and --states searches further" };
-                page.row("so", &format!("--accept-sample accepts a sample{search}"));
+                page.row("note", &format!("--accept-sample accepts a sample{search}"));
             }
         }
         (vacuous @ Verdict::Vacuous { .. }, None) => {
             unsure(page, "not shown to be fixed");
-            page.row("because", &vacuous.to_string());
+            page.row("why", &vacuous.to_string());
         }
     }
 }
 
-fn in_what(page: &mut Page, report: &ReplayReport) {
+fn scenario_row(page: &mut Page, report: &ReplayReport) {
     let bug = report.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
-    page.row("in", &format!("{} {}{bug}", report.model, report.scenario));
+    page.row("scenario", &format!("{} {}{bug}", report.model, report.scenario));
 }

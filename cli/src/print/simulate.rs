@@ -1,64 +1,74 @@
-//! A simulation.
+//! The report of `simulate`.
 
+use splitbrain::Verdict;
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::simulate::{Guided, Tally};
 
 use super::measures::measured;
-use super::{Page, count, counterexample, headline, of, progress, reasons, system, tries_of};
+use super::{
+    Page, Style, count, counterexample, headline, of, progress_goal, reasons, system, tries_of,
+};
 
-/// Lines of a run's plan that are printed; the run itself can be had again.
+/// The number of lines that are printed of a fault plan.
 const PLAN_LINES: usize = 8;
 
-/// What a report does not say about its campaign.
-pub(crate) struct Beside<'a> {
-    /// How many runs there were to be, if that was asked.
+/// What the command knows about a simulation beyond its report.
+pub(crate) struct Context<'a> {
+    /// The requested number of runs, if the campaign is limited by runs.
     pub(crate) asked: Option<u64>,
-    /// The command that makes the failing run again.
+    /// The command that repeats the failed run.
     pub(crate) again: String,
-    /// Where its counterexample is.
+    /// The path of its counterexample.
     pub(crate) saved: Option<&'a str>,
-    /// The command that makes a run again in which clients were hardly ever answered; empty if no note tells
-    /// of such runs.
+    /// The command that repeats a run in which clients were rarely answered, or an empty string.
     pub(crate) unserved: &'a str,
-    /// What the program is called.
-    pub(crate) program: &'a str,
-    /// What to ask for instead, where a scenario that is made for exploring alone does not hold.
+    /// The commands to suggest if a scenario that is meant for exploration does not hold.
     pub(crate) instead: &'a [String],
 }
 
-/// Prints a simulation.
-pub(crate) fn simulated(page: &mut Page, report: &SimulateReport, beside: &Beside<'_>) {
+/// Prints a simulation, with any counterexample first.
+pub(crate) fn simulated(
+    page: &mut Page,
+    report: &SimulateReport,
+    beside: &Context<'_>,
+    style: &Style,
+) {
     headline(page, "simulated", &report.system, &report.verdict);
     reasons(page, &report.verdict);
-    made_for_exploring(page, beside.instead);
+    suggest_instead(page, beside.instead);
+    if let Some(failure) = &report.failure {
+        failed(page, failure, beside, style);
+        page.gap();
+    }
     page.row("covered", &covered(report, beside.asked));
-    system(page, &report.system);
-    progress(page, &report.system);
+    system(page, &report.system, style);
+    page.row("progress", &progress_goal(&report.system).unwrap_or_default());
     page.list("assuming", &report.system.assumptions, " · ");
     page.row("faults", &faults(&report.tally));
-    page.list("goals", &goals(&report.goals, report.runs), ", ");
+    if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
+        page.list("goals", &goals(&report.goals, report.runs), ", ");
+    }
     page.row("bug lines", &marks(report));
     page.list("note", &report.untested, " · ");
     if !beside.unserved.is_empty() {
         page.whole_row("such a run", beside.unserved);
     }
-    measured(page, report);
+    measured(page, report, style.details);
     page.row("guided", &report.guided.as_ref().map_or(String::new(), guided));
-    page.row("fingerprint", &report.digest);
-    if let Some(failure) = &report.failure {
-        failed(page, failure, beside);
+    if style.details {
+        page.row("fingerprint", &report.digest);
     }
 }
 
-/// What is said of a scenario that does not hold, and that is made for another engine.
-pub(crate) const MADE_FOR_EXPLORING: &str = "exploring alone: its settings do not suit simulated runs, so \
-                                             this may come from them and not from the protocol";
+/// The warning for a scenario that is meant for exploration and does not hold in simulation.
+pub(crate) const MEANT_FOR_EXPLORING: &str =
+    "exploration only: its settings may not suit simulation, so the protocol may not be at fault";
 
-fn made_for_exploring(page: &mut Page, instead: &[String]) {
+fn suggest_instead(page: &mut Page, instead: &[String]) {
     if instead.is_empty() {
         return;
     }
-    page.row("made for", MADE_FOR_EXPLORING);
+    page.row("meant for", MEANT_FOR_EXPLORING);
     let mut label = "instead";
     for command in instead {
         page.whole_row(label, command);
@@ -66,27 +76,34 @@ fn made_for_exploring(page: &mut Page, instead: &[String]) {
     }
 }
 
-fn failed(page: &mut Page, failure: &FailureReport, beside: &Beside<'_>) {
+fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style: &Style) {
     let (run, seed) = (failure.run, failure.seed);
+    let counterexample = failure.counterexample.as_ref();
+    if let Some(one) = counterexample {
+        counterexample::size(page, one);
+        counterexample::story(page, one);
+        counterexample::saved(page, style.program, beside.saved);
+        if beside.saved.is_none() {
+            page.gap();
+        }
+    }
     page.row("failed", &format!("run {run} of seed {seed}{}", steps(failure)));
-    plan(page, "drawn", &failure.plan);
-    page.whole_row("again", &beside.again);
-    let Some(one) = &failure.counterexample else {
-        return;
-    };
+    page.whole_row("rerun", &beside.again);
+    // Without a counterexample, the plan is all there is to see.
+    if style.details || counterexample.is_none() {
+        plan(page, "fault plan", &failure.plan);
+    }
+    let Some(one) = counterexample.filter(|_| style.details) else { return };
     if !failure.stages.is_empty() {
         let stages = counterexample::stages(&failure.stages);
         page.row("shrunk", &format!("{stages}; {}", tries_of(failure.tries)));
     }
-    if let Some(left) = one.plan.as_ref().filter(|left| **left != failure.plan) {
-        plan(page, "left", left);
+    if let Some(shrunk) = one.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {
+        plan(page, "shrunk plan", shrunk);
     }
-    counterexample::size(page, one);
-    counterexample::story(page, one);
-    counterexample::saved(page, beside.program, beside.saved);
 }
 
-/// How long a run was, if that is known, to be put behind its name.
+/// Formats the length of a failed run as a suffix, if it is known.
 pub(crate) fn steps(failure: &FailureReport) -> String {
     match failure.steps {
         0 => String::new(),
@@ -94,7 +111,7 @@ pub(crate) fn steps(failure: &FailureReport) -> String {
     }
 }
 
-/// A plan, as far as it is short.
+/// Prints the first lines of a fault plan.
 pub(crate) fn plan(page: &mut Page, label: &str, plan: &str) {
     let mut label = label;
     for line in plan.lines().take(PLAN_LINES) {
@@ -117,7 +134,7 @@ pub(crate) fn covered(report: &SimulateReport, asked: Option<u64>) -> String {
         failures => format!(", {} failed", count(failures)),
     };
     let plans = report.plans.as_ref().map_or(String::new(), |plans| format!(" {plans}"));
-    let twice = if report.twice { ", each made twice" } else { "" };
+    let twice = if report.twice { ", each run twice" } else { "" };
     format!(
         "{runs}{plans}{twice}{failures} (seed {}), {}, {} of virtual time",
         report.seed,
@@ -126,7 +143,7 @@ pub(crate) fn covered(report: &SimulateReport, asked: Option<u64>) -> String {
     )
 }
 
-/// What guidance did: how many features were seen and when, what is kept, and where runs came from.
+/// Describes a guided simulation: the features seen, the corpus, and the origin of its runs.
 fn guided(guided: &Guided) -> String {
     let Guided { blind, mutated, known, features, grew, corpus } = guided;
     let steps = grew.iter().rev().skip(1).step_by(3).take(3).collect::<Vec<_>>();
@@ -138,10 +155,10 @@ fn guided(guided: &Guided) -> String {
     let grew = if grew.is_empty() { String::new() } else { format!(" ({})", grew.join(", ")) };
     let known = match known {
         0 => String::new(),
-        known => format!(", {} kept earlier", count(*known)),
+        known => format!(", {} from the corpus", count(*known)),
     };
     format!(
-        "{}{grew}; {} kept; {} blind, {} mutated{known}",
+        "{}{grew}; {} kept; {} unguided, {} mutated{known}",
         of(*features, "feature"),
         of(corpus.len() as u64, "run"),
         of(*blind, "run"),
@@ -149,7 +166,7 @@ fn guided(guided: &Guided) -> String {
     )
 }
 
-/// Seconds of virtual time, in the two largest units.
+/// Formats seconds of virtual time in the two largest units.
 pub(crate) fn virtual_time(seconds: u64) -> String {
     let (minutes, hours) = (seconds / 60, seconds / 3_600);
     match (hours, minutes) {
@@ -159,9 +176,9 @@ pub(crate) fn virtual_time(seconds: u64) -> String {
     }
 }
 
-/// How often each kind of fault happened, with its names for one and for many.
+/// Returns the count of each kind of fault, with its singular and plural names.
 pub(crate) fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str)> {
-    // Every field is named, so that the compiler asks for a new one.
+    // No `..`, so that a new field is a compile error here.
     let Tally {
         steps: _,
         delivered: _,
@@ -189,38 +206,38 @@ pub(crate) fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str
         (torn, "torn record", "torn records"),
         (jumps, "clock jump", "clock jumps"),
         (slowed, "node or link slowed", "nodes or links slowed"),
-        (lost + cut, "message lost", "messages lost"),
-        (duplicated, "doubled", "doubled"),
+        (lost + cut, "lost message", "lost messages"),
+        (duplicated, "duplicate", "duplicates"),
     ]
 }
 
 fn faults(tally: &Tally) -> String {
     let kinds = fault_kinds(tally);
     let happened = kinds.iter().filter(|(times, ..)| *times > 0);
-    let said = happened.map(|(times, one, many)| {
+    let parts = happened.map(|(times, one, many)| {
         format!("{} {}", count(*times), if *times == 1 { one } else { many })
     });
-    let said: Vec<String> = said.collect();
-    if said.is_empty() { "none".to_string() } else { said.join(", ") }
+    let parts: Vec<String> = parts.collect();
+    if parts.is_empty() { "none".to_string() } else { parts.join(", ") }
 }
 
 fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {
-    let said = goals.iter().map(|(goal, reached)| match *reached {
+    let parts = goals.iter().map(|(goal, reached)| match *reached {
         0 => format!("{goal} never"),
         all if all == runs => format!("{goal} in every run"),
         some => format!("{goal} in {}", of(some, "run")),
     });
-    said.collect()
+    parts.collect()
 }
 
-/// How often the lines of a bug ran: never reached, and reached without harm, are different.
+/// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &SimulateReport) -> String {
-    let said = report.marks.iter().map(|(mark, (runs, times))| {
+    let parts = report.marks.iter().map(|(mark, (runs, times))| {
         format!("{mark} {} in {}", of(*times, "time"), of(*runs, "run"))
     });
-    let said: Vec<String> = said.collect();
-    match (said.is_empty(), &report.system.bug) {
+    let parts: Vec<String> = parts.collect();
+    match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),
-        (true, None) | (false, _) => said.join(", "),
+        (true, None) | (false, _) => parts.join(", "),
     }
 }

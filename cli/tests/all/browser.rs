@@ -95,20 +95,21 @@ impl Browser {
         }
         write!(self.to, "{call}\0").expect("it listens");
         loop {
-            let mut said = Vec::new();
-            self.from.read_until(0, &mut said).expect("it answers");
-            let said: Value = serde_json::from_slice(said.strip_suffix(b"\0").expect("it runs"))
-                .expect("it speaks JSON");
-            match said["method"].as_str() {
-                Some("Runtime.exceptionThrown") => self.errors.push(said["params"].to_string()),
-                Some("Log.entryAdded") if said["params"]["entry"]["level"] == "error" => {
-                    self.errors.push(said["params"].to_string());
+            let mut message = Vec::new();
+            self.from.read_until(0, &mut message).expect("it answers");
+            let message: Value =
+                serde_json::from_slice(message.strip_suffix(b"\0").expect("it runs"))
+                    .expect("it speaks JSON");
+            match message["method"].as_str() {
+                Some("Runtime.exceptionThrown") => self.errors.push(message["params"].to_string()),
+                Some("Log.entryAdded") if message["params"]["entry"]["level"] == "error" => {
+                    self.errors.push(message["params"].to_string());
                 }
                 _ => {}
             }
-            if said["id"] == self.calls {
-                assert!(said["error"].is_null(), "{method}: {said}");
-                return said["result"].clone();
+            if message["id"] == self.calls {
+                assert!(message["error"].is_null(), "{method}: {message}");
+                return message["result"].clone();
             }
         }
     }
@@ -209,11 +210,11 @@ impl Server {
         play.arg("play").args(arguments.split(' ')).args(["--no-open", "--json"]);
         play.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
         let mut process = play.stdout(Stdio::piped()).spawn().expect("the command");
-        let mut said = String::new();
+        let mut message = String::new();
         let mut out = BufReader::new(process.stdout.take().expect("a pipe"));
-        while out.read_line(&mut said).expect("text") > 0 && !said.ends_with("}\n") {}
-        let said: Value = serde_json::from_str(&said).expect("JSON");
-        Server(process, said["address"].as_str().expect("an address").to_string())
+        while out.read_line(&mut message).expect("text") > 0 && !message.ends_with("}\n") {}
+        let message: Value = serde_json::from_str(&message).expect("JSON");
+        Server(process, message["address"].as_str().expect("an address").to_string())
     }
 }
 
@@ -278,8 +279,8 @@ fn a_link_a_file_and_a_recording_lead_there_and_back() {
 
     let file = browser.saved("save", "raft-forgot-vote-election-safety.json");
     let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
-    let said = String::from_utf8_lossy(&replayed.stdout);
-    assert!(said.contains("exactly as recorded"), "{said}");
+    let message = String::from_utf8_lossy(&replayed.stdout);
+    assert!(message.contains("exactly as recorded"), "{message}");
 
     // The recording needs no server.
     let page = browser.saved("page", "raft-forgot-vote.html");
@@ -325,8 +326,8 @@ fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
     browser.until(end);
     let file = browser.saved("save", "primary_backup-transfer-once-recovers.json");
     let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
-    let said = String::from_utf8_lossy(&replayed.stdout);
-    assert!(said.contains("exactly as recorded"), "{said}");
+    let message = String::from_utf8_lossy(&replayed.stdout);
+    assert!(message.contains("exactly as recorded"), "{message}");
 
     let page = browser.saved("page", "primary_backup-transfer-once.html");
     browser.open(&format!("file://{}", page.display()));

@@ -34,6 +34,6 @@ fn the_pictures_of_long_runs_are_those_of_a_report() {
 
 /// What stands between two marks.
 fn between<'a>(text: &'a str, begins: &str, ends: &str) -> Option<&'a str> {
-    let behind = &text[text.find(begins)? + begins.len()..];
-    Some(&behind[..behind.find(ends)?])
+    let after = &text[text.find(begins)? + begins.len()..];
+    Some(&after[..after.find(ends)?])
 }

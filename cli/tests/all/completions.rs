@@ -5,8 +5,8 @@ use std::process::Command;
 
 fn script(shell: &str) -> String {
     let asked = ["completions", shell];
-    let told = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(asked).output();
-    String::from_utf8(told.expect("the binary runs").stdout).expect("text")
+    let printed = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(asked).output();
+    String::from_utf8(printed.expect("the binary runs").stdout).expect("text")
 }
 
 /// What bash offers for the last of these words.
@@ -17,9 +17,9 @@ fn offered(script: &Path, words: &[&str]) -> Vec<String> {
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
     let mut bash = Command::new("bash");
     bash.args(["-c", complete]).arg(script).args(words);
-    let told = bash.output().expect("bash runs");
-    let told = String::from_utf8(told.stdout).expect("text");
-    told.lines().map(str::to_string).collect()
+    let printed = bash.output().expect("bash runs");
+    let printed = String::from_utf8(printed.stdout).expect("text");
+    printed.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]
@@ -64,7 +64,9 @@ fn zsh_and_fish_are_told_the_same() {
     let of_raft =
         "__fish_splitbrain_using_subcommand reach; and __fish_seen_subcommand_from raft\"";
     for part in [
-        format!("{of_lock} -l bug -d 'One bug of it' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"),
+        format!(
+            "{of_lock} -l bug -d 'Describe this bug' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"
+        ),
         format!("{of_raft} -f -a \"second-leader\""),
     ] {
         assert!(fish.contains(&part), "{part}");

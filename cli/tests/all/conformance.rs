@@ -10,7 +10,7 @@ use super::{answer_in, splitbrain};
 
 #[test]
 fn what_tracing_writes_fits() {
-    let (code, out, _) = splitbrain("follow raft cli/tests/logs/tracing.jsonl --no-save --json");
+    let (code, out, _) = splitbrain("check-log raft cli/tests/logs/tracing.jsonl --no-save --json");
     let answer: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(
         (code, &answer["verdict"], &answer["explained"]),
@@ -22,7 +22,7 @@ fn what_tracing_writes_fits() {
 #[test]
 fn a_mismatch_is_told_by_field_in_json_too() {
     let (code, out, _) =
-        splitbrain("follow raft_textbook docs/logs/refusal.jsonl --no-save --json");
+        splitbrain("check-log raft_textbook docs/logs/refusal.jsonl --no-save --json");
     let mismatch = &serde_json::from_str::<Value>(&out).expect("JSON")["mismatch"];
     assert_eq!((code, &mismatch["line"]), (1, &8.into()), "{out}");
     assert_eq!(mismatch["could"][0]["differences"][0]["field"], "vote.granted");
@@ -37,34 +37,36 @@ fn a_made_run_replays_and_its_log_is_followed_to_a_run_that_replays() {
         assert_eq!(code, expected, "{line}:\n{out}{err}");
         out + &err
     };
-    let told = run("cover raft --scenario rivals,retry --states 300 --out DIR", 0);
+    let printed = run("gen-tests raft --scenario rivals,retry --states 300 --out DIR", 0);
     for part in [
         "there may be more cases",
         "left out      retry:",
         "receive append",
         "play DIR/runs/001.json",
     ] {
-        assert!(told.contains(part), "{part} is not in:\n{told}");
+        assert!(printed.contains(part), "{part} is not in:\n{printed}");
     }
     run("replay DIR/runs/002.json", 0);
     run("explain DIR/runs/002.json --format log --out DIR/log", 0);
-    let told = run("follow raft DIR/log --always all --save DIR", 0);
-    assert!(told.contains("play DIR/raft-storm-followed.json"), "{told}");
+    let printed = run("check-log raft DIR/log --always-logged all --save DIR", 0);
+    assert!(printed.contains("play DIR/raft-storm-followed.json"), "{printed}");
     run("replay DIR/raft-storm-followed.json", 0);
 
     assert!(
-        run("follow raft DIR/log --nodes 2", 2)
+        run("check-log raft DIR/log --nodes 2", 2)
             .contains("DIR/log, line 3: there is no node \"n2\"")
     );
-    assert!(run("follow raft DIR/none", 2).contains("cannot read DIR/none"));
-    assert!(run("cover raft --scenario rival --out DIR", 2).contains("perhaps you mean `rivals`"));
+    assert!(run("check-log raft DIR/none", 2).contains("cannot read DIR/none"));
+    assert!(
+        run("gen-tests raft --scenario rival --out DIR", 2).contains("perhaps you mean `rivals`")
+    );
 }
 
 #[test]
 fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() {
     let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
     let cover = |flags: &str| {
-        let line = format!("cover raft_textbook --states 50 --out DIR --no-progress {flags}");
+        let line = format!("gen-tests raft_textbook --states 50 --out DIR --no-progress {flags}");
         answer_in(folder.path(), "splitbrain", &catalog, &line)
     };
     let (code, out, err) = cover("--nodes 5");
@@ -86,7 +88,7 @@ fn a_format_problem_exits_with_2_and_its_advice_works() {
     let text = include_str!("../../../docs/logs/election.jsonl").to_string() + chatter;
     std::fs::write(folder.path().join("log"), text).expect("it can be written");
     let follow = |flags: &str| {
-        let line = format!("follow raft_textbook DIR/log --always all --no-save {flags}");
+        let line = format!("check-log raft_textbook DIR/log --always-logged all --no-save {flags}");
         answer_in(folder.path(), "splitbrain", &catalog, &line)
     };
     let (code, _, err) = follow("");
@@ -100,7 +102,7 @@ fn a_format_problem_exits_with_2_and_its_advice_works() {
 const PYTHON_RAFT: &str = include_str!("../../../docs/logs/raft.py");
 
 /// Mistakes in that Raft: a text, what takes its place, and the field in which that shows.
-const MISTAKES: [(&str, &str, &str); 5] = [
+const BUGS: [(&str, &str, &str); 5] = [
     (r#"commit = "follower", 0"#, r#"commit, self.voted_for = "follower", 0, None"#, "voted_for"),
     (" and self.term_at(held) == self.term", "", "commit"),
     (r#"prev + len(call["entries"])))"#, "len(self.log)))", "commit"),
@@ -127,28 +129,33 @@ fn the_manuals_raft_in_python_fits_both_ways_and_its_mistakes_do_not() {
     }
     let ours =
         |line: &str| answer_in(folder, "splitbrain", &catalog, &format!("{line} --no-progress"));
-    assert_eq!(ours("cover raft_textbook --out DIR").0, 0);
+    assert_eq!(ours("gen-tests raft_textbook --out DIR").0, 0);
     let judged = |source: &str| {
         let log = python(folder, source, &["run"]).expect("Python runs");
         assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));
         std::fs::write(folder.join("log"), log.stdout).expect("it can be written");
-        let (code, told, _) =
-            ours("follow raft_textbook DIR/log --always receive,timeout,input,send --no-save");
+        let (code, printed, _) = ours(
+            "check-log raft_textbook DIR/log --always-logged receive,timeout,input,send --no-save",
+        );
         let tested = python(folder, source, &["test", "."]).expect("Python runs");
-        (code, told, String::from_utf8_lossy(&[tested.stdout, tested.stderr].concat()).into_owned())
+        (
+            code,
+            printed,
+            String::from_utf8_lossy(&[tested.stdout, tested.stderr].concat()).into_owned(),
+        )
     };
-    let (code, told, tested) = judged(PYTHON_RAFT);
-    assert!(code == 0 && tested.ends_with(" tests pass\n"), "{told}{tested}");
+    let (code, printed, tested) = judged(PYTHON_RAFT);
+    assert!(code == 0 && tested.ends_with(" tests pass\n"), "{printed}{tested}");
     // Random runs seldom show this bug, so only the generated tests must find it.
     let check = r#"is_now and self.role == "leader" and kind == "appended""#;
     let accepts_stale = PYTHON_RAFT.replace(check, &check.replace("is_now and ", ""));
     let failed = python(folder, &accepts_stale, &["test", "."]).expect("Python runs");
     assert!(String::from_utf8_lossy(&failed.stderr).contains(": commit is 2, not 0"));
-    for (right, wrong, field) in MISTAKES {
-        let (code, told, tested) = judged(&PYTHON_RAFT.replace(right, wrong));
+    for (right, wrong, field) in BUGS {
+        let (code, printed, tested) = judged(&PYTHON_RAFT.replace(right, wrong));
         assert!(
-            code == 1 && told.contains(&format!("differs     state.{field} is ")),
-            "{right}:\n{told}"
+            code == 1 && printed.contains(&format!("differs     state.{field} is ")),
+            "{right}:\n{printed}"
         );
         assert!(tested.contains(&format!(": {field} is ")), "{right}:\n{tested}");
     }

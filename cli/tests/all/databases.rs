@@ -7,8 +7,11 @@ const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 /// What the program says to these words, and its exit code.
 fn answer(words: &[&str]) -> (String, Option<i32>) {
     let mut program = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
-    let said = program.args(words).output().expect("the binary runs");
-    (String::from_utf8_lossy(&[said.stdout, said.stderr].concat()).into_owned(), said.status.code())
+    let message = program.args(words).output().expect("the binary runs");
+    (
+        String::from_utf8_lossy(&[message.stdout, message.stderr].concat()).into_owned(),
+        message.status.code(),
+    )
 }
 
 #[test]
@@ -25,8 +28,8 @@ fn each_is_there_or_the_line_of_the_readme_is_said() {
     let mut asked: Vec<Vec<&str>> = models.iter().map(|model| vec!["show", model]).collect();
     asked.extend([vec!["explain", &file], vec!["check", "three_phase_commit", "--numbered", "1"]]);
     for words in asked {
-        let (said, code) = answer(&words);
+        let (message, code) = answer(&words);
         let expected = if cfg!(feature = "databases") { (false, Some(0)) } else { (true, Some(2)) };
-        assert_eq!((said.contains(how), code), expected, "{words:?}: {said}");
+        assert_eq!((message.contains(how), code), expected, "{words:?}: {message}");
     }
 }

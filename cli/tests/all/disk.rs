@@ -88,7 +88,7 @@ fn counterexamples_and_output_files_survive_every_error() {
 fn generated_tests_survive_every_error() {
     let disk = FailingDisk::compile();
     let folder = tempfile::tempdir().expect("a folder");
-    let cover = "cover raft_textbook --states 20 --out suite";
+    let cover = "gen-tests raft_textbook --states 20 --out suite";
     assert_ne!(run(&disk, &[], folder.path(), cover).0, 2);
     let before = contents(folder.path());
     assert!(!before.is_empty());
@@ -133,5 +133,5 @@ fn a_checkpoint_survives_a_full_disk_and_its_folder_is_synced() {
     let printed = search(&[("FAIL_WRITE", ENOSPC)], 200);
     assert!(printed.contains("cannot write to saved"), "{printed}");
     let printed = search(&[], 200);
-    assert!(printed.contains("goes on from a checkpoint with 5"), "{printed}");
+    assert!(printed.contains("resuming from a checkpoint with 5"), "{printed}");
 }

@@ -85,7 +85,7 @@ fn a_later_check_does_not_hide_a_violation() {
 fn a_later_file_does_not_hide_a_violation() {
     let folder = with_counterexample();
     let code = |arguments: &str| toy_in(folder.path(), arguments).0;
-    assert_eq!(code("cover toy --scenario small --states 50 --out DIR"), 0);
+    assert_eq!(code("gen-tests toy --scenario small --states 50 --out DIR"), 0);
     assert_eq!(code("replay DIR/runs/001.json"), 0);
     assert_eq!(code(&format!("replay {COUNTEREXAMPLE} DIR/runs/001.json")), 1);
 }

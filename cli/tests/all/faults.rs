@@ -55,7 +55,7 @@ fn a_model_that_panics_while_it_builds_is_told_in_a_sentence() {
         let (code, complaint) = answer(&[], &arguments);
         assert_eq!(code, 2, "{complaint}");
         assert!(complaint.contains("declares no parameter `users`"), "{complaint}");
-        assert!(complaint.contains("a fault in the program or in the model"), "{complaint}");
+        assert!(complaint.contains("the program or the model panicked"), "{complaint}");
     }
 }
 
@@ -69,8 +69,8 @@ fn a_parameter_called_like_a_flag_is_refused_before_anything_else() {
     ];
     for parameters in NAMED {
         let refused = catch_unwind(|| answer(parameters, &["list"]));
-        let said = refused.expect_err("a clash is no small matter");
-        let said = said.downcast_ref::<String>().expect("a sentence");
-        assert!(said.contains("rename the parameter"), "{said}");
+        let message = refused.expect_err("a clash is no small matter");
+        let message = message.downcast_ref::<String>().expect("a sentence");
+        assert!(message.contains("rename the parameter"), "{message}");
     }
 }

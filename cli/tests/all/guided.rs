@@ -25,7 +25,7 @@ fn a_guided_run_that_fails_is_had_again_by_the_command_that_is_printed() {
         let line = page.lines().find(|line| line.trim_start().starts_with(word));
         line.unwrap_or_else(|| panic!("{page}")).trim_start()[word.len()..].trim().to_string()
     };
-    let again = line(&page, "again");
+    let again = line(&page, "rerun");
     assert!(again.contains("--plan") && again.contains(".plan.toml"), "{again}");
     let command = format!("{} --no-shrink --no-save", again.trim_start_matches("toy "));
     let (code, second, _) = answer(&command);
@@ -33,7 +33,7 @@ fn a_guided_run_that_fails_is_had_again_by_the_command_that_is_printed() {
 
     let (_, unsaved, _) =
         answer("simulate toy --bug forgets-holder --guided --no-shrink --no-save");
-    let again = line(&unsaved, "again");
+    let again = line(&unsaved, "rerun");
     assert!(again.contains("--guided") && !again.contains("--plan"), "{again}");
     let command = format!("{} --no-shrink --no-save", again.trim_start_matches("toy "));
     let (code, second, _) = answer(&command);
@@ -52,7 +52,7 @@ fn a_corpus_is_kept_and_gone_on_from() {
 
     let (code, page, err) = answer(&format!("{asked} --seed 2"));
     assert_eq!(code, 0, "{page}{err}");
-    assert!(page.contains("kept earlier"), "{page}");
+    assert!(page.contains("from the corpus"), "{page}");
     let more = files(&corpus);
     assert!(more.starts_with(&kept), "what was there stays: {more:?}");
 

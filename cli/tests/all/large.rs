@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::splitbrain;
 
-const SEARCH: &str = "explore raft --scenario deep --full --no-save";
+const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
 const COVERED: &str = "344,530 states, 6,195,189 transitions, depth 23: every schedule";
 
 fn start(arguments: &str) -> Child {
@@ -30,9 +30,9 @@ fn wait_for_bytes(process: &mut Child, folder: &Path, bytes: u64) {
 #[test]
 fn a_search_that_is_killed_ten_times_comes_to_the_same_totals() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (place, search) = (folder.path().display(), format!("{SEARCH} --by-name"));
+    let (place, search) = (folder.path().display(), format!("{SEARCH} --no-symmetry"));
     let (code, _, why) = splitbrain(&format!("{search} --resume {place}"));
-    assert!(code == 2 && why.contains("holds no checkpoint"), "{why}");
+    assert!(code == 2 && why.contains("has no checkpoint"), "{why}");
     for kill in 1..=10 {
         let flags =
             format!("--checkpoint {place} --checkpoint-every 1ms --threads {}", 1 + kill % 2);
@@ -42,7 +42,7 @@ fn a_search_that_is_killed_ten_times_comes_to_the_same_totals() {
     }
     let (code, out, err) = splitbrain(&format!("{search} --resume {place}"));
     assert!(code == 0 && out.contains(COVERED), "{out}{err}");
-    assert!(err.contains("goes on from a checkpoint with "), "{err}");
+    assert!(err.contains("resuming from a checkpoint with "), "{err}");
     let (code, _, why) = splitbrain(&format!("{search} --resume {place} --commands 2"));
     assert!(code == 2 && why.contains("this search has `--commands: 2`"), "{why}");
 }
@@ -105,7 +105,7 @@ mod hosts {
         let ran = process.wait_with_output().expect("it ends");
         let out = String::from_utf8_lossy(&ran.stdout);
         let out = match (out.split_once("  searched"), out.split_once("  invariants")) {
-            (Some((before, _)), Some((_, behind))) => format!("{before}{behind}"),
+            (Some((before, _)), Some((_, after))) => format!("{before}{after}"),
             _ => format!("{out}{}", String::from_utf8_lossy(&ran.stderr)),
         };
         (ran.status.code(), out)
@@ -114,7 +114,7 @@ mod hosts {
     #[test]
     fn two_processes_say_what_one_says() {
         let folder = tempfile::tempdir().expect("a folder");
-        let mut searches = vec![SEARCH.to_string(), format!("{SEARCH} --by-name")];
+        let mut searches = vec![SEARCH.to_string(), format!("{SEARCH} --no-symmetry")];
         for model in splitbrain_models::catalog().models() {
             let search = format!("explore {} --no-save", model.name());
             searches.extend([format!("{search} --bug {}", model.bugs()[0].name), search]);
@@ -132,7 +132,8 @@ mod hosts {
         for signal in ["KILL", "STOP"] {
             let folder = tempfile::tempdir().expect("a folder");
             let place = folder.path().display();
-            let search = format!("{SEARCH} --by-name --checkpoint {place} --checkpoint-every 1ms");
+            let search =
+                format!("{SEARCH} --no-symmetry --checkpoint {place} --checkpoint-every 1ms");
             let [mut leader, other, mut lost] = start_all(folder.path(), &search);
             wait_for_bytes(&mut leader, folder.path(), 50_000);
             let kill = format!("kill -{signal} {}", lost.id());
@@ -187,7 +188,7 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
     assert!(ran.status.code() == Some(2) && why.contains("it has `build of the program"), "{why}");
     assert!(contents() == before);
     let (again, _, err) = splitbrain(&search);
-    assert!(again == code && err.contains("goes on from a checkpoint"), "{err}");
+    assert!(again == code && err.contains("resuming from a checkpoint"), "{err}");
 }
 
 #[cfg(target_os = "linux")]
@@ -210,7 +211,7 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
 #[test]
 fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
     let folder = tempfile::tempdir().expect("a folder");
-    let search = format!("{SEARCH} --by-name --checkpoint {}", folder.path().display());
+    let search = format!("{SEARCH} --no-symmetry --checkpoint {}", folder.path().display());
     assert_eq!(splitbrain(&search).0, 0);
     // The whole checkpoint needs more than this limit, and the process would abort.
     let limited = format!(r#"ulimit -d 35000; exec "$0" {search} --no-spill --memory 8M"#);

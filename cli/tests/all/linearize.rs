@@ -47,9 +47,17 @@ fn every_history_is_told_as_its_golden_says() {
 #[test]
 fn no_spelling_or_file_shape_decides_a_verdict() {
     for (arguments, code, words) in [
-        ("drain-loses.edn", 1, "end of drain → nil (lines 5 and 6) cannot be placed: 2 would fit"),
-        ("drain-backwards.edn", 1, "dequeue → 2 (lines 5 and 6) cannot be placed: 1 would fit"),
-        ("empty-error.jsonl", 1, "2 would fit"),
+        (
+            "drain-loses.edn",
+            1,
+            "end of drain → nil (lines 5 and 6) cannot be linearized: 2 would be valid",
+        ),
+        (
+            "drain-backwards.edn",
+            1,
+            "dequeue → 2 (lines 5 and 6) cannot be linearized: 1 would be valid",
+        ),
+        ("empty-error.jsonl", 1, "2 would be valid"),
         ("refused-compare-and-set.jsonl", 1, "cas 1 to 2 → refused"),
         ("refused-compare-and-set.jsonl --ok-false failed", 1, "read → 2"),
         ("refused-cas.jsonl", 1, "it holds; if that is what it is: --ok-false failed"),
@@ -59,12 +67,16 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
         ("touching.jsonl", 0, "2 checked, none ignored"),
         ("edn-floats.edn", 0, "holds"),
         ("edn-inst.edn", 0, "holds"),
-        ("edn-char.edn", 1, r#"read → \a (lines 3 and 4) cannot be placed: "a" would fit"#),
+        (
+            "edn-char.edn",
+            1,
+            r#"read → \a (lines 3 and 4) cannot be linearized: "a" would be valid"#,
+        ),
         ("no-client-ids.jsonl", 0, "1 checked"),
         ("etcd.jsonl", 3, "it is violated; if that is what it is: --ok-false unused"),
         ("etcd.jsonl --ok-false unused", 1, "read → 1"),
         ("failed-cas.edn", 0, "--fail-is-refusal"),
-        ("failed-cas.edn --fail-is-refusal", 1, "swapped would fit"),
+        ("failed-cas.edn --fail-is-refusal", 1, "swapped would be valid"),
         ("touching.jsonl --memory 1K", 3, "out of memory (--memory 1K), while reading the history"),
     ] {
         let asked = format!("linearize DIR/operations/{arguments}");
@@ -298,13 +310,20 @@ fn objects_are_held_to_what_they_are() {
     let single = done("txn", "[[:w 1 5]]");
     for (what, history, last, flags, code, words) in [
         ("texts", &texts, found("read", r#""ab""#), "", 0, "as a register"),
-        ("a text twice", &texts, found("read", r#""abb""#), "", 1, r#""ab" would fit"#),
+        ("a text twice", &texts, found("read", r#""abb""#), "", 1, r#""ab" would be valid"#),
         ("lists", &lists, found("read", "[5 6]"), "", 0, "holds"),
-        ("a list that lacks one", &lists, found("read", "[5]"), "", 1, "[5 6] would fit"),
+        ("a list that lacks one", &lists, found("read", "[5]"), "", 1, "[5 6] would be valid"),
         ("a delete", &deleted, found("read", "nil"), "", 0, "holds"),
-        ("what was deleted", &deleted, found("read", "1"), "", 1, "nil would fit"),
+        ("what was deleted", &deleted, found("read", "1"), "", 1, "nil would be valid"),
         ("versions", &versions, did("read", "[nil nil]", "[2 8]"), "", 0, "with versions"),
-        ("an old version", &versions, did("read", "[nil nil]", "[1 8]"), "", 1, "[2 8] would fit"),
+        (
+            "an old version",
+            &versions,
+            did("read", "[nil nil]", "[1 8]"),
+            "",
+            1,
+            "[2 8] would be valid",
+        ),
         ("a key", &keyed, did("read", "[k [nil nil]]", "[k [1 7]]"), "", 0, "on 1 key"),
         (
             "a lock",
@@ -314,7 +333,7 @@ fn objects_are_held_to_what_they_are() {
             0,
             "is violated; if that is what it is: --as mutex",
         ),
-        ("a mutex", &held, found("release", "nil"), "--as mutex", 1, "refused would fit"),
+        ("a mutex", &held, found("release", "nil"), "--as mutex", 1, "refused would be valid"),
         ("no order", &queue, found("dequeue", "2"), "", 1, "--as unordered-queue"),
         ("none asked for", &queue, found("dequeue", "2"), "--as unordered-queue", 0, "holds"),
         (
@@ -323,14 +342,14 @@ fn objects_are_held_to_what_they_are() {
             found("dequeue", "3"),
             "--as unordered-queue",
             1,
-            "another one would fit",
+            "another one would be valid",
         ),
         ("a drain", &queue, found("drain", "[1 2]"), "", 0, "4 operations"),
         ("a drain of more", &queue, found("drain", "[1 2 3]"), "", 1, "dequeue → 3"),
         ("a bank", &bank, found("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0, "as a bank"),
         ("lost money", &bank, found("read", "{0 5, 1 0}"), "--initial {0,10,1,0}", 1, "(total 5)"),
         ("one operation", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0, "on 1 key"),
-        ("another", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would fit"),
+        ("another", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would be valid"),
     ] {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("history"), format!("{history}{last}")).expect("a file");
@@ -553,9 +572,9 @@ fn what_a_wrong_key_left_undecided_is_told() {
         assert_eq!(code, 1, "{out}{err}");
         assert!(one_line(&out).contains(words), "no `{words}` in {out}");
         let (_, out, _) = answer(folder.path(), &format!("{asked} --json"));
-        let told: serde_json::Value = serde_json::from_str(&out).expect("JSON");
-        assert_eq!(told["other_keys_violated"], violated);
-        assert_eq!(told["keys_not_decided"], undecided);
+        let printed: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        assert_eq!(printed["other_keys_violated"], violated);
+        assert_eq!(printed["keys_not_decided"], undecided);
     }
 }
 

@@ -24,7 +24,7 @@ fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
     assert!(out.contains("  covered       ") && !out.contains(" of 10,000 runs"), "{out}");
 
     let virtually = |threads: u8| {
-        in_json(folder.path(), &format!("simulate toy --virtual 10m --threads {threads}"))
+        in_json(folder.path(), &format!("simulate toy --virtual-time 10m --threads {threads}"))
     };
     let one = virtually(1);
     assert!(one["virtual_micros"].as_u64() >= Some(600_000_000), "{one}");
@@ -41,11 +41,11 @@ fn flags_that_do_not_go_together_are_refused() {
     for (arguments, words) in [
         ("--for 10", "such as 90s, 10m, 2h or 30d"),
         ("--for 0s", "such as 90s, 10m, 2h or 30d"),
-        ("--virtual soon", "such as 90s, 10m, 2h or 30d"),
-        ("--virtual 99999999999999d", "such as 90s, 10m, 2h or 30d"),
+        ("--virtual-time soon", "such as 90s, 10m, 2h or 30d"),
+        ("--virtual-time 99999999999999d", "such as 90s, 10m, 2h or 30d"),
         ("--for 1s --runs 3", "cannot be used with"),
-        ("--virtual 1h --runs 3", "cannot be used with"),
-        ("--for 1s --virtual 1h", "cannot be used with"),
+        ("--virtual-time 1h --runs 3", "cannot be used with"),
+        ("--for 1s --virtual-time 1h", "cannot be used with"),
         ("--for 1s --time 1s", "cannot be used with"),
         ("--failures 0", "invalid value '0'"),
     ] {
@@ -79,27 +79,28 @@ fn a_campaign_that_is_asked_again_goes_on_from_its_books() {
         "simulate toy --bug forgets-holder --no-save --first-run 5",
     ] {
         let whole = answer(folder.path(), &format!("{arguments} --runs 400"));
-        let books = folder.path().join("books.json");
-        let _ = std::fs::remove_file(&books);
+        let campaign_file = folder.path().join("campaign.json");
+        let _ = std::fs::remove_file(&campaign_file);
         for runs in [1, 40, 333, 400, 400] {
-            let part = format!("{arguments} --runs {runs} --campaign DIR/books.json");
-            let told = answer(folder.path(), &part);
-            assert!(told.0 != 2, "{part}: {}", told.2);
+            let part = format!("{arguments} --runs {runs} --campaign DIR/campaign.json");
+            let printed = answer(folder.path(), &part);
+            assert!(printed.0 != 2, "{part}: {}", printed.2);
             if runs == 400 {
-                assert_eq!(told, whole, "{part}");
+                assert_eq!(printed, whole, "{part}");
             }
         }
-        let books: Value =
-            serde_json::from_str(&std::fs::read_to_string(books).expect("books")).expect("JSON");
-        assert_eq!(books["format"], "splitbrain-campaign");
+        let campaign_file: Value =
+            serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("books"))
+                .expect("JSON");
+        assert_eq!(campaign_file["format"], "splitbrain-campaign");
     }
 }
 
 #[test]
 fn books_older_than_a_parameter_are_gone_on_with_at_its_default() {
     let folder = folder();
-    let path = folder.path().join("books.json");
-    let asked = "simulate toy --runs 50 --campaign DIR/books.json";
+    let path = folder.path().join("campaign.json");
+    let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
     let whole = answer(folder.path(), asked);
     let mut older: Value =
         serde_json::from_str(&std::fs::read_to_string(&path).expect("books")).expect("JSON");
@@ -115,8 +116,8 @@ fn books_older_than_a_parameter_are_gone_on_with_at_its_default() {
 #[test]
 fn books_of_another_campaign_and_broken_ones_are_refused() {
     let folder = folder();
-    let path = folder.path().join("books.json");
-    let asked = "simulate toy --runs 50 --campaign DIR/books.json";
+    let path = folder.path().join("campaign.json");
+    let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
     assert_eq!(answer(folder.path(), asked).0, 0);
     let sound = std::fs::read_to_string(&path).expect("books");
     let refused = |arguments: &str, words: &[&str]| {
@@ -134,34 +135,34 @@ fn books_of_another_campaign_and_broken_ones_are_refused() {
         ("--preset flaky", ["`plans` is nothing", "flaky"]),
         ("--first-run 1", ["`first_run` is 0", "1 is asked"]),
         ("--keep-going", ["`keep_going` is false", "true is asked"]),
-        ("--twice", ["`twice` is false", "true is asked"]),
+        ("--check-determinism", ["`twice` is false", "true is asked"]),
     ] {
         refused(&format!("{asked} {more}"), &words);
-        refused(&format!("{asked} {more}"), &["books.json is of another campaign"]);
+        refused(&format!("{asked} {more}"), &["campaign.json is of another campaign"]);
     }
-    let other = "simulate toy --campaign DIR/books.json";
+    let other = "simulate toy --campaign DIR/campaign.json";
     refused(&format!("{other} --runs 49"), &["of 50 runs", "of 49 runs", "as much or more"]);
-    refused(&format!("{other} --virtual 2h"), &["of 50 runs", "of 7200 s in virtual time"]);
+    refused(&format!("{other} --virtual-time 2h"), &["of 50 runs", "of 7200 s in virtual time"]);
     let edited = |from: &str, to: &str| {
         assert!(sound.contains(from), "{from} is in {sound}");
         sound.replacen(from, to, 1)
     };
     for (text, words) in [
-        (String::new(), ["line 1, column 0", "delete it to begin anew"]),
-        (sound[..sound.len() / 2].to_string(), ["is the file cut off?", "delete it to begin anew"]),
+        (String::new(), ["line 1, column 0", "delete it to start over"]),
+        (sound[..sound.len() / 2].to_string(), ["is the file cut off?", "delete it to start over"]),
         ("{}".to_string(), ["is no campaign", "`splitbrain-campaign`"]),
         (edited("splitbrain-campaign", "diary"), ["is no campaign", "says diary"]),
         (edited("\"version\": 1", "\"version\": 9"), ["version 9", "reads version 1"]),
         (edited("\"runs\": 50", "\"runs\": \"many\""), ["line ", "expected u64"]),
         (edited("\"failures\": 0", "\"failures\": 9"), ["9 runs failed", "keeps 0"]),
-        (edited("\"digest\": \"", "\"digest\": \"no"), ["no hexadecimal number", "books.json"]),
+        (edited("\"digest\": \"", "\"digest\": \"no"), ["no hexadecimal number", "campaign.json"]),
     ] {
         std::fs::write(&path, text).expect("a file");
         refused(asked, &words);
-        refused(asked, &["books.json"]);
+        refused(asked, &["campaign.json"]);
     }
     let (code, out, err) =
-        answer(folder.path(), "simulate toy --runs 50 --campaign DIR/books.json/no");
+        answer(folder.path(), "simulate toy --runs 50 --campaign DIR/campaign.json/no");
     assert_eq!(code, 2, "{out}");
     assert!(err.contains("cannot"), "{err}");
 }
@@ -206,11 +207,11 @@ fn the_report_is_one_page_that_needs_nothing_else_and_has_every_failure() {
 #[test]
 fn books_of_a_model_that_has_changed_are_told_as_they_stood() {
     let folder = folder();
-    let path = folder.path().join("books.json");
+    let path = folder.path().join("campaign.json");
     let asked = |runs: u64, more: &str| {
         answer(
             folder.path(),
-            &format!("simulate toy --runs {runs} --campaign DIR/books.json {more}"),
+            &format!("simulate toy --runs {runs} --campaign DIR/campaign.json {more}"),
         )
     };
     let whole = asked(50, "").1;
@@ -268,15 +269,15 @@ fn books_of_the_first_release_open_and_say_what_they_came_to() {
     assert_eq!(asked.len(), since.len());
     for (asked, (words, code)) in asked.into_iter().zip(since) {
         let (command, name) = asked.rsplit_once(' ').expect("a file");
-        let books = std::fs::read_to_string(kept.join(name)).expect("books");
-        std::fs::write(folder.path().join(name), &books).expect("a copy");
+        let campaign_file = std::fs::read_to_string(kept.join(name)).expect("books");
+        std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
         let arguments = format!("{command} {} --no-save --no-progress", path.display());
         let (answered, out, err) = super::splitbrain(&arguments);
         assert_eq!((answered, err.as_str()), (code, ""), "{asked}: {out}");
-        let books: Value = serde_json::from_str(&books).expect("JSON");
-        let digest = books["books"]["digest"].as_str().expect("its fingerprint");
-        let runs = format!("  covered       {} runs", books["books"]["runs"]);
+        let campaign_file: Value = serde_json::from_str(&campaign_file).expect("JSON");
+        let digest = campaign_file["books"]["digest"].as_str().expect("its fingerprint");
+        let runs = format!("  covered       {} runs", campaign_file["books"]["runs"]);
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
             out.contains(&runs) && out.contains(digest) && line.contains(words),

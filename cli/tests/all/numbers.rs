@@ -67,13 +67,13 @@ fn counterexamples_keep_their_seed_and_run() {
 #[test]
 fn campaigns_go_on_from_their_books() {
     let folder = tempfile::tempdir().expect("a folder");
-    let books = folder.path().join("books.json");
+    let campaign_file = folder.path().join("campaign.json");
     let asked = format!("simulate toy --seed {SEED} --first-run {ONE_MORE} --keep-going --no-save");
-    let asked = format!("{asked} --bug always-grants --campaign {}", books.display());
+    let asked = format!("{asked} --bug always-grants --campaign {}", campaign_file.display());
     let whole = answer(&format!("{asked} --runs 60"));
     assert_eq!(whole.0, 1, "{}", whole.1);
     for rewrite in [through_floats, with_numbers] {
-        rewritten(&books, rewrite);
+        rewritten(&campaign_file, rewrite);
         assert_eq!(answer(&format!("{asked} --runs 60")), whole);
     }
 }

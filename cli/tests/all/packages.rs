@@ -10,9 +10,9 @@ use serde_json::Value;
 
 fn packages() -> Vec<Value> {
     let asked = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let told = Command::new(env!("CARGO")).args(asked).output().expect("cargo runs");
-    let told: Value = serde_json::from_slice(&told.stdout).expect("JSON");
-    told["packages"].as_array().expect("packages").clone()
+    let printed = Command::new(env!("CARGO")).args(asked).output().expect("cargo runs");
+    let printed: Value = serde_json::from_slice(&printed.stdout).expect("JSON");
+    printed["packages"].as_array().expect("packages").clone()
 }
 
 /// Cargo puts the programs of all packages into one folder.

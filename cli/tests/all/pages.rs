@@ -24,25 +24,25 @@ fn the_pages_of_the_models_say_what_the_engines_say() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let there = docs.join("models");
     let folder = tempfile::tempdir().expect("a folder");
-    let anew = folder.path().join("models");
-    std::fs::create_dir(&anew).expect("a folder");
+    let fresh = folder.path().join("models");
+    std::fs::create_dir(&fresh).expect("a folder");
     for (name, path) in files(&there) {
-        std::fs::copy(path, anew.join(name)).expect("a copy");
+        std::fs::copy(path, fresh.join(name)).expect("a copy");
     }
     let index = folder.path().join("models.md");
     let (code, _, err) = splitbrain(&format!("list --no-progress --markdown {}", index.display()));
     assert_eq!(code, 0, "{err}");
 
-    let write_anew = "`splitbrain list --markdown docs/models.md` writes it";
+    let regenerate = "`splitbrain list --markdown docs/models.md` writes it";
     let read = |path: &Path| std::fs::read_to_string(path).expect("text");
-    assert_eq!(read(&index), read(&docs.join("models.md")), "models.md: {write_anew}");
+    assert_eq!(read(&index), read(&docs.join("models.md")), "models.md: {regenerate}");
     let names = |files: &[(String, PathBuf)]| -> Vec<String> {
         files.iter().map(|(name, _)| name.clone()).collect()
     };
-    let (written, kept) = (files(&anew), files(&there));
+    let (written, kept) = (files(&fresh), files(&there));
     assert_eq!(names(&written), names(&kept), "a page and a picture for each model");
     for ((name, written), (_, kept)) in written.iter().zip(&kept) {
-        assert_eq!(read(written), read(kept), "{name}: {write_anew}");
+        assert_eq!(read(written), read(kept), "{name}: {regenerate}");
     }
 }
 
@@ -62,6 +62,6 @@ fn every_figure_of_an_explored_scenario_is_told() {
 fn a_model_is_shown_with_what_its_simulated_runs_must_come_to() {
     let (code, shown, err) = splitbrain("show raft");
     assert_eq!(code, 0, "{err}");
-    let goal = "A command is answered. In each run within 600s after its storm.";
+    let goal = "A command is answered. In each run, within 600s after faults stop.";
     assert_eq!(shown.matches(goal).count(), 1, "once, though several scenarios say it: {shown}");
 }

@@ -68,10 +68,10 @@ fn a_run_is_saved_whether_it_breaks_something_or_not() {
         let codes = play.look("").recorded;
         for length in [codes.len(), codes.len() - 1] {
             let saved = play.save(&codes[..length].join(".")).expect("a file");
-            let told: Value = serde_json::from_str(&saved).expect("JSON");
+            let printed: Value = serde_json::from_str(&saved).expect("JSON");
             let replayed = model.replay(&saved, place, false).expect("a sound file");
             let outcome = serde_json::to_value(&replayed).expect("JSON");
-            if told["invariant"] == "" {
+            if printed["invariant"] == "" {
                 assert!(length < codes.len(), "{place} breaks something");
                 assert_eq!(outcome["outcome"], "ran_to_end", "{place}: {outcome}");
             } else {
@@ -84,7 +84,7 @@ fn a_run_is_saved_whether_it_breaks_something_or_not() {
 #[test]
 fn every_counterexample_is_drawn_in_every_format() {
     let catalog = catalog();
-    let told = |path: &Path, format: &str| {
+    let printed = |path: &Path, format: &str| {
         let path = path.display().to_string();
         let asked = format!("explain {path} --format {format}");
         let (code, out, err) = answer("splitbrain", &catalog, &asked);
@@ -99,12 +99,12 @@ fn every_counterexample_is_drawn_in_every_format() {
         let model = catalog.model_of(&file, &place).expect("a model of the catalog");
         // What does not recover goes on behind the steps of its file.
         let steps = model.story(&file, &place).expect("a sound file").steps.len();
-        assert!(told(&path, "text").contains("Step by step"));
-        is_drawing(&told(&path, "svg"));
-        is_recording(&told(&path, "html"), steps);
-        is_sequence(&told(&path, "mermaid"), steps);
-        is_itf(&told(&path, "itf"), steps);
-        is_log(&told(&path, "shiviz"), steps);
+        assert!(printed(&path, "text").contains("Step by step"));
+        is_drawing(&printed(&path, "svg"));
+        is_recording(&printed(&path, "html"), steps);
+        is_sequence(&printed(&path, "mermaid"), steps);
+        is_itf(&printed(&path, "itf"), steps);
+        is_log(&printed(&path, "shiviz"), steps);
     });
 }
 
@@ -125,7 +125,7 @@ fn is_recording(page: &str, steps: usize) {
     let (_, run) = page.split_once("id=\"recording\">").expect("a recording");
     let run: Value = serde_json::from_str(run.split('<').next().expect("JSON")).expect("JSON");
     assert_eq!(run["menus"].as_array().map(Vec::len), Some(steps));
-    assert_ne!(run["steps"][steps - 1]["broken"], Value::Array(Vec::new()));
+    assert_ne!(run["steps"][steps - 1]["violated"], Value::Array(Vec::new()));
 }
 
 /// Each line is one of the few statements that are used, and no text ends its line early.

@@ -38,10 +38,10 @@ fn bench_is_run_by_cargo_as_it_was_typed() {
     assert_eq!(gone.status.code(), Some(2), "{why}");
     assert!(why.contains("install Rust from https://rustup.rs"), "{why}");
     if cfg!(unix) {
-        let told = bench("echo").stdout;
-        let told = String::from_utf8_lossy(&told);
-        assert!(told.starts_with("run --release --manifest-path "), "{told}");
-        assert!(told.ends_with(" --quiet -- --json bench paxos --short\n"), "{told}");
+        let printed = bench("echo").stdout;
+        let printed = String::from_utf8_lossy(&printed);
+        assert!(printed.starts_with("run --release --manifest-path "), "{printed}");
+        assert!(printed.ends_with(" --quiet -- --json bench paxos --short\n"), "{printed}");
         assert_eq!(bench("false").status.code(), Some(1), "its exit code is ours");
     }
 }
@@ -68,8 +68,8 @@ fn what_nobody_reads_any_more_is_not_begun() {
 #[test]
 fn progress_that_cannot_be_written_ends_nothing() {
     let full = || std::fs::File::create("/dev/full").expect("a full disk");
-    let told = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
-    assert_eq!(told.status.code(), Some(0), "{}", String::from_utf8_lossy(&told.stdout));
+    let printed = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
+    assert_eq!(printed.status.code(), Some(0), "{}", String::from_utf8_lossy(&printed.stdout));
     // Lines of progress are five seconds apart.
     let long = || {
         let mut long = splitbrain("simulate lock --for 6s --threads 1");
@@ -99,7 +99,7 @@ fn whatever_reads_a_file_reads_standard_input_too() {
     let short = folder.path().join("short.json").display().to_string();
     for (arguments, file, code, words) in [
         ("linearize -", &history, 1, "✗ standard input, as a register"),
-        ("serialize -", &transactions, 1, "✗ standard input, serializable"),
+        ("check-isolation -", &transactions, 1, "✗ standard input, serializable"),
         ("replay -", &counterexample, 1, "standard input"),
         ("replay - --json", &history, 2, r#""file": "standard input""#),
         ("replay - --without-bug", &counterexample, 0, "standard input"),
@@ -125,13 +125,13 @@ fn a_path_that_is_no_text_is_told_as_it_can_be() {
     use std::os::unix::ffi::OsStrExt as _;
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
-    let told = |arguments: &str| {
+    let printed = |arguments: &str| {
         let answered = splitbrain(arguments).arg(&path).output().expect("it runs");
         let text = String::from_utf8(answered.stdout).expect("text");
         (answered.status.code(), serde_json::from_str::<serde_json::Value>(&text).expect("JSON"))
     };
     let name = path.display().to_string();
-    let (code, replayed) = told("replay --json");
+    let (code, replayed) = printed("replay --json");
     assert_eq!((code, &replayed["replays"][0]["file"]), (Some(2), &name.as_str().into()));
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let counterexample =
@@ -140,8 +140,8 @@ fn a_path_that_is_no_text_is_told_as_it_can_be() {
     for arguments in
         [&format!("explain {counterexample} --json --out"), "reach lock acquired --json --out"]
     {
-        let (code, told) = told(arguments);
-        assert_eq!((code, &told["written"]), (Some(0), &name.as_str().into()), "{arguments}");
+        let (code, printed) = printed(arguments);
+        assert_eq!((code, &printed["written"]), (Some(0), &name.as_str().into()), "{arguments}");
     }
 }
 
@@ -228,10 +228,10 @@ fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
 fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = folder.path().display();
-    let told = output(&format!("explore chain --bug ack-not-tail --ways 2 --save {place}"));
-    let text = String::from_utf8_lossy(&told.stdout);
-    assert_eq!(told.status.code(), Some(1), "{text}");
-    assert!(text.contains("another way   linearizability (5 steps)"), "{text}");
+    let printed = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {place}"));
+    let text = String::from_utf8_lossy(&printed.stdout);
+    assert_eq!(printed.status.code(), Some(1), "{text}");
+    assert!(text.contains("other traces  linearizability (5 steps)"), "{text}");
     for (name, minimality) in [("", "shortest"), ("-2", "as_found")] {
         let name = format!("chain-ack-not-tail-linearizability{name}.json");
         let file = std::fs::read_to_string(folder.path().join(&name)).expect("a counterexample");
@@ -265,8 +265,8 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
     let found = folder.path().display();
     let report = folder.path().join("report.html");
     let asked = "simulate raft --bug minority-quorum --runs 20 --keep-going";
-    let told = format!("{asked} --save {found} --report {}", report.display());
-    let answered = output(&told);
+    let printed = format!("{asked} --save {found} --report {}", report.display());
+    let answered = output(&printed);
     let text = String::from_utf8_lossy(&answered.stdout);
     assert_eq!(answered.status.code(), Some(1), "{text}");
     assert!(text.contains("2 kinds of failure were kept. The one above is the first of"), "{text}");
@@ -300,8 +300,8 @@ fn the_web_explorer_keeps_to_the_depth_and_the_budgets_asked_for() {
     let asked = "explore lock --clients 1 --ticks 0 --depth 2 --web 127.0.0.1:0";
     let mut child = splitbrain(asked).stderr(Stdio::piped()).spawn().expect("it runs");
     let mut line = String::new();
-    let told = child.stderr.take().expect("a pipe");
-    BufReader::new(told).read_line(&mut line).expect("a line");
+    let printed = child.stderr.take().expect("a pipe");
+    BufReader::new(printed).read_line(&mut line).expect("a line");
     let address = line.split(['/', ';']).nth(2).expect("an address").to_string();
     // A test that fails leaves no server behind.
     let answers = std::panic::catch_unwind(|| {
@@ -346,14 +346,14 @@ fn commands_that_are_printed_can_be_pasted() {
         assert_eq!(found.status.code(), Some(1), "{text}");
         let commands = text.lines().filter_map(|line| {
             let (label, command) = line.trim().split_once(' ')?;
-            ["replay", "again"].contains(&label).then(|| command.trim())
+            ["replay", "rerun"].contains(&label).then(|| command.trim())
         });
         let commands: Vec<&str> = commands.collect();
         assert!(commands.len() >= 3, "{text}");
         for command in commands {
             let again = in_shell(command);
-            let said = String::from_utf8_lossy(&again.stderr);
-            assert_eq!(again.status.code(), Some(1), "{command}: {said}");
+            let message = String::from_utf8_lossy(&again.stderr);
+            assert_eq!(again.status.code(), Some(1), "{command}: {message}");
         }
     }
 }
@@ -361,17 +361,17 @@ fn commands_that_are_printed_can_be_pasted() {
 #[test]
 fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
     let folder = tempfile::tempdir().expect("a folder");
-    let books = folder.path().join("books.json");
+    let campaign_file = folder.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";
-    let kept = format!("{lock} --campaign {}", books.display());
+    let kept = format!("{lock} --campaign {}", campaign_file.display());
     let mut child = splitbrain(&kept).stdout(Stdio::null()).spawn().expect("it runs");
-    while !books.exists() {
+    while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
     child.kill().expect("it was running");
     child.wait().expect("it ends");
     let runs = || -> u64 {
-        let text = std::fs::read_to_string(&books).expect("whole or not at all");
+        let text = std::fs::read_to_string(&campaign_file).expect("whole or not at all");
         let value: serde_json::Value = serde_json::from_str(&text).expect("JSON");
         value["books"]["runs"].as_u64().expect("a number")
     };
@@ -387,15 +387,16 @@ fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
 #[test]
 fn ctrl_c_leaves_the_books_of_an_open_campaign() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (books, report) = (folder.path().join("books.json"), folder.path().join("report.html"));
-    let (kept, told) = (books.display(), report.display());
+    let (campaign_file, report) =
+        (folder.path().join("campaign.json"), folder.path().join("report.html"));
+    let (kept, printed) = (campaign_file.display(), report.display());
     let mut child =
-        splitbrain(&format!("simulate raft --for 1h --campaign {kept} --report {told}"))
+        splitbrain(&format!("simulate raft --for 1h --campaign {kept} --report {printed}"))
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
             .expect("it runs");
-    while !books.exists() {
+    while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
     let sent = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
@@ -412,6 +413,7 @@ fn ctrl_c_leaves_the_books_of_an_open_campaign() {
         assert!(page.contains(part), "no {part}");
     }
     let value: serde_json::Value =
-        serde_json::from_str(&std::fs::read_to_string(books).expect("books")).expect("JSON");
+        serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("books"))
+            .expect("JSON");
     assert!(text.contains(&format!(" {} elections", value["books"]["measures"]["counts"][0])));
 }

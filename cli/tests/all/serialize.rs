@@ -23,7 +23,7 @@ fn histories() -> &'static Path {
 fn judged(text: &str, flags: &str) -> (u8, String) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("history"), text).expect("written");
-    let (code, out, err) = answer(folder.path(), &format!("serialize DIR/history {flags}"));
+    let (code, out, err) = answer(folder.path(), &format!("check-isolation DIR/history {flags}"));
     assert_eq!(err.is_empty(), code != 2, "{text}: {err}");
     (code, (out + &err).split_whitespace().collect::<Vec<_>>().join(" "))
 }
@@ -40,7 +40,7 @@ fn every_history_of_transactions_is_told_as_its_golden_says() {
         ("open-json", "DIR/blind-writes.edn --steps 0 --json", 3),
         ("help", "--help", 0),
     ] {
-        let (answered, out, err) = answer(histories(), &format!("serialize {arguments}"));
+        let (answered, out, err) = answer(histories(), &format!("check-isolation {arguments}"));
         assert_eq!((answered, err.as_str()), (code, ""), "{name}: {out}");
         golden(&format!("cli/tests/goldens/serialize-{name}.txt"), &out);
     }
@@ -94,8 +94,8 @@ fn histories_mean_what_the_manual_says() {
         ),
     ];
     for (name, text, flags, code, words) in table {
-        let (answered, said) = judged(&text, flags);
-        assert!(answered == code && said.contains(words), "{name}: {answered}, {said}");
+        let (answered, message) = judged(&text, flags);
+        assert!(answered == code && message.contains(words), "{name}: {answered}, {message}");
     }
 }
 
@@ -120,7 +120,7 @@ fn each_level_forbids_what_elle_forbids() {
         ("own-write-rc", "read-committed", 0, "holds"),
         ("own-write-rc", "snapshot-isolation", 1, "internal"),
     ] {
-        let asked = format!("serialize DIR/transactions/{file}.edn --as {level}");
+        let asked = format!("check-isolation DIR/transactions/{file}.edn --as {level}");
         let (answered, out, err) = answer(histories(), &asked);
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(answered == code && line.contains(words), "{asked}: {answered}, {out}{err}");
@@ -140,8 +140,8 @@ fn a_check_that_was_not_done_is_inconclusive() {
         ("--as strict-serializable", "the invoke is missing in 2 of 2 transactions"),
         ("--memory 1K", "out of memory (--memory 1K), while reading"),
     ] {
-        let (code, said) = judged(ends, flags);
-        assert!(code == 3 && said.contains(words), "{flags}: {said}");
+        let (code, message) = judged(ends, flags);
+        assert!(code == 3 && message.contains(words), "{flags}: {message}");
     }
 }
 
@@ -151,8 +151,11 @@ fn long_cycles_and_values_are_cut_in_the_text_report() {
     let link =
         |at: usize| format!("{at} :ok :txn [[:w {at} \"{long}\"] [:r {} nil]]\n", (at + 1) % 500);
     let ring: String = (0..500).map(link).collect();
-    let (code, said) = judged(&ring, "");
-    assert!(code == 1 && said.contains("488 more transactions") && said.len() < 5_000, "{said}");
+    let (code, message) = judged(&ring, "");
+    assert!(
+        code == 1 && message.contains("488 more transactions") && message.len() < 5_000,
+        "{message}"
+    );
     let report: serde_json::Value = serde_json::from_str(&judged(&ring, "--json").1).expect("JSON");
     assert_eq!(report["cycle"].as_array().map(Vec::len), Some(500));
 }
@@ -170,8 +173,8 @@ fn numbers_of_json_keep_digits_that_a_double_has_no_room_for() {
         let event = |f, value| {
             format!(r#"{{"process": 0, "type": "ok", "value": [["{f}", "x", {value} ]]}}"#)
         };
-        let (answered, said) = judged(&(event("w", written) + "\n" + &event("r", read)), "");
-        assert_eq!(answered, code, "{written}, {read}: {said}");
+        let (answered, message) = judged(&(event("w", written) + "\n" + &event("r", read)), "");
+        assert_eq!(answered, code, "{written}, {read}: {message}");
     }
 }
 
@@ -202,8 +205,11 @@ fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
         (done("[[:r :x nil]]"), "--as linearizable", &["snapshot-isolation"]),
     ];
     for (text, flags, words) in table {
-        let (code, said) = judged(&text, flags);
-        assert!(code == 2 && words.iter().all(|it| said.contains(it)), "{text}: {code}, {said}");
+        let (code, message) = judged(&text, flags);
+        assert!(
+            code == 2 && words.iter().all(|it| message.contains(it)),
+            "{text}: {code}, {message}"
+        );
     }
 }
 
@@ -214,7 +220,7 @@ fn a_packed_history_is_found_in_the_folder_of_a_test() {
     packed.write_all(include_bytes!("../histories/read-only.edn")).expect("packed");
     let file = folder.path().join("history.edn.gz");
     std::fs::write(file, packed.finish().expect("packed")).expect("written");
-    let (code, out, _) = answer(folder.path(), "serialize DIR");
+    let (code, out, _) = answer(folder.path(), "check-isolation DIR");
     assert!(code == 1 && out.starts_with("✗ DIR/history.edn.gz, serializable"), "{out}");
 }
 

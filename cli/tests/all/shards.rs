@@ -22,7 +22,7 @@ fn run_shards(folder: &Path, campaign: &str, shards: u16) -> String {
     (1..=shards).rev().fold("--merge".to_string(), |flag, k| {
         let asked = format!("{campaign} --shard {k}/{shards} --campaign DIR/{k}");
         let (code, out, err) = simulate(folder, &asked);
-        assert_eq!(code, u8::from(out.contains("broken")), "{asked}: {out}{err}");
+        assert_eq!(code, u8::from(out.contains("violated")), "{asked}: {out}{err}");
         format!("{flag} DIR/{k}")
     })
 }
@@ -36,7 +36,7 @@ fn assert_refused(folder: &Path, arguments: &str, words: &str) {
 #[test]
 fn merged_shards_report_what_one_machine_reports() {
     for (campaign, shards) in [
-        ("toy --runs 10 --seed 4 --first-run 9007199254740993 --twice", 3),
+        ("toy --runs 10 --seed 4 --first-run 9007199254740993 --check-determinism", 3),
         ("toy --runs 3 --preset crashes", 3),
         ("toy --runs 35", 1),
         ("toy --runs 40 --bug forgets-holder", 8),
@@ -99,7 +99,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
         ("--merge DIR/1 --campaign DIR/new", "keeps no books"),
         ("--merge DIR/1 --shard 1/3", "give one of them"),
         ("--merge DIR/1 --print-plan", "makes no runs"),
-        ("--campaign DIR/1", "go on with --shard 1/3"),
+        ("--campaign DIR/1", "resume it with --shard 1/3"),
         ("--shard 1/3 --campaign DIR/2", "a file of its own"),
         ("--shard 1/3 --campaign DIR/whole", "no shard"),
         ("--shard 1/3 --campaign DIR/1 --report DIR/page", "give --report to --merge"),
@@ -114,7 +114,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
     }
     assert_refused(folder, "toy --runs 7 --merge DIR/1", "ask for the same");
     assert_refused(folder, "toy --for 1s --shard 1/3", "give --runs");
-    assert_refused(folder, "toy --virtual 1h --merge DIR/1", "give --runs");
+    assert_refused(folder, "toy --virtual-time 1h --merge DIR/1", "give --runs");
 
     let sound = fs::read_to_string(folder.join("2")).expect("a shard");
     let with = |field: &str, value: Value| {
@@ -141,12 +141,12 @@ fn a_shard_whose_runs_go_otherwise_here_is_refused() {
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
     let (campaign, mut digests) = (Campaign::new(2, 1), Vec::new());
     let ran = model.run_shard(&request, &campaign, &mut |one| digests.push(one), &mut Undisturbed);
-    let (books, _) = ran.expect("it makes sense");
+    let (campaign_file, _) = ran.expect("it makes sense");
     let append = |seed, digests: &[u64]| {
-        let sum = model.append_shard(&request, &Campaign::new(2, seed), &books, digests);
+        let sum = model.append_shard(&request, &Campaign::new(2, seed), &campaign_file, digests);
         sum.map_err(|error| error.to_string())
     };
-    assert_eq!(append(1, &digests).as_ref(), Ok(&books));
+    assert_eq!(append(1, &digests).as_ref(), Ok(&campaign_file));
     assert!(append(2, &digests).is_err_and(|why| why.contains("went otherwise")));
     assert!(append(1, &[1, 2]).is_err_and(|why| why.contains("do not fit")));
 }

@@ -298,12 +298,12 @@ fn a_run_that_makes_no_progress_is_told_in_every_format() {
         ("itf", "{\"#meta\":{"),
         ("shiviz", "(?<event>"),
     ] {
-        let told = answer(folder.path(), &format!("explain DIR/{STALLS} --format {format}"));
+        let shown = answer(folder.path(), &format!("explain DIR/{STALLS} --format {format}"));
         assert!(
-            told.code == 0 && told.out.starts_with(begins),
+            shown.code == 0 && shown.out.starts_with(begins),
             "{format}: {}{}",
-            told.err,
-            told.out
+            shown.err,
+            shown.out
         );
     }
 }
@@ -409,7 +409,7 @@ fn a_file_that_was_asked_for_is_tried_before_the_work() {
     let folder = with_found();
     for arguments in [
         "simulate toy --report DIR/GRANTS/report.html",
-        "simulate toy --campaign DIR/GRANTS/books.json",
+        "simulate toy --campaign DIR/GRANTS/campaign.json",
         "simulate toy --guided --corpus DIR/GRANTS/corpus",
         "simulate toy --report DIR",
         "reach toy entered --out DIR/GRANTS/one.txt",
@@ -501,7 +501,7 @@ fn a_sound_file_whose_trace_goes_another_way_is_answered_not_refused() {
     let lines: Vec<&str> = sound.lines().filter(|line| !line.contains("\"Ask\"")).collect();
     for (what, text, code, words) in [
         ("another reason", reason, 1, "not as recorded"),
-        ("steps left out", lines.join("\n"), 3, "says nothing any more"),
+        ("steps left out", lines.join("\n"), 3, "is stale"),
     ] {
         std::fs::write(&path, text).expect("a file");
         let answered = answer(folder.path(), &format!("replay DIR/{GRANTS}"));
@@ -535,7 +535,7 @@ fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample
     let answered = answer(folder.path(), &format!("replay DIR/{GRANTS}"));
     assert_eq!(answered.code, 1, "{}", answered.out);
     assert!(
-        answered.out.contains("still breaks its invariant, in another way"),
+        answered.out.contains("still violates its invariant, with another trace"),
         "{}",
         answered.out
     );
@@ -560,8 +560,8 @@ fn a_dash_is_standard_output() {
     let file = std::fs::read_to_string(folder.path().join("short.json")).expect("the file");
     let dashed = short("-");
     assert_eq!((dashed.code, dashed.out), (0, file));
-    let told: serde_json::Value = serde_json::from_str(&short("- --json").out).expect("JSON");
-    assert!(told["saved"].is_null() && told["counterexample"]["file"].is_string(), "{told}");
+    let shown: serde_json::Value = serde_json::from_str(&short("- --json").out).expect("JSON");
+    assert!(shown["saved"].is_null() && shown["counterexample"]["file"].is_string(), "{shown}");
     assert!(!std::path::Path::new("-").exists());
 }
 
@@ -598,21 +598,21 @@ fn a_scenario_made_for_exploring_that_fails_in_simulation_says_so() {
         let asked = format!("simulate toy --scenario {scenario} --runs 100 --no-save {more}");
         answer(folder.path(), &asked).out
     };
-    let told = simulated("small", "--progress 1");
+    let shown = simulated("small", "--progress 1");
     for line in [
-        "  made for      exploring alone: ",
+        "  meant for     exploration only: ",
         "  instead       toy explore toy --scenario small\n",
         "                toy simulate toy\n",
     ] {
-        assert!(told.contains(line), "no `{line}` in {told}");
+        assert!(shown.contains(line), "no `{line}` in {shown}");
     }
     let page = simulated("small", "--progress 1 --report DIR/report.html");
     assert!(page.contains("DIR/report.html"), "{page}");
     let page = std::fs::read_to_string(folder.path().join("report.html")).expect("a page");
-    assert!(page.contains("made for exploring alone"), "{page}");
-    let told = simulated("small", "--bug always-grants");
-    assert!(told.contains("  instead       toy explore toy --bug always-grants\n"), "{told}");
-    for told in [simulated("small", ""), simulated("storm", "--progress 1")] {
-        assert!(!told.contains("made for"), "{told}");
+    assert!(page.contains("meant for exploration only"), "{page}");
+    let shown = simulated("small", "--bug always-grants");
+    assert!(shown.contains("  instead       toy explore toy --bug always-grants\n"), "{shown}");
+    for shown in [simulated("small", ""), simulated("storm", "--progress 1")] {
+        assert!(!shown.contains("meant for"), "{shown}");
     }
 }

@@ -4,7 +4,6 @@ mod check;
 mod kinds;
 mod look;
 
-
 use super::Misread;
 use super::calls::Call;
 use super::datum::Datum;

@@ -5,7 +5,6 @@ mod order;
 use std::collections::BTreeSet;
 use std::fmt;
 
-
 use super::datum::Datum;
 use super::edn::Reader;
 use super::function::{Function, field, is_one_of, spelled_once};

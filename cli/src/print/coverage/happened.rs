@@ -13,19 +13,22 @@ const GAP: usize = 2;
 /// The maximum length of a name.
 const LONGEST: usize = 40;
 
-const LEGEND: &str = "A call is a local state and what happened to it, counted once, whatever the \
-                      rest of the world was. Of idle calls nothing came; of (n), nothing ever did. \
-                      ·: never met.";
+const LEGEND: &str = "A call is one handler applied to one local state, counted once. Idle calls have no \
+    effect. (n) marks a cell in which all calls are idle, and · one that never occurred.";
 
 /// Prints the table, the goals, and what never happened.
 pub(super) fn happened(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
     page.row_of(0, "", LEGEND);
     if !report.exhausted {
-        page.row_of(0, "", "The search ended early: what it asked ahead of its end counts, too.");
+        page.row_of(
+            0,
+            "",
+            "The search ended early: the counts include calls that it had computed in advance.",
+        );
     }
     if coverage.begun_at > 0 {
         let steps = of(coverage.begun_at as u64, "step");
-        page.row_of(0, "", &format!("Not counted are the first {steps}: prefix and waypoints."));
+        page.row_of(0, "", &format!("The prefix and the waypoints ({steps}) are not counted."));
     }
     page.gap();
     table(page, coverage);
@@ -96,9 +99,9 @@ fn table(page: &mut Page, coverage: &Coverage) {
         page.line(&line(label, &|column| column.cells[row].clone(), &at[row]));
         if !fits {
             let names = coverage.variants.iter().map(String::as_str).chain(["others"]);
-            let told = names.zip(&by_variant).filter(|(_, column)| column.cells[row] != "·");
-            let told = told.map(|(name, column)| format!("{name} {}", column.cells[row]));
-            page.row_of(GAP, "", &told.collect::<Vec<_>>().join(" · "));
+            let printed = names.zip(&by_variant).filter(|(_, column)| column.cells[row] != "·");
+            let printed = printed.map(|(name, column)| format!("{name} {}", column.cells[row]));
+            page.row_of(GAP, "", &printed.collect::<Vec<_>>().join(" · "));
         }
     }
 }

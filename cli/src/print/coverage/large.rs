@@ -10,17 +10,16 @@ use super::{many, nodes};
 use crate::print::{LABEL, Page, count, of};
 
 /// The maximum number of parts that are listed for each component.
-const TOLD: usize = 6;
+const LISTED: usize = 6;
 
 /// The maximum number of suggestions for what to bound.
-const LEVERS: usize = 4;
+const SUGGESTIONS: usize = 4;
 
-const LEGEND: &str = "A state is a slot of each node (a local state with a mailbox), what is spent \
-                      of the budgets, and what monitors remember. \"4 without log\" reads: were it \
-                      not for log, only 4 different ones would be left.";
+const LEGEND: &str = "A global state consists of one slot per node (a local state and a mailbox), the used \
+    budgets, and the monitors' states. \"4 without log\" means that only 4 distinct values would remain without the field log.";
 
-const CAVEAT: &str = "These are counts of the parts: how many states it saves depends on how often \
-                      they occur together.";
+const CAVEAT: &str = "These counts are per part. The effect on the number of states depends on how the \
+    parts combine.";
 
 /// Prints how many values each part of a state takes, and what to bound first.
 pub(super) fn large(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
@@ -30,17 +29,17 @@ pub(super) fn large(page: &mut Page, report: &ExploreReport, coverage: &Coverage
         of_nodes(page, &alike);
     }
     page.gap();
-    parts(page, "budgets", &coverage.budgets, ("amount spent", "amounts spent"));
-    parts(page, "monitors", &coverage.monitors, ("memory", "memories"));
+    parts(page, "budgets", &coverage.budgets, ("combination", "combinations"));
+    parts(page, "monitors", &coverage.monitors, ("monitor state", "monitor states"));
     page.gap();
-    let levers = coverage.levers();
+    let suggestions = coverage.levers();
     let mut label = "bound first";
-    for lever in levers.iter().take(LEVERS) {
-        page.row(label, &told(lever));
+    for lever in suggestions.iter().take(SUGGESTIONS) {
+        page.row(label, &advice(lever));
         label = "";
     }
-    page.row(label, if levers.is_empty() { "nothing: all of it is small" } else { CAVEAT });
-    page.row("idle mail", &idle_mail(report, coverage));
+    page.row(label, if suggestions.is_empty() { "nothing: every part is small" } else { CAVEAT });
+    page.row("idle messages", &idle_messages(report, coverage));
 }
 
 /// Groups the nodes that have the same counts.
@@ -79,7 +78,7 @@ fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &st
     let mut total = many(forms.count, one, several);
     if forms.looked_at < forms.count {
         total =
-            format!("{total}, of which the first {} are looked at", count(forms.looked_at as u64));
+            format!("{total}, of which the first {} were inspected", count(forms.looked_at as u64));
     }
     if forms.look_alike() {
         total = format!("{total}, which look like {}", count(forms.different as u64));
@@ -87,11 +86,11 @@ fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &st
     page.row(label, &total);
     let saving: Vec<&Part> =
         forms.parts.iter().filter(|part| part.without < forms.different).collect();
-    let told = &saving[..saving.len().min(TOLD)];
+    let printed = &saving[..saving.len().min(LISTED)];
     let digits = count(forms.different as u64).len();
     let name = |part: &Part| if part.name.is_empty() { "messages" } else { &part.name }.to_string();
-    let widest = told.iter().map(|part| name(part).chars().count()).max().unwrap_or(0);
-    for part in told {
+    let widest = printed.iter().map(|part| name(part).chars().count()).max().unwrap_or(0);
+    for part in printed {
         let without = count(part.without as u64);
         let name = name(part);
         let says = part.says.iter().map(|says| format!(": {says}")).collect::<String>();
@@ -100,8 +99,8 @@ fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &st
         page.row_of(label.chars().count(), &label, &format!("{values}{says}"));
     }
     let mut rest: Vec<String> = Vec::new();
-    if saving.len() > TOLD {
-        rest.push(format!("fewer without any of {} more", saving.len() - TOLD));
+    if saving.len() > LISTED {
+        rest.push(format!("fewer without any of {} more", saving.len() - LISTED));
     }
     let others: Vec<&str> = forms
         .parts
@@ -116,14 +115,14 @@ fn parts(page: &mut Page, label: &str, forms: &Forms, (one, several): (&str, &st
     page.row_of(label.len(), &label, &rest.join("; "));
 }
 
-fn told(lever: &Lever) -> String {
+fn advice(lever: &Lever) -> String {
     let name = &lever.name;
     let what = match lever.of {
         // `its clock` is not a field of the state.
         LeverOf::Field if name.contains(' ') => format!("{name}: local states"),
         LeverOf::Field => format!("field {name}: local states"),
         LeverOf::Messages => format!("message {name}: mailboxes"),
-        LeverOf::Budget => format!("budget {name}: amounts spent"),
+        LeverOf::Budget => format!("budget {name}: combinations"),
         LeverOf::Monitor => format!("monitor {name}: memories"),
     };
     let mut alike: Vec<(usize, usize, Vec<NodeId>)> = Vec::new();
@@ -137,14 +136,14 @@ fn told(lever: &Lever) -> String {
         let at = if all.is_empty() { String::new() } else { format!(" at {}", nodes(all)) };
         format!("{} → {}{at}", count(*with as u64), count(*without as u64))
     });
-    let more = alike.len().saturating_sub(TOLD);
-    let gains: Vec<String> = gains.take(TOLD).collect();
+    let more = alike.len().saturating_sub(LISTED);
+    let gains: Vec<String> = gains.take(LISTED).collect();
     let more = if more > 0 { format!(", and {more} more") } else { String::new() };
     format!("{what} {}{more}", gains.join(", "))
 }
 
 /// Lists the messages that mostly have no effect but are not declared obsolete.
-fn idle_mail(report: &ExploreReport, coverage: &Coverage) -> String {
+fn idle_messages(report: &ExploreReport, coverage: &Coverage) -> String {
     let messages = coverage.kinds.iter().filter(|kind| kind.sort == Sort::Message);
     let idle: Vec<String> = messages
         .filter(|kind| kind.idle * 2 > kind.calls)
@@ -156,12 +155,12 @@ fn idle_mail(report: &ExploreReport, coverage: &Coverage) -> String {
     if idle.is_empty() {
         return String::new();
     }
-    let idle = format!("mostly nothing comes of {}", idle.join(", "));
+    let idle = format!("{} mostly has no effect", idle.join(", "));
     match &report.searched.dead_mail {
-        DeadMail::None => format!(
-            "{idle}; where that is so for good, Protocol::ignores lets the search forget them"
-        ),
-        DeadMail::Kept { why } => format!("{idle}; dead mail is kept ({why})"),
+        DeadMail::None => {
+            format!("{idle}; if that is permanent, Protocol::ignores lets the search discard them")
+        }
+        DeadMail::Kept { why } => format!("{idle}; obsolete messages are kept ({why})"),
         DeadMail::Forgotten { .. } | DeadMail::Refuted { .. } => String::new(),
     }
 }

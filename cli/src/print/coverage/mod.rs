@@ -16,16 +16,16 @@ const DEPTHS: usize = 40;
 pub(crate) fn covered(page: &mut Page, report: &ExploreReport) {
     page.gap();
     let Some(coverage) = &report.coverage else {
-        page.row("coverage", "not known: only the packed search keeps books of it");
+        page.row("coverage", "not available: only the packed search collects it");
         return;
     };
-    page.headline(Mood::Plain, "what happened, by what the node was");
+    page.headline(Mood::Plain, "handler calls, by node state");
     happened::happened(page, report, coverage);
     page.gap();
     page.headline(Mood::Plain, "states by depth");
     depths(page, &report.levels);
     page.gap();
-    page.headline(Mood::Plain, "why the space is large");
+    page.headline(Mood::Plain, "why the state space is large");
     large::large(page, report, coverage);
 }
 
@@ -37,12 +37,12 @@ fn depths(page: &mut Page, levels: &[usize]) {
     let at = levels.iter().position(|&states| states == most).unwrap_or(0);
     let each = match each {
         1 => String::new(),
-        _ => format!("; {each} depths to a mark"),
+        _ => format!("; {each} depths per column"),
     };
     page.row("most", &format!("{} at depth {at}{each}", of(most as u64, "state")));
     if levels.len() <= DEPTHS {
-        let told: Vec<String> = levels.iter().map(|states| count(*states as u64)).collect();
-        page.list("each", &told, " · ");
+        let shown: Vec<String> = levels.iter().map(|states| count(*states as u64)).collect();
+        page.list("each", &shown, " · ");
     }
 }
 
@@ -65,12 +65,12 @@ fn nodes(nodes: &[NodeId]) -> String {
             Some(_) | None => runs.push((node.0, node.0)),
         }
     }
-    let told = runs.iter().map(|(first, last)| match last - first {
+    let shown = runs.iter().map(|(first, last)| match last - first {
         0 => format!("n{first}"),
         1 => format!("n{first} n{last}"),
         _ => format!("n{first}–n{last}"),
     });
-    told.collect::<Vec<_>>().join(" ")
+    shown.collect::<Vec<_>>().join(" ")
 }
 
 fn many(number: usize, one: &str, several: &str) -> String {

@@ -125,11 +125,12 @@ pub(super) fn availability(availability: &Availability) -> String {
     let wide = ((RIGHT - LEFT - gap) / all.max(1) as f64).min(28.0);
 
     let sums = phases.map(|(_, slices)| Slice::sum(slices));
-    let said = |sum: Slice| super::share(sum.served, sum.wanted).unwrap_or("nothing".to_string());
+    let phrases =
+        |sum: Slice| super::share(sum.served, sum.wanted).unwrap_or("nothing".to_string());
     let mut svg = begun(&format!(
-        "Share of runs served, by second: {} in the storm, {} after it",
-        said(sums[0]),
-        said(sums[1])
+        "Share of runs served, by second: {} during faults, {} afterwards",
+        phrases(sums[0]),
+        phrases(sums[1])
     ));
     let y = |share: f64| BOTTOM - share * (BOTTOM - TOP);
     for (share, label) in [(0.0, "0 %"), (0.5, "50 %"), (1.0, "100 %")] {
@@ -144,8 +145,8 @@ pub(super) fn availability(availability: &Availability) -> String {
         }
         let most = columns.iter().map(|column| column.wanted).max().unwrap_or(0).max(1);
         let label = match phase {
-            "stormy" => format!("storm, {}", said(sum)),
-            _ => format!("healed, {}", said(sum)),
+            "stormy" => format!("during faults, {}", phrases(sum)),
+            _ => format!("after faults, {}", phrases(sum)),
         };
         // Keep the label of a narrow phase inside the chart and clear of the previous label.
         let begins = left.max(free);

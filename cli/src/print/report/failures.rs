@@ -4,15 +4,15 @@ use std::fmt::Write;
 
 use splitbrain::report::{CounterexampleReport, FailureReport};
 
-use super::{Told, escaped, put};
+use super::{Contents, escaped, put};
 use crate::print::command::Command;
 use crate::print::measures::alike;
 use crate::print::of;
 use crate::print::simulate::steps;
 
 /// Appends every failure that was kept.
-pub(super) fn failures(body: &mut String, told: &Told<'_>) {
-    let report = told.report;
+pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
+    let report = contents.report;
     let failures: Vec<&FailureReport> =
         report.failure.iter().chain(&report.other_failures).collect();
     for (place, failure) in failures.iter().enumerate() {
@@ -28,17 +28,17 @@ pub(super) fn failures(body: &mut String, told: &Told<'_>) {
         let (run, seed, steps) = (failure.run, failure.seed, steps(failure));
         let run = format!("Run {run} of seed {seed}{steps}, {alike}.");
         put!(body, "<p class=\"note\">{}</p>", escaped(&run));
-        commands(body, told, place);
+        commands(body, contents, place);
         if let Some(one) = &failure.counterexample {
             if let Some(left) = one.plan.as_ref().filter(|left| **left != failure.plan) {
-                put!(body, "<p>What is left of it fails, too:</p><pre>{}</pre>", escaped(left));
+                put!(body, "<p>Shrunk fault plan:</p><pre>{}</pre>", escaped(left));
             }
             diagram(body, one);
         }
         if !failure.plan.is_empty() {
             put!(
                 body,
-                "<details><summary>What its run had in store</summary><pre>{}</pre></details>",
+                "<details><summary>Original fault plan</summary><pre>{}</pre></details>",
                 escaped(&failure.plan)
             );
         }
@@ -46,10 +46,10 @@ pub(super) fn failures(body: &mut String, told: &Told<'_>) {
     }
 }
 
-fn commands(body: &mut String, told: &Told<'_>, place: usize) {
-    let saved = told.saved.get(place).and_then(Option::as_ref);
-    let replay = saved.map(|path| Command::new(told.program, "replay").file(path).to_string());
-    let commands = replay.iter().chain(told.again.get(place)).map(|command| escaped(command));
+fn commands(body: &mut String, contents: &Contents<'_>, place: usize) {
+    let saved = contents.saved.get(place).and_then(Option::as_ref);
+    let replay = saved.map(|path| Command::new(contents.program, "replay").file(path).to_string());
+    let commands = replay.iter().chain(contents.again.get(place)).map(|command| escaped(command));
     put!(body, "<pre class=\"commands\">{}</pre>", commands.collect::<Vec<_>>().join("\n"));
 }
 
@@ -64,8 +64,7 @@ fn diagram(body: &mut String, one: &CounterexampleReport) {
     // Embed it as an image, so that its CSS classes do not clash with the page or other diagrams.
     put!(
         body,
-        "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps} \
-         among {nodes}{last}{later}</figcaption></figure>",
+        "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps}, {nodes}{last}{later}</figcaption></figure>",
         escaped(&steps_in_words.join("\n")),
         percent_encoded(&one.story.to_svg())
     );

@@ -7,20 +7,23 @@ mod failures;
 use std::fmt::Write;
 
 use splitbrain::Verdict;
+use splitbrain::catalog::Parameter;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Requests, Slice};
 
 use super::measures::{lasted, share, short, tenths_in_words};
-use super::simulate::{MADE_FOR_EXPLORING, covered, fault_kinds};
-use super::{count, of, progress_in_words};
+use super::simulate::{MEANT_FOR_EXPLORING, covered, fault_kinds};
+use super::{changed_parameters, count, of, progress_in_words};
 
 const STYLE: &str = include_str!("style.css");
 
 /// The contents of the report.
-pub(crate) struct Told<'a> {
+pub(crate) struct Contents<'a> {
     pub(crate) report: &'a SimulateReport,
     /// The requested number of runs, if the campaign was limited by runs.
     pub(crate) asked: Option<u64>,
+    /// The model's parameters, with their defaults.
+    pub(crate) parameters: &'static [Parameter],
     /// The program's name.
     pub(crate) program: &'a str,
     /// For each kept failure: the path of its counterexample, and the command that repeats its run.
@@ -31,21 +34,21 @@ pub(crate) struct Told<'a> {
 }
 
 /// Returns the page.
-pub(crate) fn page(told: &Told<'_>) -> String {
-    let report = told.report;
+pub(crate) fn page(contents: &Contents<'_>) -> String {
+    let report = contents.report;
     let mut body = String::new();
-    head(&mut body, told);
+    head(&mut body, contents);
     tiles(&mut body, report);
     if let Some(requests) = report.measured.as_ref().and_then(|measured| measured.requests.as_ref())
     {
         pictures(&mut body, requests);
     }
-    failures::failures(&mut body, told);
+    failures::failures(&mut body, contents);
     body.push_str("<div class=\"columns\">\n");
     goals(&mut body, report);
     tallies(&mut body, report);
     body.push_str("</div>\n");
-    system(&mut body, report);
+    system(&mut body, report, contents.parameters);
     let title = escaped(&format!("{} {}", report.system.model, report.system.scenario));
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
@@ -79,8 +82,8 @@ fn escaped(text: &str) -> String {
     safe
 }
 
-fn head(body: &mut String, told: &Told<'_>) {
-    let report = told.report;
+fn head(body: &mut String, contents: &Contents<'_>) {
+    let report = contents.report;
     let system = &report.system;
     let (mood, sign, word) = match (&report.verdict, &system.bug) {
         (Verdict::Holds { .. }, None) => ("good", "✓", "holds"),
@@ -92,7 +95,7 @@ fn head(body: &mut String, told: &Told<'_>) {
     let bug = system.bug.as_ref().map_or(String::new(), |bug| format!(" with bug {bug}"));
     let name = escaped(&format!("{} {}{bug}", system.model, system.scenario));
     put!(body, "<header class=\"{mood}\">");
-    put!(body, "<p class=\"kicker\">{} · simulation</p>", escaped(told.program));
+    put!(body, "<p class=\"kicker\">{} · simulation</p>", escaped(contents.program));
     put!(body, "<h1>{name} <span class=\"verdict\">{sign} {word}</span></h1>");
     let why = match &report.verdict {
         Verdict::Holds { .. } => None,
@@ -103,11 +106,14 @@ fn head(body: &mut String, told: &Told<'_>) {
     if let Some(why) = why {
         put!(body, "<p class=\"why\">{}</p>", escaped(&why));
     }
-    if !told.instead.is_empty() {
-        put!(body, "<p class=\"why\">The scenario is made for {MADE_FOR_EXPLORING}. Instead:</p>");
-        put!(body, "<pre class=\"commands\">{}</pre>", escaped(&told.instead.join("\n")));
+    if !contents.instead.is_empty() {
+        put!(
+            body,
+            "<p class=\"why\">The scenario is meant for {MEANT_FOR_EXPLORING}. Instead:</p>"
+        );
+        put!(body, "<pre class=\"commands\">{}</pre>", escaped(&contents.instead.join("\n")));
     }
-    put!(body, "<p class=\"covered\">{}</p>", escaped(&covered(report, told.asked)));
+    put!(body, "<p class=\"covered\">{}</p>", escaped(&covered(report, contents.asked)));
     put!(body, "</header>");
 }
 
@@ -164,12 +170,12 @@ fn of_requests(requests: &Requests) -> Vec<Tile> {
     let availability = &requests.availability;
     if let Some(stormy) = available(&availability.stormy) {
         let healed = available(&availability.healed);
-        let healed = healed.map_or(String::new(), |healed| format!("{healed} once healed"));
-        all.push(Tile(stormy, "available in the storm".to_string(), healed));
+        let healed = healed.map_or(String::new(), |healed| format!("{healed} after faults stop"));
+        all.push(Tile(stormy, "available during faults".to_string(), healed));
     }
     if let Some(tenths) = requests.tenths_of_messages_each {
-        let given_up = format!("{} given up", count(requests.given_up));
-        all.push(Tile(tenths_in_words(tenths), "messages an answer".to_string(), given_up));
+        let given_up = format!("{} abandoned", count(requests.given_up));
+        all.push(Tile(tenths_in_words(tenths), "messages per answer".to_string(), given_up));
     }
     all
 }
@@ -179,7 +185,7 @@ fn pictures(body: &mut String, requests: &Requests) {
         put!(body, "<section>\n<h2>How long clients waited</h2>");
         put!(
             body,
-            "<p class=\"note\">From when a client first wanted its request until it was answered; \
+            "<p class=\"note\">The time from a request’s first attempt to its answer; \
              {}, on a logarithmic scale.</p>",
             of(latency.count, "request")
         );
@@ -202,8 +208,8 @@ fn pictures(body: &mut String, requests: &Requests) {
         put!(body, "<section>\n<h2>When they were served</h2>");
         put!(
             body,
-            "<p class=\"note\">For each second of the runs’ time lines: of the runs in which a client \
-             waited then, the share in which one was answered. Paler where fewer runs have a say.</p>"
+            "<p class=\"note\">For each second: the share of runs with an answer, among those with a \
+         waiting client. Paler bars are based on fewer runs.</p>"
         );
         body.push_str(&charts::availability(availability));
         put!(body, "</section>");
@@ -239,7 +245,7 @@ fn tallies(body: &mut String, report: &SimulateReport) {
         let each = (times * 10).checked_div(report.runs).unwrap_or(0);
         put!(
             body,
-            "<tr><th>{many}</th><td class=\"number\">{}</td><td class=\"number\">{} a run</td></tr>",
+            "<tr><th>{many}</th><td class=\"number\">{}</td><td class=\"number\">{} per run</td></tr>",
             count(*times),
             tenths_in_words(each)
         );
@@ -250,21 +256,20 @@ fn tallies(body: &mut String, report: &SimulateReport) {
     put!(body, "</table>\n</section>");
 }
 
-fn system(body: &mut String, report: &SimulateReport) {
+fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) {
     let system = &report.system;
-    put!(body, "<section>\n<h2>What was held</h2>\n<dl>");
+    put!(body, "<section>\n<h2>What was checked</h2>\n<dl>");
     for (name, sentence, _) in &system.invariants {
         put!(body, "<dt>{}</dt><dd>{}</dd>", escaped(name), escaped(sentence));
     }
-    if let Some((name, told)) = progress_in_words(system) {
-        put!(body, "<dt>{}</dt><dd>{}</dd>", escaped(&name), escaped(&told));
+    if let Some((name, sentence)) = progress_in_words(system) {
+        put!(body, "<dt>{}</dt><dd>{}</dd>", escaped(&name), escaped(&sentence));
     }
     put!(body, "</dl>");
     if system.only.is_some() {
-        put!(body, "<p class=\"note\">No other invariant was looked at.</p>");
+        put!(body, "<p class=\"note\">No other invariant was checked.</p>");
     }
-    let set = system.parameters.iter().map(|(name, value)| format!("{name} {value}"));
-    let set: Vec<String> = set.collect();
+    let set = changed_parameters(system, parameters);
     put!(body, "<p class=\"note\">{}</p>", escaped(&system.assumptions.join(" · ")));
     if !set.is_empty() {
         put!(body, "<p class=\"note\">{}</p>", escaped(&set.join(", ")));

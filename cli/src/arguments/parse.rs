@@ -8,16 +8,27 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use splitbrain::catalog::{AnyModel, Catalog, Parameter};
 
-use super::{Asked, CommandLine};
+use super::help::with_help;
+use super::{CommandLine, Invocation};
 use crate::print::command::Command;
 use crate::session::exit;
 
 /// The commands that build scenarios, and therefore take a model's parameters.
-const BUILDERS: [&str; 7] = ["check", "explore", "simulate", "reach", "play", "follow", "cover"];
+const BUILDERS: [&str; 7] =
+    ["check", "explore", "simulate", "reach", "play", "check-log", "gen-tests"];
 
 /// Flags that are newer than some models' parameters of the same name. For such a model, the flag
 /// is prefixed with its command: `--explore-checkpoint`.
-const YIELDING: [&str; 17] = [
+const PREFIXABLE: [&str; 26] = [
+    "details",
+    "no-symmetry",
+    "symmetric",
+    "distinct",
+    "keep-obsolete",
+    "check-determinism",
+    "virtual-time",
+    "always-logged",
+    "sometimes-logged",
     "by-name",
     "alike",
     "checkpoint",
@@ -46,115 +57,12 @@ pub(crate) fn command(
     version: &'static str,
     catalog: &Catalog,
 ) -> clap::Command {
-    let mut command = CommandLine::command().name(name).bin_name(name).version(version);
-    command = command.after_help(format!(
-        "Start here:\n  {name} list\n  {name} show MODEL\n  {name} check MODEL\n\nExit codes: 0 \
-         holds, 1 violated, 2 not understood, 3 inconclusive, 4 vacuous"
-    ));
-    let first = catalog.models().next();
-    let model = first.map_or("MODEL", |model| model.name());
-    let bug = first.and_then(|model| model.bugs().first()).map_or("BUG", |bug| bug.name);
-    for (subcommand, examples) in examples(name, model, bug) {
-        let note = format!("Examples:\n  {}", examples.join("\n  "));
-        command = command.mut_subcommand(subcommand, |sub| sub.after_help(note));
-    }
+    let command = CommandLine::command().name(name).bin_name(name).version(version);
+    let mut command = with_help(command, catalog);
     for builder in BUILDERS {
         command = command.mut_subcommand(builder, |sub| with_parameters(sub, builder, catalog));
     }
     command
-}
-
-fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String>)> {
-    let line = |text: &str| format!("{name} {text}");
-    vec![
-        ("show", vec![line(&format!("show {model}")), line(&format!("show {model} --bug {bug}"))]),
-        (
-            "check",
-            vec![
-                line(&format!("check {model}")),
-                line(&format!("check {model} --bug {bug}")),
-                line("check --all --deep"),
-            ],
-        ),
-        (
-            "explore",
-            vec![
-                line(&format!("explore {model} --depth 12 --time 60s")),
-                line(&format!("explore {model} --bug {bug}")),
-                line(&format!("explore {model} --coverage")),
-                line(&format!("explore {model} --web 127.0.0.1:3000")),
-            ],
-        ),
-        (
-            "simulate",
-            vec![
-                line(&format!("simulate {model} --runs 100000")),
-                line(&format!("simulate {model} --bug {bug} --seed 7")),
-                line(&format!("simulate {model} --seed 7 --first-run 42 --runs 1")),
-                line(&format!("simulate {model} --print-plan --preset partitions > plan.toml")),
-                line(&format!("simulate {model} --plan plan.toml")),
-            ],
-        ),
-        (
-            "bugs",
-            vec![
-                line(&format!("bugs {model}")),
-                line("bugs --markdown docs/bugs.md --save counterexamples"),
-            ],
-        ),
-        ("shrink", vec![line("shrink found/one.json"), line("shrink one.json --out one.json")]),
-        ("replay", vec![line("replay found/*.json"), line("replay found/one.json --without-bug")]),
-        (
-            "explain",
-            vec![
-                line("explain found/one.json"),
-                line("explain found/one.json --format svg --out one.svg"),
-            ],
-        ),
-        (
-            "reach",
-            vec![
-                line(&format!("reach {model} GOAL")),
-                line(&format!("reach {model} GOAL --format svg --out run.svg")),
-            ],
-        ),
-        (
-            "play",
-            vec![
-                line(&format!("play {model}")),
-                line(&format!("play {model} --bug {bug}")),
-                line("play found/one.json"),
-            ],
-        ),
-        (
-            "follow",
-            vec![
-                line(&format!("follow {model} n0.jsonl n1.jsonl n2.jsonl")),
-                line(&format!("follow {model} all.jsonl --names a,b,c --always all")),
-            ],
-        ),
-        ("cover", vec![line(&format!("cover {model} --out conformance"))]),
-        (
-            "linearize",
-            vec![
-                line("linearize history.jsonl"),
-                line("linearize store/latest/history.edn --as register --initial 0"),
-            ],
-        ),
-        (
-            "serialize",
-            vec![
-                line("serialize history.jsonl"),
-                line("serialize store/latest --as snapshot-isolation"),
-            ],
-        ),
-        ("list", vec![line("list"), line("list --markdown docs/models.md --deep")]),
-        (
-            "bench",
-            vec![line("bench --list"), line("bench paxos --short"), line("bench two-phase-8")],
-        ),
-        ("completions", vec![line(&format!("completions bash > {name}.bash"))]),
-    ]
 }
 
 /// Describes a parameter and its range.
@@ -173,9 +81,8 @@ fn with_parameters(mut command: clap::Command, builder: &str, catalog: &Catalog)
     }
     for (name, lines) in about {
         let reserved = ["help", "version", "json", "verbose", "no-progress"];
-        let taken = command.get_arguments().any(|one| one.get_long() == Some(name))
-            || reserved.contains(&name);
-        if taken && YIELDING.contains(&name) {
+        let taken = flag_called(&command, name).is_some() || reserved.contains(&name);
+        if taken && PREFIXABLE.contains(&name) {
             continue;
         }
         assert!(
@@ -185,6 +92,13 @@ fn with_parameters(mut command: clap::Command, builder: &str, catalog: &Catalog)
         command = command.arg(flag_of(name, lines.join("\n")));
     }
     command
+}
+
+/// Returns the flag whose current or former name is `name`.
+fn flag_called<'a>(command: &'a clap::Command, name: &str) -> Option<&'a clap::Arg> {
+    command.get_arguments().find(|arg| {
+        arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name))
+    })
 }
 
 fn flag_of(parameter: &'static str, help: String) -> clap::Arg {
@@ -197,21 +111,26 @@ fn flag_of(parameter: &'static str, help: String) -> clap::Arg {
 }
 
 /// Renames the flags that clash with parameters of the model named in `arguments`.
-fn with_flags_that_yield(
+fn with_prefixed_flags(
     mut command: clap::Command,
     arguments: &[OsString],
     catalog: &Catalog,
 ) -> clap::Command {
     let model = arguments.iter().skip(1).find_map(|word| catalog.model(word.to_str()?).ok());
     let own = model.map_or(&[][..], |model| model.parameters());
-    for one in own.iter().filter(|one| YIELDING.contains(&one.name)) {
-        let flag = one.name.replace('-', "_");
+    for one in own.iter().filter(|one| PREFIXABLE.contains(&one.name)) {
         for builder in BUILDERS {
             command = command.mut_subcommand(builder, |sub| {
-                if sub.get_arguments().all(|arg| arg.get_id() != flag.as_str()) {
-                    return sub;
-                }
-                let sub = sub.mut_arg(&flag, |arg| arg.long(format!("{builder}-{}", one.name)));
+                let is_flag = |arg: &&clap::Arg| !arg.get_id().as_str().starts_with("parameter ");
+                let Some(flag) = flag_called(&sub, one.name).filter(is_flag) else { return sub };
+                let id = flag.get_id().clone();
+                // The prefix may also be the command's former name.
+                let prefixes = [builder].into_iter().chain(sub.get_all_aliases());
+                let names: Vec<String> = prefixes.map(|it| format!("{it}-{}", one.name)).collect();
+                let sub = sub.mut_arg(id, |arg| match arg.get_long() == Some(one.name) {
+                    true => arg.long(&names[0]).aliases(&names[1..]),
+                    false => arg.alias(None).aliases(&names),
+                });
                 sub.arg(flag_of(one.name, in_words(one)))
             });
         }
@@ -221,7 +140,7 @@ fn with_flags_that_yield(
 
 /// Prepares the help, which shows only the parameters of the model named in `arguments`. Those of
 /// all models would bury the command's own flags.
-fn with_those_of_one(
+fn with_parameters_of_named_model(
     mut command: clap::Command,
     arguments: &[OsString],
     catalog: &Catalog,
@@ -256,27 +175,27 @@ fn with_those_of_one(
 }
 
 /// Why parsing did not produce a command to run.
-pub(crate) enum Refused {
+pub(crate) enum ParseError {
     /// A request for help or the version, or an error that clap explains well.
     Clap(clap::Error),
     /// An error with our own message.
-    Sentence(String),
+    Message(String),
 }
 
-impl Refused {
+impl ParseError {
     /// Prints the message, and returns the exit code.
-    pub(crate) fn tell(&self, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
+    pub(crate) fn print(&self, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
         // There is nowhere to report a write error.
         match self {
-            Refused::Clap(error) if error.use_stderr() => {
+            ParseError::Clap(error) if error.use_stderr() => {
                 let _ = write!(err, "{}", error.render());
                 exit::MISTAKEN
             }
-            Refused::Clap(error) => {
+            ParseError::Clap(error) => {
                 let _ = write!(out, "{}", error.render());
                 exit::HOLDS
             }
-            Refused::Sentence(sentence) => {
+            ParseError::Message(sentence) => {
                 let _ = writeln!(err, "error: {sentence}");
                 exit::MISTAKEN
             }
@@ -289,22 +208,21 @@ pub(crate) fn parse(
     mut command: clap::Command,
     arguments: &[OsString],
     catalog: &Catalog,
-) -> Result<Asked, Refused> {
-    let program = command.get_name().to_string();
-    command = with_flags_that_yield(command, arguments, catalog);
+) -> Result<Invocation, ParseError> {
+    command = with_prefixed_flags(command, arguments, catalog);
     if arguments.iter().any(|word| word == "--help" || word == "-h" || word == "help") {
-        command = with_those_of_one(command, arguments, catalog);
+        command = with_parameters_of_named_model(command, arguments, catalog);
     }
     let matches = command
         .try_get_matches_from_mut(arguments)
-        .map_err(|error| in_our_words(error, &program, arguments, catalog))?;
-    let line = CommandLine::from_arg_matches(&matches).map_err(Refused::Clap)?;
+        .map_err(|error| explain_error(error, &command, arguments, catalog))?;
+    let line = CommandLine::from_arg_matches(&matches).map_err(ParseError::Clap)?;
     let parameters = match matches.subcommand() {
         Some((builder, given)) if BUILDERS.contains(&builder) => parameters(given, catalog),
         Some(_) | None => BTreeMap::new(),
     };
     let typed = arguments.iter().skip(1).cloned().collect();
-    Ok(Asked { common: line.common, command: line.command, typed, parameters })
+    Ok(Invocation { common: line.common, command: line.command, typed, parameters })
 }
 
 fn parameters(given: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
@@ -318,27 +236,29 @@ fn parameters(given: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
 }
 
 /// Improves the error for an unknown flag, which may be a misspelled parameter of the model.
-fn in_our_words(
+fn explain_error(
     error: clap::Error,
-    program: &str,
+    command: &clap::Command,
     arguments: &[OsString],
     catalog: &Catalog,
-) -> Refused {
+) -> ParseError {
     let words: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
-    let builder = words.iter().find(|word| BUILDERS.contains(word));
+    let program = command.get_name();
+    let commands = words.iter().filter_map(|word| command.find_subcommand(word));
+    let builder = commands.map(clap::Command::get_name).find(|name| BUILDERS.contains(name));
     let model = words.iter().find_map(|word| catalog.model(word).ok());
     // The parameters of a model that this build omits are unknown too.
     if let (Some(_), None, ErrorKind::UnknownArgument) = (builder, model, error.kind())
         && let Some(how) = words.iter().find_map(|word| catalog.left_out(word))
     {
-        return Refused::Sentence(how);
+        return ParseError::Message(how);
     }
     let (Some(builder), Some(model), ErrorKind::UnknownArgument) = (builder, model, error.kind())
     else {
-        return Refused::Clap(error);
+        return ParseError::Clap(error);
     };
     let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidArg) else {
-        return Refused::Clap(error);
+        return ParseError::Clap(error);
     };
     // clap may suggest a parameter of another model.
     let has = |model: &dyn AnyModel, flag: &str| {
@@ -357,7 +277,7 @@ fn in_our_words(
         false => format!("it has: {}", names.join(", ")),
     };
     let name = model.name();
-    Refused::Sentence(format!(
+    ParseError::Message(format!(
         "`{unknown}` is neither a flag of `{builder}` nor a parameter of `{name}` ({there}); \
          {near}`{program} {builder} --help` lists the flags, `{}` the parameters",
         Command::new(program, "show").name(name)

@@ -7,20 +7,20 @@ use splitbrain::catalog::{Engine, Request};
 use splitbrain::conformance::{Covering, ScenarioCover};
 
 use super::Answer;
-use crate::arguments::{Asked, Cover};
+use crate::arguments::{GenTests, Invocation};
 use crate::print::command::Command;
 use crate::print::{Mood, Page, count, of};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, exit};
 
-/// Generates and writes the tests, and prints what they cover.
-pub(super) fn cover(
+/// Generates and writes the tests, and prints what they flags.
+pub(super) fn gen_tests(
     session: &mut Session<'_>,
-    asked: &Asked,
-    cover: &Cover,
+    asked: &Invocation,
+    flags: &GenTests,
 ) -> Result<u8, Problem> {
-    let model = session.catalog.model(&cover.model)?;
-    let mut names: Vec<&str> = cover.scenario.iter().map(String::as_str).collect();
+    let model = session.catalog.model(&flags.model)?;
+    let mut names: Vec<&str> = flags.scenario.iter().map(String::as_str).collect();
     for name in &names {
         model.describe(&asked.request(name, None))?;
     }
@@ -41,12 +41,12 @@ pub(super) fn cover(
         names.retain(|name| skipped.iter().all(|(other, _)| other != name));
     }
     let requests: Vec<Request> = names.iter().map(|name| asked.request(name, None)).collect();
-    let mut watch = Watch::new(model.name(), &cover.ends, session.progress)?;
-    let states = cover.states as usize;
+    let mut watch = Watch::new(model.name(), &flags.resources, session.progress)?;
+    let states = flags.states as usize;
     let mut covering =
         model.cover(&requests, states, &mut |done, all| watch.counts(done, all, "state"))?;
     drop(watch);
-    if let Some((name, why)) = covering.skipped.first().filter(|_| !cover.scenario.is_empty()) {
+    if let Some((name, why)) = covering.skipped.first().filter(|_| !flags.scenario.is_empty()) {
         return Err(Problem(format!(
             "the scenario `{name}` cannot run with these parameters: {why}"
         )));
@@ -61,7 +61,7 @@ pub(super) fn cover(
         let value = json!({ "stopped": why, "tests": 0 });
         return Answer { page, value, code: exit::INCONCLUSIVE, unsaved: None }.print(session);
     }
-    covering.suite.save(&cover.out)?;
+    covering.suite.save(&flags.out)?;
     names.retain(|name| covering.scenarios.iter().all(|searched| searched.name != *name));
 
     let (tests, steps) = (covering.suite.tests.len() as u64, covering.suite.steps() as u64);
@@ -79,11 +79,11 @@ pub(super) fn cover(
     late(&mut page, &covering);
     let searched: Vec<_> =
         covering.scenarios.iter().map(|it| (it.name.clone(), searched(it))).collect();
-    page.table("where cases were looked for", &searched);
+    page.table("scenarios searched", &searched);
     if let Some(test) = covering.suite.tests.first() {
-        let run = cover.out.join("runs").join(format!("{}.json", test.name));
+        let run = flags.out.join("runs").join(format!("{}.json", test.name));
         page.gap();
-        page.whole_row("written", &cover.out.join("tests").display().to_string());
+        page.whole_row("written", &flags.out.join("tests").display().to_string());
         page.whole_row(
             "play",
             &Command::new(session.program, "play").file(run.display()).to_string(),
@@ -91,10 +91,10 @@ pub(super) fn cover(
     }
     let mut value = json!(covering);
     names.extend(covering.skipped.iter().map(|(name, _)| name.as_str()));
-    for (field, said) in
+    for (field, parts) in
         [("tests", json!(tests)), ("steps", json!(steps)), ("left_out", json!(names))]
     {
-        value[field] = said;
+        value[field] = parts;
     }
     Answer { page, value, code, unsaved: None }.print(session)
 }
@@ -112,12 +112,15 @@ fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
     if covering.scenarios.iter().any(|it| !it.complete) {
         page.row(
             "note",
-            "not every scenario was searched to its end, so there may be more cases (--states)",
+            "not every scenario was searched exhaustively, so there may be more cases (--states)",
         );
     }
     for ScenarioCover { name, panics, .. } in covering.scenarios.iter().filter(|it| it.panics > 0) {
         let steps = of(*panics as u64, "step");
-        page.row("note", &format!("the model panics in {steps} of `{name}`; no test has those"));
+        page.row(
+            "note",
+            &format!("the model panics in {steps} of `{name}`; no test includes those"),
+        );
     }
     if !left_out.is_empty() {
         let why = "other nodes or another protocol than the first scenario (--scenario)";
@@ -154,7 +157,7 @@ fn arms(page: &mut Page, covering: &Covering) {
         format!("  {first:widest$}{}", cells.collect::<String>()).trim_end().to_string()
     };
     page.gap();
-    page.headline(Mood::Plain, "cases, by what reaches a node and what the node is");
+    page.headline(Mood::Plain, "cases, by input and node role");
     if roles.len() > 1 {
         page.line(&row("", &str::to_string));
     }

@@ -6,7 +6,7 @@ use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain::conformance::{Followed, Log};
 
 use super::Answer;
-use crate::arguments::{Asked, Follow};
+use crate::arguments::{CheckLog, Invocation};
 use crate::files::text_of;
 use crate::print::command::Command;
 use crate::print::{Mood, Page};
@@ -18,32 +18,32 @@ use crate::session::{Problem, Session};
 const DRAWN: usize = 30;
 
 /// Searches for a run of the model that produces the log, and prints it.
-pub(super) fn follow(
+pub(super) fn check_log(
     session: &mut Session<'_>,
-    asked: &Asked,
-    follow: &Follow,
+    asked: &Invocation,
+    flags: &CheckLog,
 ) -> Result<u8, Problem> {
-    let model = session.catalog.model(&follow.model)?;
-    let scenario = match &follow.scenario {
+    let model = session.catalog.model(&flags.model)?;
+    let scenario = match &flags.scenario {
         Some(scenario) => scenario,
         None => {
             model.first_for(Engine::Simulate).or_else(|_| model.first_for(Engine::Explore))?.name
         }
     };
-    let request = asked.request(scenario, follow.bug.as_deref());
-    let bug = follow.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
+    let request = asked.request(scenario, flags.bug.as_deref());
+    let bug = flags.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
     let title = format!("{} {scenario}{bug}", model.name());
-    let log = log_of(follow)?;
-    let mut watch = Watch::new(&title, &follow.ends, session.progress)?;
+    let log = log_of(flags)?;
+    let mut watch = Watch::new(&title, &flags.resources, session.progress)?;
     let followed =
         model.follow(&request, &log, &mut |done, all| watch.counts(done, all, "line"))?;
     drop(watch);
 
     let fits = followed.explained == followed.lines;
-    let saved = (!follow.saving.no_save && followed.steps > 0).then(|| {
+    let saved = (!flags.saving.no_save && followed.steps > 0).then(|| {
         let name =
             super::file_name(model.name(), scenario, if fits { "followed" } else { "stopped" });
-        session.save_beside(&follow.saving.save, &name, "json", &followed.run)
+        session.save_beside(&flags.saving.save, &name, "json", &followed.run)
     });
     let (saved, unsaved) = saved.transpose().map_or_else(|why| (None, Some(why)), |it| (it, None));
     let mut page = Page::new(session.colour);
@@ -53,42 +53,42 @@ pub(super) fn follow(
         Verdict::Inconclusive { .. } => (Mood::Unsure, "?"),
         Verdict::Vacuous { .. } => (Mood::Unsure, "∅"),
     };
-    page.headline(mood, &format!("{sign} {title}, followed: {}", followed.headline()));
+    page.headline(mood, &format!("{sign} {title}, log checked: {}", followed.headline()));
     for (label, text) in followed.rows() {
         match label {
             "the log" => page.whole_row(label, &text),
             _ => page.row(label, &text),
         }
     }
-    tell_run(&mut page, model, &followed)?;
+    print_run(&mut page, model, &followed)?;
     if let Some(path) = &saved {
         page.gap();
         page.whole_row("saved", path);
         page.whole_row("play", &Command::new(session.program, "play").file(path).to_string());
     }
     let mut value = json!(followed);
-    for (field, said) in
+    for (field, parts) in
         [("model", json!(model.name())), ("scenario", json!(scenario)), ("saved", json!(saved))]
     {
-        value[field] = said;
+        value[field] = parts;
     }
     Answer { page, value, code: followed.verdict.exit_code(), unsaved }.print(session)
 }
 
-fn log_of(follow: &Follow) -> Result<Log, Problem> {
-    let mut log = Log::default().names(&follow.names);
-    for path in &follow.logs {
+fn log_of(flags: &CheckLog) -> Result<Log, Problem> {
+    let mut log = Log::default().names(&flags.names);
+    for path in &flags.logs {
         let (name, text) = text_of(path)?;
         log = log.and(&name, text);
     }
-    log = follow.always.iter().fold(log, |log, what| log.always(what));
-    log = follow.sometimes.iter().fold(log, |log, what| log.sometimes(what));
-    log = follow.ignore.iter().fold(log, |log, field| log.ignore(field));
-    log = follow.unlogged.into_iter().fold(log, Log::unlogged);
-    Ok(follow.effort.into_iter().fold(log, Log::effort))
+    log = flags.always_logged.iter().fold(log, |log, what| log.always(what));
+    log = flags.sometimes_logged.iter().fold(log, |log, what| log.sometimes(what));
+    log = flags.ignore.iter().fold(log, |log, field| log.ignore(field));
+    log = flags.unlogged.into_iter().fold(log, Log::unlogged);
+    Ok(flags.effort.into_iter().fold(log, Log::effort))
 }
 
-fn tell_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
+fn print_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
     if followed.steps > DRAWN || followed.steps > 0 && followed.explained < followed.lines {
         if !followed.last_steps.is_empty() {
             let whose = if followed.mismatch.is_some() { "That node's" } else { "The run's" };

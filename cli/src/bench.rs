@@ -39,7 +39,7 @@ fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     code.filter(|code| *code <= exit::VACUOUS).ok_or_else(|| {
         Problem(format!(
-            "`bench` was not built, or did not come to its end ({ended}); the lines above say why"
+            "`bench` was not built, or did not finish ({ended}); the lines above say why"
         ))
     })
 }

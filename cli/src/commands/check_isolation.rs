@@ -7,18 +7,22 @@ use splitbrain_histories::transactions::{Finding, Transactions};
 
 use super::Answer;
 use super::linearize::{Limits, initial, stopped_reading, text_of};
-use crate::arguments::Serialize;
-use crate::print::serialize::Judged;
+use crate::arguments::CheckIsolation;
+use crate::print::isolation::IsolationReport;
 use crate::print::{Page, count};
 use crate::progress::Watch;
 use crate::session::{Problem, Session};
 
 /// Checks a history at the requested level, finds the strongest levels that hold, and prints both.
-pub(super) fn serialize(session: &mut Session<'_>, asked: &Serialize) -> Result<u8, Problem> {
+pub(super) fn check_isolation(
+    session: &mut Session<'_>,
+    asked: &CheckIsolation,
+) -> Result<u8, Problem> {
     let (name, text) = text_of(&asked.history)?;
     let problem = |misread: Misread| Problem(format!("{name}: {misread}"));
     let (level, initial) = (Isolation::from(asked.level), initial(asked.initial.as_deref())?);
-    let mut limits = Limits::new(Watch::new("serialize", &asked.ends, session.progress)?, "step");
+    let mut limits =
+        Limits::new(Watch::new("check-isolation", &asked.resources, session.progress)?, "step");
     let records = Records::read_transactions_while(&text, &mut || limits.allow(None));
     drop(text);
     let (mut notes, mut unanswered, mut history) = (Vec::new(), None, None);
@@ -38,12 +42,12 @@ pub(super) fn serialize(session: &mut Session<'_>, asked: &Serialize) -> Result<
     let most = asked.steps.unwrap_or(10_000_000 + 1_000 * history.listings().len() as u64);
     let findings = history.check(level, &mut |steps| limits.allow(steps) && steps < Some(most));
     let findings = findings.map_err(problem)?;
-    let steps = || format!("at the limit of steps (--steps {})", count(most));
+    let steps = || format!("reached the step limit (--steps {})", count(most));
     let why = limits.finish().unwrap_or_else(steps);
     notes.extend(history.notes(level));
     notes.extend(unanswered.filter(|_| *findings.at(level) == Finding::Holds));
     let mut page = Page::new(session.colour);
     let (value, code) =
-        Judged { name, history, findings, why, note: notes.join("; ") }.report(&mut page);
+        IsolationReport { name, history, findings, why, note: notes.join("; ") }.report(&mut page);
     Answer { page, value, code, unsaved: None }.print(session)
 }

@@ -33,7 +33,8 @@ struct File {
     until: Amount,
     /// The wall-clock time so far.
     elapsed_millis: u64,
-    books: Books,
+    #[serde(rename = "books")]
+    results: Books,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     part: Option<Part>,
 }
@@ -51,17 +52,17 @@ struct Part {
 
 impl File {
     fn checksum(&self, shard: Shard, digests: &str) -> Result<u32, Problem> {
-        let mut sum = flate2::Crc::new();
-        sum.update(&serde_json::to_vec(&(&self.campaign, self.until, &self.books, shard))?);
+        let mut sum = crc32fast::Hasher::new();
+        sum.update(&serde_json::to_vec(&(&self.campaign, self.until, &self.results, shard))?);
         sum.update(digests.as_bytes());
-        Ok(sum.sum())
+        Ok(sum.finalize())
     }
 }
 
 /// The results of a shard.
-pub(crate) struct ShardBooks {
+pub(crate) struct ShardResults {
     pub(crate) shard: Shard,
-    pub(crate) books: Books,
+    pub(crate) results: Books,
     /// The fingerprint of each run.
     pub(crate) digests: Vec<u64>,
     pub(crate) elapsed: Duration,
@@ -77,7 +78,7 @@ enum Amount {
 }
 
 /// Reads and writes the file of one campaign.
-pub(crate) struct Keeper {
+pub(crate) struct CampaignFile {
     path: PathBuf,
     campaign: Value,
     /// The scenario's default parameters.
@@ -85,14 +86,14 @@ pub(crate) struct Keeper {
     until: Amount,
 }
 
-impl Keeper {
+impl CampaignFile {
     /// Prepares to use the file at `path`, without reading it.
     pub(crate) fn new(
         path: &Path,
         (model, request): (&dyn AnyModel, &Request),
         campaign: &Campaign,
         for_time: Option<Duration>,
-    ) -> Result<Keeper, Problem> {
+    ) -> Result<CampaignFile, Problem> {
         let until = match campaign.until {
             Until::Runs => Amount::Runs(campaign.runs),
             Until::Lasted(time) => Amount::VirtualMicros(time.as_micros()),
@@ -101,7 +102,7 @@ impl Keeper {
         let identity = identity(model, request, campaign)?;
         let plain = Request { parameters: BTreeMap::new(), ..request.clone() };
         let defaults = model.describe(&plain)?.parameters;
-        Ok(Keeper { path: path.to_path_buf(), campaign: identity, defaults, until })
+        Ok(CampaignFile { path: path.to_path_buf(), campaign: identity, defaults, until })
     }
 
     /// Like [`Self::new`], but also returns the file's contents if it exists.
@@ -113,45 +114,45 @@ impl Keeper {
         (model, request): (&dyn AnyModel, &Request),
         campaign: &Campaign,
         for_time: Option<Duration>,
-    ) -> Result<(Keeper, Option<Found>), Problem> {
-        let keeper = Keeper::new(path, (model, request), campaign, for_time)?;
+    ) -> Result<(CampaignFile, Option<Found>), Problem> {
+        let campaign_file = CampaignFile::new(path, (model, request), campaign, for_time)?;
         let text = match read(path) {
             Ok(text) => text,
             Err(FileError::Unreadable { source, .. })
                 if source.kind() == std::io::ErrorKind::NotFound =>
             {
-                return Ok((keeper, None));
+                return Ok((campaign_file, None));
             }
             Err(error) => return Err(error.into()),
         };
-        let file = keeper.understood(&text)?;
+        let file = campaign_file.understood(&text)?;
         if let Some(Part { shard, .. }) = file.part {
             return Err(Problem(format!(
-                "{} is shard {shard} of a campaign; go on with --shard {shard}, or read it with --merge",
+                "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
                 path.display()
             )));
         }
         let system = System(file.campaign["system"].clone());
-        let since = system.since(&System(keeper.campaign["system"].clone()), model.name());
+        let since = system.since(&System(campaign_file.campaign["system"].clone()), model.name());
         let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok((keeper, Some(Found { books: file.books, elapsed, system, since })))
+        Ok((campaign_file, Some(Found { results: file.results, elapsed, system, since })))
     }
 
     /// Parses the text of a shard's file.
     ///
     /// # Errors
     /// The file is damaged, or is not a shard of this campaign.
-    pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardBooks, Problem> {
+    pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, Problem> {
         let (mut file, place) = (self.understood(text)?, self.path.display());
         let Some(Part { shard, checksum, digests }) = file.part.take() else {
             return Err(Problem(format!(
-                "{place} is a whole campaign and no shard; name another file"
+                "{place} is a whole campaign, not a shard; name another file"
             )));
         };
         let refuse =
             |why: &str| Problem(format!("{place}: {why}; delete it and run its shard again"));
         if checksum != file.checksum(shard, &digests)? {
-            return Err(refuse("the file is damaged, for its checksum is wrong"));
+            return Err(refuse("the file is damaged: its checksum is wrong"));
         }
         let system = |campaign: &Value| System(campaign["system"].clone());
         if let Some(since) = system(&file.campaign).since(&system(&self.campaign), model) {
@@ -161,39 +162,39 @@ impl Keeper {
         let digests: Option<_> = digests.as_bytes().chunks(16).map(number).collect();
         let digests = digests.ok_or_else(|| refuse("its fingerprints are not hexadecimal"))?;
         let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok(ShardBooks { shard, books: file.books, digests, elapsed })
+        Ok(ShardResults { shard, results: file.results, digests, elapsed })
     }
 
     /// Writes the file atomically.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub(crate) fn write(&self, books: Books, elapsed: Duration) -> Result<(), Problem> {
-        self.save(&self.file(books, elapsed))
+    pub(crate) fn write(&self, results: Books, elapsed: Duration) -> Result<(), Problem> {
+        self.save(&self.file(results, elapsed))
     }
 
     /// Writes a shard's file, which also has the fingerprint of each run.
     pub(crate) fn write_shard(
         &self,
         shard: Shard,
-        books: Books,
+        results: Books,
         digests: &[u64],
         elapsed: Duration,
     ) -> Result<(), Problem> {
-        let file = self.file(books, elapsed);
+        let file = self.file(results, elapsed);
         let digests: String = digests.iter().map(|digest| format!("{digest:016x}")).collect();
         let checksum = file.checksum(shard, &digests)?;
         self.save(&File { part: Some(Part { shard, checksum, digests }), ..file })
     }
 
-    fn file(&self, books: Books, elapsed: Duration) -> File {
+    fn file(&self, results: Books, elapsed: Duration) -> File {
         File {
             format: FORMAT.to_string(),
             version: VERSION,
             campaign: self.campaign.clone(),
             until: self.until,
             elapsed_millis: millis(elapsed),
-            books,
+            results,
             part: None,
         }
     }
@@ -204,8 +205,8 @@ impl Keeper {
     }
 
     /// Returns the error for a file that the engine cannot resume from.
-    pub(crate) fn unfit(&self, why: &str) -> Problem {
-        Problem(format!("{}: {why}; {}", self.path.display(), ANEW))
+    pub(crate) fn invalid(&self, why: &str) -> Problem {
+        Problem(format!("{}: {why}; {}", self.path.display(), START_OVER))
     }
 
     fn understood(&self, text: &str) -> Result<File, Problem> {
@@ -216,14 +217,14 @@ impl Keeper {
             (Some(FORMAT), version) => {
                 let found = version.map_or("none".to_string(), |version| version.to_string());
                 return Err(Problem(format!(
-                    "{place} is of version {found} of the format, and this program reads version \
-                     {VERSION}; {ANEW}"
+                    "{place} has format version {found}, and this program reads version \
+                     {VERSION}; {START_OVER}"
                 )));
             }
             (format, _) => {
                 let found = format.unwrap_or("nothing");
                 return Err(Problem(format!(
-                    "{place} is no campaign: its field `format` says {found}, expected `{FORMAT}`; \
+                    "{place} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
                      name a file that --campaign wrote, or a new one"
                 )));
             }
@@ -231,7 +232,7 @@ impl Keeper {
         // Parse the text again, so that errors have a line and column.
         let file: File = serde_json::from_str(text).map_err(|error| self.malformed(&error))?;
         if !file.campaign.is_object() {
-            return Err(self.unfit("its field `campaign` describes no campaign"));
+            return Err(self.invalid("its field `campaign` is not an object"));
         }
         let mut there = file.campaign.clone();
         // Changed invariants and goals are handled by `System::since`.
@@ -244,8 +245,8 @@ impl Keeper {
         }
         if let Some((what, there, asked)) = difference("", &there, &self.campaign) {
             return Err(Problem(format!(
-                "{place} is of another campaign: there `{what}` is {there}, and {asked} is asked; \
-                 ask for the same, or name another file"
+                "{place} belongs to another campaign: its `{what}` is {there}, not {asked}; use the \
+                 same settings, or name another file"
             )));
         }
         let enough = match (file.until, self.until) {
@@ -261,7 +262,7 @@ impl Keeper {
         };
         if !fits {
             return Err(Problem(format!(
-                "{place} is of a campaign {}, and one {} is asked; ask for {advice}, or name \
+                "{place} holds a campaign {}, not one {}; request {advice}, or name \
                  another file",
                 file.until.in_words(),
                 self.until.in_words()
@@ -273,13 +274,13 @@ impl Keeper {
     fn malformed(&self, error: &serde_json::Error) -> Problem {
         let (place, line, column) = (self.path.display(), error.line(), error.column());
         let what = what_is_wrong(error);
-        Problem(format!("{place}, line {line}, column {column}: {what}; {ANEW}"))
+        Problem(format!("{place}, line {line}, column {column}: {what}; {START_OVER}"))
     }
 }
 
 /// The contents of an existing campaign file.
 pub(crate) struct Found {
-    pub(crate) books: Books,
+    pub(crate) results: Books,
     /// The wall-clock time so far.
     pub(crate) elapsed: Duration,
     /// What the recorded runs checked.
@@ -307,17 +308,19 @@ impl System {
     /// Describes the invariants and goals that were added or removed since the file was written.
     fn since(&self, today: &System, model: &str) -> Option<String> {
         let (then, today) = (self.names(), today.names());
-        let told = |names: Vec<String>, no_longer: &str| match names.as_slice() {
+        let printed = |names: Vec<String>, change: &str| match names.as_slice() {
             [] => None,
-            [one] => Some(format!("since then {one} is {no_longer}asked of {model}")),
-            several => {
-                Some(format!("since then {} are {no_longer}asked of {model}", several.join(", ")))
-            }
+            [one] => Some(format!("{one} was {change} {model} since the file was written")),
+            several => Some(format!(
+                "{} were {change} {model} since the file was written",
+                several.join(", ")
+            )),
         };
         let only = |these: &[String], others: &[String]| -> Vec<String> {
             these.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
-        told(only(&today, &then), "").or_else(|| told(only(&then, &today), "no longer "))
+        printed(only(&today, &then), "added to")
+            .or_else(|| printed(only(&then, &today), "removed from"))
     }
 
     /// Returns the names of the invariants and goals. Descriptions are ignored, as they may be
@@ -330,14 +333,14 @@ impl System {
 }
 
 /// The advice for an unusable file.
-const ANEW: &str = "mend it, or delete it to begin anew";
+const START_OVER: &str = "fix it, or delete it to start over";
 
 impl Amount {
     fn in_words(self) -> String {
         match self {
             Amount::Runs(runs) => format!("of {} (--runs)", of(runs, "run")),
             Amount::VirtualMicros(micros) => {
-                format!("of {} s in virtual time (--virtual)", micros / 1_000_000)
+                format!("of {} s in virtual time (--virtual-time)", micros / 1_000_000)
             }
             Amount::ForMillis(millis) => format!("of {} s (--for)", millis / 1_000),
         }
@@ -405,12 +408,12 @@ fn difference(name: &str, one: &Value, other: &Value) -> Option<(String, String,
             pairs.find_map(|found| found)
         }
         (_, _) => {
-            let told = |value: &Value| match value {
+            let printed = |value: &Value| match value {
                 Value::Null => "nothing".to_string(),
                 Value::String(text) => format!("`{text}`"),
                 other => other.to_string(),
             };
-            Some((name.to_string(), told(one), told(other)))
+            Some((name.to_string(), printed(one), printed(other)))
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::values;
 
 /// When a long simulation stops, and which files it writes.
 #[derive(Args, Clone, Debug, Default)]
-pub(crate) struct Long {
+pub(crate) struct CampaignFlags {
     /// Run for this much wall-clock time, instead of a number of runs: 90s, 10m, 2h, 3d
     #[arg(
         long = "for",
@@ -23,8 +23,8 @@ pub(crate) struct Long {
     pub(crate) for_time: Option<Duration>,
     /// Run until the total virtual time reaches TIME: 12h, 30d
     #[arg(
-        long = "virtual",
-        id = "virtual_time",
+        long,
+        alias = "virtual",
         value_name = "TIME",
         value_parser = values::long_span,
         conflicts_with = "runs"
@@ -48,7 +48,7 @@ pub(crate) struct Long {
     pub(crate) report: Option<PathBuf>,
 }
 
-impl Long {
+impl CampaignFlags {
     /// Applies these flags to `campaign`.
     pub(crate) fn of(&self, campaign: Campaign) -> Campaign {
         let until = match (self.for_time, self.virtual_time) {

@@ -2,10 +2,10 @@
 
 use clap::Args;
 
-use super::Ends;
+use super::ResourceLimits;
 
 #[derive(Args, Debug, Default)]
-pub(crate) struct Again {
+pub(crate) struct RecheckFlags {
     /// If a file no longer shows its violation, search up to N states for it [default: 1000000]
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
@@ -16,5 +16,5 @@ pub(crate) struct Again {
     #[arg(long)]
     pub(crate) accept_sample: bool,
     #[command(flatten)]
-    pub(crate) ends: Ends,
+    pub(crate) resources: ResourceLimits,
 }

@@ -12,7 +12,7 @@ use super::linearize::{heading, many};
 use super::{Page, count, of};
 
 /// A history and the results of checking it.
-pub(crate) struct Judged {
+pub(crate) struct IsolationReport {
     pub(crate) name: String,
     pub(crate) history: Transactions,
     pub(crate) findings: Findings,
@@ -28,7 +28,7 @@ const VACUOUS: &str = "no transaction that committed has read anything, so nothi
 const SHOWN: &str =
     "no single read is wrong, and the dependencies that the reads show form no forbidden cycle";
 
-impl Judged {
+impl IsolationReport {
     fn evidence(&self) -> Evidence {
         let level = self.findings.level();
         let mut evidence = Evidence { covered: self.covered(), ..Evidence::default() };
@@ -58,7 +58,7 @@ impl Judged {
         };
         match &verdict {
             Verdict::Holds { .. } => {}
-            Verdict::Violated { reason, .. } => page.row("broken", reason),
+            Verdict::Violated { reason, .. } => page.row("violated", reason),
             Verdict::Inconclusive { why, .. } => row(page, "why", why),
             Verdict::Vacuous { missing } => row(page, "why", &missing.join("; ")),
         }
@@ -125,8 +125,8 @@ impl Judged {
         for &at in anomaly.transactions.iter().take(MOST) {
             let (one, did) = (&listings[at], shortened(self.history.operations(at), "operation"));
             let (fate, place) = (fate(one.fate), place(one, columns));
-            let told = format!("process {}, {fate} ({place}): {}", one.process, did.join(", "));
-            page.row_of(width + 2, &one.name, &told);
+            let printed = format!("process {}, {fate} ({place}): {}", one.process, did.join(", "));
+            page.row_of(width + 2, &one.name, &printed);
         }
         let Some(kind) = anomaly.cycle.iter().map(|it| it.kind.len()).max() else { return };
         page.gap();
@@ -156,7 +156,7 @@ impl Judged {
     }
 
     fn covered(&self) -> String {
-        let mut said = format!(
+        let mut parts = format!(
             "{} of {} on {}",
             of(self.history.listings().len() as u64, "transaction"),
             many(self.processes() as u64, "process", "processes"),
@@ -166,13 +166,13 @@ impl Judged {
             [(Fate::Aborted, "that aborted"), (Fate::Unknown, "of unknown outcome")]
         {
             if self.with(fate) > 0 {
-                said += &format!(", {} {words}", count(self.with(fate) as u64));
+                parts += &format!(", {} {words}", count(self.with(fate) as u64));
             }
         }
         if self.history.skipped > 0 {
-            said += &format!("; {} skipped", of(self.history.skipped as u64, "other event"));
+            parts += &format!("; {} skipped", of(self.history.skipped as u64, "other event"));
         }
-        format!("{said}; {}", of(self.history.reads() as u64, "read"))
+        format!("{parts}; {}", of(self.history.reads() as u64, "read"))
     }
 
     /// Adds the counts and the other levels to the JSON report.
