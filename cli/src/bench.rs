@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_the_clone_is_gone_the_remedy_is_told() {
+    fn a_missing_checkout_is_explained() {
         let Err(Problem(why)) = run_in(Path::new("no/benches"), &["bench"], true) else {
             panic!("there is nothing to run");
         };

@@ -463,7 +463,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_search_is_told_with_a_guess_once_there_is_ground_for_one() {
+    fn progress_has_an_estimate_once_there_is_enough_data() {
         // The start of each level in a search of Raft with three elections.
         let levels = [
             0, 1, 4, 16, 59, 212, 731, 2_366, 7_223, 20_846, 57_104, 149_276, 372_581, 883_637,
@@ -517,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    fn a_campaign_is_told_with_what_was_asked_of_it() {
+    fn progress_of_a_campaign_shows_its_target() {
         let hour = splitbrain::Span::seconds(3_600);
         let parts = |of, of_time, failures, shown| {
             let progress = Progress::Simulating {

@@ -275,7 +275,7 @@ mod tests {
 
     #[cfg(feature = "models")]
     #[test]
-    fn it_answers_its_own_page_and_nobody_else() {
+    fn the_server_answers_only_its_own_page() {
         let catalog = splitbrain_models::catalog();
         let model = catalog.model("raft").expect("a model of the catalog");
         let request =

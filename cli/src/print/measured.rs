@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hits_are_a_rate_and_say_of_how_many_runs() {
+    fn hits_are_a_rate_with_its_sample_size() {
         let rows = [
             Hits { model: "a", bug: "often", runs: 500, failed: 250 },
             Hits { model: "a", bug: "never", runs: 20_000, failed: 0 },
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn guidance_is_told_to_help_to_harm_or_neither() {
+    fn guidance_is_rated_as_helpful_harmful_or_neither() {
         let range = |from: u64| (from..from + 20).collect::<Vec<u64>>();
         let found = |runs: Vec<u64>| Found { millis: vec![1_234; runs.len()], runs };
         let row = |blind, guided| {

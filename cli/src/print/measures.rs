@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn only_all_is_all() {
+    fn only_the_whole_is_100_percent() {
         for (part, whole, text) in
             [(0, 7, "0.0 %"), (999_999, 1_000_000, "99.9 %"), (3, 3, "100 %"), (1, 3, "33.3 %")]
         {

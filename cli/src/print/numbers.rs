@@ -32,7 +32,7 @@ mod tests {
     use super::with_texts;
 
     #[test]
-    fn only_numbers_that_are_rounded_stand_there_twice() {
+    fn only_numbers_that_floats_round_are_repeated_as_text() {
         let largest = (1_u64 << 53) - 1;
         let mut value =
             json!({ "seed": largest, "runs": [{ "run": largest + 1, "low": i64::MIN }] });

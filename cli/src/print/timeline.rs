@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_goes_on_behind_what_never_ended() {
+    fn a_row_continues_after_an_unfinished_operation() {
         check(
             &[
                 bar(0, 0, None, "a long operation"),

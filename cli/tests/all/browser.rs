@@ -1,5 +1,5 @@
-//! The page of `play` in a real browser. Where there is no Chromium, these tests are left out and say so;
-//! `CHROMIUM` names one that must be there.
+//! Tests the `play` page in a browser. Without Chromium, they are skipped with a message.
+//! `CHROMIUM` names a browser that must exist.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -9,20 +9,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde_json::{Value, json};
 
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
-/// What the page is given to come to what a test waits for.
+/// How long a test waits for the page.
 const PATIENCE: u32 = 30;
 
 /// One browser at a time: they take much memory.
 static TURN: Mutex<()> = Mutex::new(());
 
-/// A browser without a window. It is driven by its debugging protocol, through pipes.
+/// A headless browser, driven over pipes by its debugging protocol.
 struct Browser {
     process: Child,
     to: ChildStdin,
     from: BufReader<ChildStdout>,
     session: Option<String>,
     calls: u64,
-    /// What its scripts complained of.
+    /// The errors of its scripts.
     errors: Vec<String>,
     folder: tempfile::TempDir,
     _turn: MutexGuard<'static, ()>,
@@ -46,11 +46,11 @@ fn chromium() -> Option<String> {
 }
 
 impl Browser {
-    /// Starts one, unless there is none; then it says which test is left out.
+    /// Starts a browser, or reports that `test` is skipped.
     fn start(test: &str) -> Option<Browser> {
         let Some(chromium) = chromium() else {
-            // Past the harness, which keeps to itself what tests print that pass.
-            let _ = writeln!(std::io::stderr(), "left out, for there is no Chromium: {test}");
+            // Bypass the test harness, which hides the output of passing tests.
+            let _ = writeln!(std::io::stderr(), "skipped, because there is no Chromium: {test}");
             return None;
         };
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -60,7 +60,7 @@ impl Browser {
         let mut process = Command::new("sh")
             .args(["-c", script, &chromium, "--headless", "--remote-debugging-pipe"])
             .args(["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run"])
-            // It asks nobody but this machine.
+            // Keep it from contacting other hosts.
             .args(["--disable-background-networking", "--disable-component-update"])
             .arg("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
             .arg(format!("--user-data-dir={}", folder.path().join("profile").display()))
@@ -86,7 +86,7 @@ impl Browser {
         Some(browser)
     }
 
-    /// Calls a method of the protocol, and hears meanwhile what scripts complain of.
+    /// Calls a method of the protocol, and collects script errors meanwhile.
     fn call(&mut self, method: &str, parameters: Value) -> Value {
         self.calls += 1;
         let mut call = json!({ "id": self.calls, "method": method, "params": parameters });
@@ -114,7 +114,7 @@ impl Browser {
         }
     }
 
-    /// What an expression comes to on the page.
+    /// Evaluates an expression on the page.
     fn ask(&mut self, expression: &str) -> Value {
         let asked = json!({
             "expression": expression, "awaitPromise": true, "returnByValue": true, "userGesture": true,
@@ -124,7 +124,7 @@ impl Browser {
         answer["result"]["value"].clone()
     }
 
-    /// Waits until something is so on the page, and the page shows it.
+    /// Waits until a condition holds and the page has been drawn.
     fn until(&mut self, is_so: &str) {
         let looks = PATIENCE * 50;
         let came = self.ask(&format!(
@@ -182,7 +182,7 @@ impl Browser {
         panic!("{name} was not saved: {}", self.ask("$('note').textContent"));
     }
 
-    /// Opens a file on the page, as a person does who picks it.
+    /// Opens a file on the page, through its file picker.
     fn pick(&mut self, path: &Path) {
         let input = json!({ "expression": "$('file')" });
         let input = self.call("Runtime.evaluate", input)["result"]["objectId"].clone();
@@ -201,7 +201,7 @@ impl Drop for Browser {
     }
 }
 
-/// `splitbrain play`, as long as a test needs it.
+/// A `splitbrain play` process that is stopped on drop.
 struct Server(Child, String);
 
 impl Server {
@@ -257,7 +257,7 @@ fn a_run_is_made_by_keyboard_alone() {
     browser.go("End", 3);
     browser.press("w");
     browser.until("$('why').ariaPressed === 'true'");
-    // A search can be cancelled, and says what came of it.
+    // A search can be cancelled, and reports its result.
     browser.ask("void find('leader-elected'); moves.cancel()");
     browser.until("$('note').textContent === 'The search was cancelled.'");
     browser.ask("find('two-leaders-at-once-that-is-no-goal')");
@@ -267,6 +267,9 @@ fn a_run_is_made_by_keyboard_alone() {
 
 #[test]
 fn a_link_a_file_and_a_recording_lead_there_and_back() {
+    if !super::thorough() {
+        return;
+    }
     let Some(mut browser) = Browser::start("link, file and recording") else { return };
     let server = Server::of(FILE);
     browser.open(&server.1);
@@ -293,7 +296,7 @@ fn a_link_a_file_and_a_recording_lead_there_and_back() {
     browser.go("Backspace", 7);
     browser.until("!view.steps.at(-1).broken.length");
 
-    // Both open where something else is played.
+    // Both open on a server that plays another scenario.
     let server = Server::of("paxos");
     for path in [&file, &page] {
         browser.open(&server.1);
@@ -309,6 +312,9 @@ fn a_link_a_file_and_a_recording_lead_there_and_back() {
 
 #[test]
 fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
+    if !super::thorough() {
+        return;
+    }
     let Some(mut browser) = Browser::start("a run that does not recover") else { return };
     let server = Server::of("counterexamples/primary_backup-transfer-once.json");
     browser.open(&server.1);
@@ -348,6 +354,9 @@ fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
 
 #[test]
 fn a_stale_link_goes_as_far_as_it_fits() {
+    if !super::thorough() {
+        return;
+    }
     let Some(mut browser) = Browser::start("a stale link") else { return };
     let server = Server::of("raft --scenario election");
     browser.open(&server.1);
@@ -366,7 +375,7 @@ const THIRTY_STEPS: &str = "(async () => {
   }
 })()";
 
-/// What stands beyond the window or its own lane, and headings that nobody can read.
+/// Finds elements that overflow the window or their column, and unreadable headings.
 const OVERFLOW: &str = "[
   ...['header', 'main', 'aside', '#past', '#menu'].map(it => document.querySelector(it))
     .filter(it => it.scrollWidth > it.clientWidth + 1).map(it => `${it.tagName} ${it.id} ${it.scrollWidth} > ${it.clientWidth}`),
@@ -377,8 +386,8 @@ const OVERFLOW: &str = "[
   ...document.documentElement.scrollHeight > innerHeight ? ['the page scrolls'] : [],
 ]";
 
-/// Texts that differ too little from what is behind them (WCAG 2.2, 1.4.3). It compares lightness alone,
-/// which is all that grey leaves of a colour.
+/// Finds text with too little contrast (WCAG 2.2, 1.4.3). It compares only lightness,
+/// so that the result also holds in greyscale.
 const PALE: &str = "(() => {
   const read = text => {
     const numbers = text.match(/[\\d.]+/g).map(Number), unit = text.startsWith('color(') ? 1 : 255;
@@ -404,6 +413,9 @@ const PALE: &str = "(() => {
 
 #[test]
 fn five_nodes_and_thirty_steps_fit_and_are_read_in_dark_light_and_grey() {
+    if !super::thorough() {
+        return;
+    }
     let Some(mut browser) = Browser::start("sizes and colours") else { return };
     let server = Server::of("raft --scenario election --nodes 5");
     browser.open(&server.1);

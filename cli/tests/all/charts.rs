@@ -1,4 +1,4 @@
-//! The pictures of docs/long-runs.md are those of the report that its command writes.
+//! Checks the charts in docs/long-runs.md against a generated report.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use super::splitbrain;
 const PICTURES: [&str; 2] = ["latency", "availability"];
 
 #[test]
-fn the_pictures_of_long_runs_are_those_of_a_report() {
+fn the_charts_in_the_docs_are_current() {
     let folder = tempfile::tempdir().expect("a folder");
     let report = folder.path().join("report.html");
     let command = format!("simulate raft --runs 60 --report {}", report.display());
@@ -23,7 +23,7 @@ fn the_pictures_of_long_runs_are_those_of_a_report() {
         let begins = rest.find("<svg class=\"chart\"").expect("another picture");
         let drawn = between(&rest[begins..], "<svg", "</svg>").expect("its end");
         rest = &rest[begins + drawn.len()..];
-        // By itself a picture has no page that says what its classes are, nor a paper to lie on.
+        // A standalone chart needs the page's styles and a background.
         let alone = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\"{drawn}<style>{style}svg {{ font-family: sans-serif; background: \
              var(--card); }}</style>\n</svg>\n"
@@ -32,7 +32,7 @@ fn the_pictures_of_long_runs_are_those_of_a_report() {
     }
 }
 
-/// What stands between two marks.
+/// Returns the text between two markers.
 fn between<'a>(text: &'a str, begins: &str, ends: &str) -> Option<&'a str> {
     let after = &text[text.find(begins)? + begins.len()..];
     Some(&after[..after.find(ends)?])

@@ -1,4 +1,4 @@
-//! What shells offer while a command line is typed.
+//! Shell completions.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ fn script(shell: &str) -> String {
     String::from_utf8(printed.expect("the binary runs").stdout).expect("text")
 }
 
-/// What bash offers for the last of these words.
+/// Returns bash's completions for the last word.
 #[cfg(unix)]
 fn offered(script: &Path, words: &[&str]) -> Vec<String> {
     let complete = ". \"$0\"; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1))\n\
@@ -24,7 +24,7 @@ fn offered(script: &Path, words: &[&str]) -> Vec<String> {
 
 #[cfg(unix)]
 #[test]
-fn bash_offers_what_there_is_of_the_model_that_is_named() {
+fn bash_completes_names_of_the_given_model() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("splitbrain.bash");
     std::fs::write(&file, script("bash")).expect("written");
@@ -40,6 +40,7 @@ fn bash_offers_what_there_is_of_the_model_that_is_named() {
         ("splitbrain explore lock --ti", "--ticks --time"),
         ("splitbrain check --al", "--all"),
         ("splitbrain help com", "completions"),
+        ("splitbrain check-", "check-isolation check-log"),
     ] {
         let mut found = offered(&file, &line.split(' ').collect::<Vec<_>>());
         found.sort();
@@ -50,7 +51,7 @@ fn bash_offers_what_there_is_of_the_model_that_is_named() {
 }
 
 #[test]
-fn zsh_and_fish_are_told_the_same() {
+fn zsh_and_fish_have_the_same_completions() {
     let (zsh, fish) = (script("zsh"), script("fish"));
     for part in [
         "'multi_paxos:",

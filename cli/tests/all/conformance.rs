@@ -1,4 +1,4 @@
-//! `follow` and `cover` as commands: what they write is read by the others.
+//! `check-log` and `gen-tests`, and how other commands read their files.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -9,7 +9,7 @@ use splitbrain_models::catalog;
 use super::{answer_in, splitbrain};
 
 #[test]
-fn what_tracing_writes_fits() {
+fn a_log_written_by_tracing_conforms() {
     let (code, out, _) = splitbrain("check-log raft cli/tests/logs/tracing.jsonl --no-save --json");
     let answer: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(
@@ -20,7 +20,7 @@ fn what_tracing_writes_fits() {
 }
 
 #[test]
-fn a_mismatch_is_told_by_field_in_json_too() {
+fn json_names_the_field_of_a_mismatch() {
     let (code, out, _) =
         splitbrain("check-log raft_textbook docs/logs/refusal.jsonl --no-save --json");
     let mismatch = &serde_json::from_str::<Value>(&out).expect("JSON")["mismatch"];
@@ -29,7 +29,7 @@ fn a_mismatch_is_told_by_field_in_json_too() {
 }
 
 #[test]
-fn a_made_run_replays_and_its_log_is_followed_to_a_run_that_replays() {
+fn a_generated_test_replays_and_its_log_conforms() {
     let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
     let run = |line: &str, expected: u8| {
         let (code, out, err) =
@@ -101,7 +101,7 @@ fn a_format_problem_exits_with_2_and_its_advice_works() {
 
 const PYTHON_RAFT: &str = include_str!("../../../docs/logs/raft.py");
 
-/// Mistakes in that Raft: a text, what takes its place, and the field in which that shows.
+/// Mutations of that Raft: the original text, its replacement, and the field that reveals it.
 const BUGS: [(&str, &str, &str); 5] = [
     (r#"commit = "follower", 0"#, r#"commit, self.voted_for = "follower", 0, None"#, "voted_for"),
     (" and self.term_at(held) == self.term", "", "commit"),
@@ -115,7 +115,10 @@ fn python(folder: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Ou
 }
 
 #[test]
-fn the_manuals_raft_in_python_fits_both_ways_and_its_mistakes_do_not() {
+fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
+    if !super::thorough() {
+        return;
+    }
     for page in [include_str!("../../../docs/logs.md"), include_str!("../../../docs/cover.md")] {
         let (_, block) = page.split_once("```python\n").expect("an example");
         let (block, _) = block.split_once("```").expect("its end");

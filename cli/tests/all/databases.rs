@@ -1,10 +1,10 @@
-//! The models of `models/databases/` are there with their feature. Without it, the program says how to get them.
+//! The database models need their feature. Without it, the program says how to get them.
 
 use std::process::Command;
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
-/// What the program says to these words, and its exit code.
+/// Returns the output and the exit code of a command.
 fn answer(words: &[&str]) -> (String, Option<i32>) {
     let mut program = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
     let message = program.args(words).output().expect("the binary runs");
@@ -15,7 +15,7 @@ fn answer(words: &[&str]) -> (String, Option<i32>) {
 }
 
 #[test]
-fn each_is_there_or_the_line_of_the_readme_is_said() {
+fn each_model_is_available_or_names_its_feature() {
     let how = "`cargo install --path cli --features databases`";
     assert!(include_str!("../../../README.md").contains(how));
     let pages =

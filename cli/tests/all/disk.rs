@@ -37,7 +37,7 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 /// every file as it was. If there is no `first`, the file `out` holds a short text.
 fn assert_files_survive(writers: &[(&str, &str)]) {
     let disk = FailingDisk::compile();
-    for (first, second) in writers {
+    for (first, second) in writers.iter().take(if super::thorough() { usize::MAX } else { 2 }) {
         let folder = tempfile::tempdir().expect("a folder");
         match first.is_empty() {
             true => fs::write(folder.path().join("out"), "old").expect("written"),

@@ -1,4 +1,4 @@
-//! Guided campaigns on the command line: a failing run can be had again, a corpus is kept and read.
+//! Guided simulation: repeating a failed run, and saving and loading a corpus.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ fn files(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_guided_run_that_fails_is_had_again_by_the_command_that_is_printed() {
+fn the_printed_command_repeats_a_failed_guided_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = folder.path().display();
     let asked = format!("simulate toy --bug forgets-holder --guided --no-shrink --save {place}");
@@ -41,7 +41,7 @@ fn a_guided_run_that_fails_is_had_again_by_the_command_that_is_printed() {
 }
 
 #[test]
-fn a_corpus_is_kept_and_gone_on_from() {
+fn a_corpus_is_saved_and_reused() {
     let folder = tempfile::tempdir().expect("a folder");
     let corpus = folder.path().join("corpus");
     let asked = format!("simulate toy --guided --runs 40 --corpus {}", corpus.display());
@@ -68,7 +68,7 @@ fn a_corpus_is_kept_and_gone_on_from() {
 }
 
 #[test]
-fn what_makes_no_sense_together_is_refused() {
+fn conflicting_flags_are_refused() {
     for (arguments, expected) in [
         ("simulate toy --corpus x", "--guided"),
         ("simulate toy --guided --corpus x --no-save", "--no-save"),
@@ -83,7 +83,7 @@ fn what_makes_no_sense_together_is_refused() {
 }
 
 #[test]
-fn pages_of_what_was_measured_are_written() {
+fn measurement_pages_are_written() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("hits.md");
     let (code, out, err) = answer(&format!("bugs --hits {} --runs 500", path.display()));

@@ -1,4 +1,4 @@
-//! Searches that are killed, that outgrow their memory, or that several processes make.
+//! Searches that are killed, exceed their memory, or are distributed over several processes.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -16,7 +16,7 @@ fn start(arguments: &str) -> Child {
     command.spawn().expect("it runs")
 }
 
-/// Waits until the files of a folder have so many bytes, or the process has ended.
+/// Waits until the files in `folder` total `bytes`, or the process has ended.
 fn wait_for_bytes(process: &mut Child, folder: &Path, bytes: u64) {
     let size = || -> u64 {
         let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
@@ -28,7 +28,10 @@ fn wait_for_bytes(process: &mut Child, folder: &Path, bytes: u64) {
 }
 
 #[test]
-fn a_search_that_is_killed_ten_times_comes_to_the_same_totals() {
+fn a_search_that_is_killed_ten_times_has_the_same_totals() {
+    if !super::thorough() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     let (place, search) = (folder.path().display(), format!("{SEARCH} --no-symmetry"));
     let (code, _, why) = splitbrain(&format!("{search} --resume {place}"));
@@ -49,7 +52,10 @@ fn a_search_that_is_killed_ten_times_comes_to_the_same_totals() {
 
 #[cfg(unix)]
 #[test]
-fn a_search_goes_on_after_its_disk_was_full() {
+fn a_search_resumes_after_its_disk_was_full() {
+    if !super::thorough() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     let search =
         format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", folder.path().display());
@@ -84,7 +90,7 @@ mod hosts {
 
     use super::*;
 
-    /// Lists free ports of these hosts in a file, and returns the flag that names it and the first address.
+    /// Writes a hosts file with free ports, and returns its flag and the first address.
     fn listed(folder: &Path, hosts: &[&str]) -> (String, String) {
         let free: Vec<_> =
             hosts.iter().map(|host| TcpListener::bind((*host, 0)).expect("a port")).collect();
@@ -100,19 +106,19 @@ mod hosts {
         std::array::from_fn(|process| start(&format!("{search} {hosts} --process {process}")))
     }
 
-    /// The exit code, and what it prints but for how it searched.
+    /// Returns the exit code and the report, or all output if there is no full report.
     fn ended(process: Child) -> (Option<i32>, String) {
         let ran = process.wait_with_output().expect("it ends");
         let out = String::from_utf8_lossy(&ran.stdout);
-        let out = match (out.split_once("  searched"), out.split_once("  invariants")) {
-            (Some((before, _)), Some((_, after))) => format!("{before}{after}"),
-            _ => format!("{out}{}", String::from_utf8_lossy(&ran.stderr)),
+        let out = match out.contains("  invariants") {
+            true => out.into_owned(),
+            false => format!("{out}{}", String::from_utf8_lossy(&ran.stderr)),
         };
         (ran.status.code(), out)
     }
 
     #[test]
-    fn two_processes_say_what_one_says() {
+    fn two_processes_report_the_same_as_one() {
         let folder = tempfile::tempdir().expect("a folder");
         let mut searches = vec![SEARCH.to_string(), format!("{SEARCH} --no-symmetry")];
         for model in splitbrain_models::catalog().models() {
@@ -128,7 +134,7 @@ mod hosts {
 
     #[cfg(unix)]
     #[test]
-    fn a_lost_process_ends_the_others_and_fewer_go_on() {
+    fn a_lost_process_stops_the_others_and_fewer_can_resume() {
         for signal in ["KILL", "STOP"] {
             let folder = tempfile::tempdir().expect("a folder");
             let place = folder.path().display();
@@ -194,6 +200,9 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
+    if !super::thorough() {
+        return;
+    }
     for limit in ["-v 150000", "-d 40000"] {
         let limited =
             format!(r#"ulimit {limit}; exec "$0" explore raft --elections 4 --crashes 2"#);
@@ -210,6 +219,9 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
+    if !super::thorough() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     let search = format!("{SEARCH} --no-symmetry --checkpoint {}", folder.path().display());
     assert_eq!(splitbrain(&search).0, 0);

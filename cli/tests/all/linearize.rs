@@ -1,5 +1,5 @@
-//! `linearize`: what it prints of the histories beside this file, its exit codes, and every bad input.
-//! `GOLDENS=write cargo test` writes the goldens anew.
+//! `linearize`: its reports, exit codes and errors.
+//! `GOLDENS=write cargo test` updates the goldens.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -13,7 +13,7 @@ use splitbrain_cli::inside::Stopwatch;
 use super::golden::golden;
 use super::{Answer, answer_in};
 
-/// Answers a command line. It needs no models.
+/// Runs a command with an empty catalog.
 fn answer(folder: &Path, arguments: &str) -> Answer {
     answer_in(folder, "splitbrain", &Catalog::new(), arguments)
 }
@@ -23,7 +23,7 @@ fn histories() -> &'static Path {
 }
 
 #[test]
-fn every_history_is_told_as_its_golden_says() {
+fn reports_of_histories_match_their_goldens() {
     for (name, arguments, code) in [
         ("register", "DIR/register.jsonl", 0),
         ("register-initial", "DIR/register.jsonl --initial 0", 1),
@@ -89,14 +89,14 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
     }
 }
 
-/// What is said of a history whose last event is not whole, in JSON and in EDN.
+/// The errors for a truncated last event, in JSON and in EDN.
 const CUT_OFF: &str = "what begins here has no `}` at its end; is the file cut off?";
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
 
 #[test]
-fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
+fn invalid_histories_are_refused_with_a_location_and_advice() {
     let invoke = r#"{"process": 0, "type": "invoke", "f": "write", "value": 1}"#;
     let ok = r#"{"process": 0, "type": "ok", "f": "write"}"#;
     let read = r#"{"process": 0, "type": "invoke", "f": "read"}"#;
@@ -290,9 +290,9 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
     assert!(err.contains("cannot read DIR/none.edn"), "{err}");
 }
 
-/// What an object of each kind may answer, and what it may not. Operations are one after the other.
+/// Valid and invalid results for each kind of object, in sequential histories.
 #[test]
-fn objects_are_held_to_what_they_are() {
+fn each_object_is_checked_against_its_specification() {
     let did = |f: &str, asked: &str, answered: &str| {
         format!("0 :invoke :{f} {asked}\n0 :ok :{f} {answered}\n")
     };
@@ -361,7 +361,7 @@ fn objects_are_held_to_what_they_are() {
 }
 
 #[test]
-fn a_folder_of_jepsen_has_a_history_and_that_may_be_packed() {
+fn a_jepsen_directory_is_read_even_if_gzipped() {
     let folder = tempfile::tempdir().expect("a folder");
     let (code, _, err) = answer(folder.path(), "linearize DIR");
     assert_eq!(code, 2);
@@ -391,7 +391,7 @@ fn a_folder_of_jepsen_has_a_history_and_that_may_be_packed() {
 }
 
 #[test]
-fn histories_are_read_as_people_have_them() {
+fn common_history_formats_are_read() {
     let events = [
         r#"{"process": 0, "type": "invoke", "f": "write", "value": 1, "time": 10}"#,
         r#"{"process": 0, "type": "ok", "f": "write", "value": 1, "time": 20}"#,
@@ -417,7 +417,7 @@ fn histories_are_read_as_people_have_them() {
         {"ClientId": 0, "Input": {"op": "put", "key": "a", "value": 1}, "Call": 10, "Return": 20}
         {"ClientId": 1, "Input": {"op": "get", "key": "a"}, "Output": {"value": 1}, "Call": 5, "Return": 40}"#;
     let apart = [events[2], events[3], events[0], events[1]].join("\n");
-    // A cas or a write, and the read of 2 behind it.
+    // A cas or a write, and the read of 2 after it.
     let after = |f: &str, value: &str, output: &str| {
         format!(
             r#"{{"client": 0, "op": "write", "value": 1, "start": 1, "end": 2}}
@@ -492,7 +492,7 @@ fn histories_are_read_as_people_have_them() {
 }
 
 #[test]
-fn a_history_that_holds_says_where_the_faults_left_nothing_to_be_wrong() {
+fn a_pass_notes_faults_during_which_nothing_succeeded() {
     let fault = ":nemesis :info :start nil\n";
     let (write, read) =
         ("0 :invoke :write 1\n0 :ok :write 1\n", "0 :invoke :read nil\n0 :ok :read 1\n");
@@ -528,7 +528,7 @@ fn a_history_that_holds_says_where_the_faults_left_nothing_to_be_wrong() {
 }
 
 #[test]
-fn what_a_wrong_key_left_undecided_is_told() {
+fn a_violation_lists_the_undecided_keys() {
     // Each value is written twice at once, so that it takes long to find an order.
     let hard = |key: usize| {
         let mut text = String::new();
@@ -552,7 +552,7 @@ fn what_a_wrong_key_left_undecided_is_told() {
     let folder = tempfile::tempdir().expect("a folder");
     let write = |history| std::fs::write(folder.path().join("history"), history).expect("a file");
     let one_line = |out: &str| out.split_whitespace().collect::<Vec<_>>().join(" ");
-    // Without a limit, a wrong key is found behind one that is hard.
+    // Without a limit, a violated key is found after one that is slow to check.
     write([hard(1), wrong(8)].concat());
     let (code, out, err) = answer(folder.path(), "linearize DIR/history --as key-value");
     assert_eq!(code, 1, "{out}{err}");
@@ -578,19 +578,19 @@ fn what_a_wrong_key_left_undecided_is_told() {
     }
 }
 
-/// What a client of a drawn history is at.
+/// The state of a client in a random history.
 #[derive(Clone, Copy)]
 enum Client {
     Idle,
-    /// It wants to write that, or to read.
+    /// It has invoked a write of this value, or a read.
     Asks(Option<u64>),
-    /// It wrote or read that, and has not heard of it.
+    /// Its operation has taken effect, but has not returned.
     Done(&'static str, u64),
 }
 
-/// A history of one register as eight clients saw it, written as Jepsen writes it. Each operation takes
-/// effect at a drawn moment between its beginning and its end. If it is to be wrong, the first read that
-/// ends in its second half finds what nobody wrote.
+/// Returns a random history of one register with eight clients, in Jepsen's format. Each operation
+/// takes effect between its start and its end. If `wrong` is set, the first read that ends in the
+/// second half returns a value that was never written.
 fn drawn(operations: u64, mut wrong: bool) -> String {
     let mut state = operations;
     let mut below = |bound: u64| {
@@ -636,7 +636,7 @@ fn drawn(operations: u64, mut wrong: bool) -> String {
     text
 }
 
-/// Looks at a drawn history in a file, and says what that took in seconds and in megabytes.
+/// Checks a random history, and returns the seconds and megabytes that it took.
 fn measured(operations: u64, wrong: bool) -> (f64, u64) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("long.edn"), drawn(operations, wrong)).expect("a file");
@@ -653,12 +653,12 @@ fn measured(operations: u64, wrong: bool) -> (f64, u64) {
 }
 
 #[test]
-fn ten_thousand_operations_are_looked_at_and_one_is_found_wrong() {
+fn one_wrong_read_is_found_among_ten_thousand_operations() {
     measured(10_000, false);
     measured(10_000, true);
 }
 
-/// What docs/linearize.md says of long histories.
+/// Checks the documented cost of long histories.
 #[test]
 #[ignore = "it measures, and takes a release build"]
 fn a_million_operations_take_seconds() {

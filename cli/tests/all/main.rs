@@ -1,35 +1,37 @@
-//! The command line: what it answers, prints and writes, and what the pages of the repository say of it. One
-//! program, so that the models are linked once.
+//! The tests of the command line, in one program so that the models are linked once.
+//! `THOROUGH=1` adds the expensive cases.
 
 mod browser;
+mod campaigns;
 mod charts;
 mod completions;
 mod conformance;
 mod databases;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod disk;
+mod docs;
 #[path = "../../../tests/each.rs"]
 mod each;
 mod exit_codes;
-mod faults;
 #[path = "../../../tests/golden.rs"]
 mod golden;
 mod guided;
+mod invalid_models;
+mod isolation;
 mod large;
 mod linearize;
-mod long;
 #[path = "../../examples/toy/model.rs"]
 mod model;
 mod numbers;
+mod old_names;
 mod packages;
 mod pages;
 mod play;
 mod process;
-mod prose;
-mod readme;
 mod saved;
-mod serialize;
+mod scenarios;
 mod shards;
+mod summaries;
 mod toy;
 
 use std::path::Path;
@@ -37,10 +39,15 @@ use std::process::Command;
 
 use splitbrain::catalog::Catalog;
 
-/// The exit code of a command line, what it prints, and what it complains of.
+/// Returns whether to run the expensive cases too.
+fn thorough() -> bool {
+    ["THOROUGH", "DEEP"].iter().any(|name| std::env::var_os(name).is_some())
+}
+
+/// The exit code, standard output and standard error of a command.
 type Answer = (u8, String, String);
 
-/// Answers a command line of these models.
+/// Runs a command on `catalog`, in this process.
 fn answer(name: &'static str, catalog: &Catalog, arguments: &str) -> Answer {
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let words = [name].into_iter().chain(arguments.split_whitespace()).map(String::from);
@@ -49,14 +56,14 @@ fn answer(name: &'static str, catalog: &Catalog, arguments: &str) -> Answer {
     (code, text(out), text(err))
 }
 
-/// Answers a command line in which `DIR` stands for a folder, and so does in the answer.
+/// Runs a command. `DIR` stands for `folder`, in both the arguments and the output.
 fn answer_in(folder: &Path, name: &'static str, catalog: &Catalog, arguments: &str) -> Answer {
     let folder = folder.display().to_string();
     let (code, out, err) = answer(name, catalog, &arguments.replace("DIR", &folder));
     (code, out.replace(&folder, "DIR"), err.replace(&folder, "DIR"))
 }
 
-/// Answers a command line of the toy.
+/// Runs a command on the toy model.
 fn toy(arguments: &str) -> Answer {
     answer("toy", &Catalog::new().with(model::LockModel), arguments)
 }
@@ -66,7 +73,7 @@ fn toy_in(folder: &Path, arguments: &str) -> Answer {
     answer_in(folder, "toy", &Catalog::new().with(model::LockModel), arguments)
 }
 
-/// Runs the program itself, in the repository: files are named as they lie there.
+/// Runs the binary in the repository's root.
 fn splitbrain(arguments: &str) -> Answer {
     let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");

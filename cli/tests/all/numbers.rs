@@ -1,4 +1,4 @@
-//! Seeds that JavaScript and jq would round survive them, in files and in answers in JSON.
+//! Large seeds survive rounding by JavaScript and jq, in files and in JSON output.
 
 use std::fs;
 use std::path::Path;
@@ -13,7 +13,7 @@ fn answer(arguments: &str) -> (u8, String) {
     (code, out + &err)
 }
 
-/// What JavaScript and jq 1.6 make of a value: each of its numbers has been a float.
+/// Rounds every number to a float, as JavaScript and jq 1.6 do.
 fn through_floats(value: &Value) -> Value {
     match value {
         Value::Array(items) => items.iter().map(through_floats).collect(),
@@ -65,7 +65,7 @@ fn counterexamples_keep_their_seed_and_run() {
 }
 
 #[test]
-fn campaigns_go_on_from_their_books() {
+fn campaigns_resume_from_their_files() {
     let folder = tempfile::tempdir().expect("a folder");
     let campaign_file = folder.path().join("campaign.json");
     let asked = format!("simulate toy --seed {SEED} --first-run {ONE_MORE} --keep-going --no-save");
@@ -79,7 +79,7 @@ fn campaigns_go_on_from_their_books() {
 }
 
 #[test]
-fn answers_in_json_have_the_number_and_beside_it_the_text() {
+fn json_has_large_numbers_as_text_too() {
     let read = |seed: u64| -> Value {
         let (_, out) = answer(&format!("simulate toy --runs 5 --json --seed {seed}"));
         serde_json::from_str(&out).expect("a document")

@@ -1,5 +1,5 @@
-//! What cargo knows of the repository: every published package says what it is, and its page needs nothing
-//! of this repository; every command for cargo in its texts names what there is.
+//! Checks the metadata and README of each published package, and that the Cargo commands in docs
+//! and comments name existing targets.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -28,7 +28,7 @@ fn no_two_examples_have_one_name() {
 }
 
 #[test]
-fn every_published_package_has_a_page_that_stands_by_itself() {
+fn every_published_package_has_a_self_contained_readme() {
     let packages = packages();
     let published = packages.iter().filter(|package| package["publish"].is_null());
     let mut pages = 0;
@@ -52,7 +52,7 @@ fn every_published_package_has_a_page_that_stands_by_itself() {
     assert_eq!(pages, 10);
 }
 
-/// The files of a folder that people read, each with its text. The adapters are a workspace of their own.
+/// Collects the Markdown and Rust files. The adapters are a separate workspace.
 fn texts(folder: &Path, into: &mut Vec<(String, String)>) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -66,7 +66,7 @@ fn texts(folder: &Path, into: &mut Vec<(String, String)>) {
 }
 
 #[test]
-fn commands_for_cargo_name_packages_and_programs_that_there_are() {
+fn cargo_commands_name_existing_targets() {
     let packages = packages();
     let targets = packages.iter().flat_map(|it| it["targets"].as_array().expect("targets"));
     let of_target =

@@ -1,6 +1,6 @@
-//! docs/models.md and the pages of the models say what the models say, with the figures that
-//! exploration counts. The large scenarios' figures are written by `list --markdown docs/models.md
-//! --deep`, and kept here as they are.
+//! Checks that docs/models.md and the model pages are current, including their state
+//! counts. Those of large scenarios come from `list --markdown docs/models.md
+//! --deep`, and are not recounted here.
 
 use std::path::{Path, PathBuf};
 
@@ -20,7 +20,10 @@ fn files(folder: &Path) -> Vec<(String, PathBuf)> {
 }
 
 #[test]
-fn the_pages_of_the_models_say_what_the_engines_say() {
+fn the_generated_model_pages_are_current() {
+    if !super::thorough() {
+        return;
+    }
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let there = docs.join("models");
     let folder = tempfile::tempdir().expect("a folder");
@@ -47,7 +50,16 @@ fn the_pages_of_the_models_say_what_the_engines_say() {
 }
 
 #[test]
-fn every_figure_of_an_explored_scenario_is_told() {
+fn a_page_is_generated_for_each_model() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (code, _, err) = super::toy_in(folder.path(), "list --markdown DIR/models.md");
+    assert_eq!(code, 0, "{err}");
+    let page = std::fs::read_to_string(folder.path().join("models/toy.md")).expect("a page");
+    assert!(page.contains("one-inside") && page.contains("always-grants"), "{page}");
+}
+
+#[test]
+fn every_explored_scenario_has_its_figures() {
     let pages = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/models");
     for (name, path) in files(&pages) {
         let text = std::fs::read_to_string(path).expect("text");
@@ -59,7 +71,7 @@ fn every_figure_of_an_explored_scenario_is_told() {
 }
 
 #[test]
-fn a_model_is_shown_with_what_its_simulated_runs_must_come_to() {
+fn show_prints_the_progress_goal_once() {
     let (code, shown, err) = splitbrain("show raft");
     assert_eq!(code, 0, "{err}");
     let goal = "A command is answered. In each run, within 600s after faults stop.";

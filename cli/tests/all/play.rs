@@ -12,7 +12,7 @@ use splitbrain_models::catalog;
 use super::answer;
 use super::each::with_each;
 
-/// Does something with each saved counterexample: its text, its place, its model, and what steps through it.
+/// Calls `check` with the text, path, model and player of each saved counterexample.
 fn with_each_file(check: impl Fn(&str, &str, &dyn AnyModel, &Play)) {
     let catalog = catalog();
     for path in files() {
@@ -23,15 +23,19 @@ fn with_each_file(check: impl Fn(&str, &str, &dyn AnyModel, &Play)) {
     }
 }
 
-/// The saved counterexamples.
+/// Returns the saved counterexamples: all with `THOROUGH=1`, or else every eighth and one of Raft.
 fn files() -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../counterexamples");
     let entries = std::fs::read_dir(folder).expect("a folder");
     let paths = entries.map(|entry| entry.expect("an entry").path());
-    let files: Vec<PathBuf> =
+    let mut files: Vec<PathBuf> =
         paths.filter(|path| path.extension().is_some_and(|it| it == "json")).collect();
     assert!(files.len() > 100, "{} files", files.len());
-    files
+    files.sort();
+    let is_tried = |(index, path): &(usize, PathBuf)| {
+        super::thorough() || index % 8 == 0 || path.ends_with("raft-forgot-vote.json")
+    };
+    files.into_iter().enumerate().filter(is_tried).map(|(_, path)| path).collect()
 }
 
 #[test]
@@ -47,7 +51,7 @@ fn every_scenario_has_a_first_menu() {
 }
 
 #[test]
-fn every_counterexample_leads_to_what_it_breaks() {
+fn every_counterexample_plays_to_its_violation() {
     with_each_file(|text, place, _, play| {
         let codes = play.look("").recorded;
         let view = play.look(&codes.join("."));
@@ -91,13 +95,11 @@ fn every_counterexample_is_drawn_in_every_format() {
         assert_eq!((code, err.as_str()), (0, ""), "{path} as {format}");
         out
     };
-    // `.ci/run` draws them all.
-    let apart = if std::env::var_os("THOROUGH").is_some() { 1 } else { 4 };
-    with_each(files().into_iter().step_by(apart), |path| {
+    with_each(files(), |path| {
         let file = std::fs::read_to_string(&path).expect("a file");
         let place = path.display().to_string();
         let model = catalog.model_of(&file, &place).expect("a model of the catalog");
-        // What does not recover goes on behind the steps of its file.
+        // A run that does not recover continues after the steps in its file.
         let steps = model.story(&file, &place).expect("a sound file").steps.len();
         assert!(printed(&path, "text").contains("Step by step"));
         is_drawing(&printed(&path, "svg"));
@@ -108,7 +110,7 @@ fn every_counterexample_is_drawn_in_every_format() {
     });
 }
 
-/// Nothing that is said stands beyond its edges.
+/// Asserts that no text overflows the picture.
 fn is_drawing(picture: &str) {
     let number = |element: &str, name: &str| -> f64 {
         let (_, rest) = element.split_once(&format!("{name}=\"")).expect(name);
@@ -172,7 +174,7 @@ fn is_itf(trace: &str, steps: usize) {
     }
 }
 
-/// As ADR-015 of Apalache has it.
+/// Asserts that the trace follows Apalache's ADR-015.
 fn is_expression(value: &Value) {
     match value {
         Value::Bool(_) | Value::String(_) => {}

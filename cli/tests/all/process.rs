@@ -1,4 +1,4 @@
-//! What only a process shows: its exit code, a reader that goes away, Ctrl-C, limits.
+//! Behaviour that needs a real process: exit codes, closed pipes, signals and limits.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
@@ -54,23 +54,26 @@ fn a_reader_that_goes_away_is_no_failure() {
 }
 
 #[test]
-fn what_nobody_reads_any_more_is_not_begun() {
+fn no_check_starts_after_the_pipe_is_closed() {
     let mut child =
         splitbrain("check lock --runs 20").stdout(Stdio::piped()).spawn().expect("it runs");
     let mut first = [0; 1];
     let mut pipe = child.stdout.take().expect("a pipe");
-    pipe.read_exact(&mut first).expect("the first check is told");
+    pipe.read_exact(&mut first).expect("the first check is printed");
     drop(pipe);
-    assert_eq!(child.wait().expect("it ends").code(), Some(3), "others were not begun");
+    assert_eq!(child.wait().expect("it ends").code(), Some(3), "the others were not started");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn progress_that_cannot_be_written_ends_nothing() {
+fn a_failure_to_write_progress_is_ignored() {
     let full = || std::fs::File::create("/dev/full").expect("a full disk");
     let printed = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
     assert_eq!(printed.status.code(), Some(0), "{}", String::from_utf8_lossy(&printed.stdout));
-    // Lines of progress are five seconds apart.
+    if !super::thorough() {
+        return;
+    }
+    // Progress lines are five seconds apart.
     let long = || {
         let mut long = splitbrain("simulate lock --for 6s --threads 1");
         long.stdout(Stdio::piped());
@@ -121,7 +124,7 @@ fn whatever_reads_a_file_reads_standard_input_too() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_path_that_is_no_text_is_told_as_it_can_be() {
+fn a_path_that_is_not_utf8_is_printed_lossily() {
     use std::os::unix::ffi::OsStrExt as _;
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
@@ -136,7 +139,7 @@ fn a_path_that_is_no_text_is_told_as_it_can_be() {
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let counterexample =
         repository.join("counterexamples/raft-forgot-vote.json").display().to_string();
-    // What is reached is also what simulated runs must come to.
+    // This goal is also the progress goal of simulation.
     for arguments in
         [&format!("explain {counterexample} --json --out"), "reach lock acquired --json --out"]
     {
@@ -163,9 +166,9 @@ fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     assert!(!help("simulate raft -h").contains("--acceptors"));
 }
 
-/// Two nodes of three are cut off for most of the time: clients wait, and nothing is broken.
+/// Two of three nodes are isolated for most of the run, so clients wait but nothing is violated.
 #[test]
-fn a_note_of_runs_names_one_of_them_and_the_command_that_shows_it() {
+fn a_note_about_runs_has_a_command_that_repeats_one() {
     let folder = tempfile::tempdir().expect("a folder");
     let plan = folder.path().join("bridge.toml");
     let cut = |way: &str| {
@@ -184,15 +187,16 @@ fn a_note_of_runs_names_one_of_them_and_the_command_that_shows_it() {
 
 #[test]
 fn limits_end_with_what_was_covered() {
-    for (arguments, why) in [
+    let limits = [
         ("explore raft --elections 4 --crashes 2 --time 300ms", "out of time (--time 300ms)"),
         (
             "explore raft --elections 4 --crashes 2 --memory 20M --no-spill",
             "out of memory (--memory 20M)",
         ),
-        // Its tables are too large, and those stay in memory.
+        // Spilling does not help, because the tables stay in memory.
         ("explore raft --elections 4 --crashes 2 --memory 20M", "out of memory"),
-    ] {
+    ];
+    for (arguments, why) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
         let ended = output(arguments);
         let text = String::from_utf8_lossy(&ended.stdout);
         assert_eq!(ended.status.code(), Some(3), "{arguments}: {text}");
@@ -225,7 +229,7 @@ fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
 }
 
 #[test]
-fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
+fn distinct_counterexamples_are_printed_and_saved() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = folder.path().display();
     let printed = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {place}"));
@@ -241,7 +245,7 @@ fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
 
 #[cfg(unix)]
 #[test]
-fn what_is_interrupted_ends_with_what_was_covered() {
+fn an_interrupted_search_reports_what_it_covered() {
     for signal in ["-INT", "-TERM"] {
         let mut child = splitbrain("explore raft --elections 6 --crashes 3")
             .stdout(Stdio::piped())
@@ -285,7 +289,7 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
     assert!(value["other_failures"].is_null() && value["failure"]["run"].is_number());
 }
 
-/// What the server at that address answers.
+/// Returns the body of the server's response.
 fn fetched(address: &str, method: &str, path: &str) -> String {
     let mut stream = std::net::TcpStream::connect(address).expect("it listens");
     let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
@@ -305,7 +309,7 @@ fn the_web_explorer_keeps_to_the_depth_and_the_budgets_asked_for() {
     let address = line.split(['/', ';']).nth(2).expect("an address").to_string();
     // A test that fails leaves no server behind.
     let answers = std::panic::catch_unwind(|| {
-        // The server begins behind that line.
+        // The server starts after printing that line.
         let listens = |_| {
             std::thread::sleep(Duration::from_millis(10));
             std::net::TcpStream::connect(&address).is_ok()
@@ -337,7 +341,8 @@ fn commands_that_are_printed_can_be_pasted() {
         shell.args(["-c", line]).current_dir(folder.path()).env_remove("RUST_LOG");
         shell.env("PATH", format!("{}:{path}", binaries.display())).output().expect("a shell")
     };
-    for place in ["it's $HOME", "-f \"*\" `ls`;#"] {
+    let places = ["-f \"*\" `ls`;#", "it's $HOME"];
+    for place in places.into_iter().take(if super::thorough() { 2 } else { 1 }) {
         let asked = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
         let mut found = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
         found.args(asked.split(' ')).arg(format!("--save={place}")).current_dir(folder.path());
@@ -359,7 +364,7 @@ fn commands_that_are_printed_can_be_pasted() {
 }
 
 #[test]
-fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
+fn a_killed_campaign_resumes_with_the_same_result() {
     let folder = tempfile::tempdir().expect("a folder");
     let campaign_file = folder.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";
@@ -385,17 +390,18 @@ fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
 
 #[cfg(unix)]
 #[test]
-fn ctrl_c_leaves_the_books_of_an_open_campaign() {
+fn ctrl_c_saves_the_campaign_file_and_the_report() {
     let folder = tempfile::tempdir().expect("a folder");
     let (campaign_file, report) =
         (folder.path().join("campaign.json"), folder.path().join("report.html"));
     let (kept, printed) = (campaign_file.display(), report.display());
-    let mut child =
-        splitbrain(&format!("simulate raft --for 1h --campaign {kept} --report {printed}"))
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("it runs");
+    let mut child = splitbrain(&format!(
+        "simulate raft --for 1h --details --campaign {kept} --report {printed}"
+    ))
+    .stdout(Stdio::piped())
+    .stderr(Stdio::null())
+    .spawn()
+    .expect("it runs");
     while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }

@@ -1,4 +1,4 @@
-//! A campaign in shards comes to what one machine comes to, or says which part does not fit.
+//! Merged shards give the same result as one machine, or an error that names the bad shard.
 
 use std::fs;
 use std::path::Path;
@@ -40,7 +40,7 @@ fn merged_shards_report_what_one_machine_reports() {
         ("toy --runs 3 --preset crashes", 3),
         ("toy --runs 35", 1),
         ("toy --runs 40 --bug forgets-holder", 8),
-        // It fails in two ways, and a shard may meet the one first that the campaign does not keep.
+        // Of its two kinds of failure, a shard may first see the one that is not kept.
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),
     ] {
         let folder = tempdir().expect("a folder");
@@ -72,7 +72,7 @@ fn a_failure_that_ends_the_campaign_needs_no_later_shard() {
 }
 
 #[test]
-fn an_unfinished_shard_is_refused_and_goes_on() {
+fn an_unfinished_shard_cannot_be_merged_but_resumes() {
     let folder = tempdir().expect("a folder");
     let (folder, merge) = (folder.path(), "toy --runs 40 --merge DIR/1");
     let shard = "toy --runs 40 --shard 1/1 --campaign DIR/1";
@@ -136,7 +136,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
 }
 
 #[test]
-fn a_shard_whose_runs_go_otherwise_here_is_refused() {
+fn a_shard_whose_runs_differ_here_is_refused() {
     let model: &dyn AnyModel = &LockModel;
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
     let (campaign, mut digests) = (Campaign::new(2, 1), Vec::new());

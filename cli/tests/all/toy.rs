@@ -1,25 +1,25 @@
-//! The command line on a catalog of one's own: what every command prints, its exit code, and every
-//! bad input. `GOLDENS=write cargo test` writes the goldens anew.
+//! The output, exit codes and errors of every command, on the toy model.
+//! bad `GOLDENS=write cargo test` updates the goldens.
 
 use std::path::Path;
 
 use super::golden::golden;
 use super::toy_in;
 
-/// What came of a command line.
+/// The result of a command.
 struct Answered {
     code: u8,
     out: String,
     err: String,
 }
 
-/// Answers a command line in which `DIR` stands for a folder.
+/// Runs a command in which `DIR` stands for `folder`.
 fn answer(folder: &Path, arguments: &str) -> Answered {
     let (code, out, err) = toy_in(folder, arguments);
     Answered { code, out, err }
 }
 
-/// A folder with the counterexamples of both bugs, and one made long.
+/// Returns a folder with a counterexample of each bug, one of them not shrunk.
 fn with_found() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     for (arguments, code) in [
@@ -31,8 +31,8 @@ fn with_found() -> tempfile::TempDir {
     folder
 }
 
-/// A report with its diagrams left out: how they are drawn is the engine's business, and its
-/// goldens'. `explain` is looked at whole.
+/// Removes the diagrams from a report, because the engine has its own goldens for
+/// them. The output of `explain` is compared in full.
 fn without_diagrams(report: &str) -> String {
     let mut drawing = false;
     let mut kept = String::new();
@@ -84,6 +84,7 @@ fn every_command_prints_what_its_golden_says() {
         ("bugs", "bugs toy --runs 200 --markdown DIR/bugs.md --save DIR/bugs", 0),
         ("bugs-not-reached", "bugs --runs 1 --seed 2", 3),
         ("explore", "explore toy --clients 3", 0),
+        ("explore-details", "explore toy --clients 3 --details", 0),
         ("explore-bug", "explore toy --bug always-grants --all-invariants --no-save", 1),
         ("explore-not-reachable", "explore toy --bug forgets-holder --crashes 0", 3),
         ("explore-states", "explore toy --states 5", 3),
@@ -96,6 +97,7 @@ fn every_command_prints_what_its_golden_says() {
             3,
         ),
         ("simulate", "simulate toy --runs 100 --seed 7", 0),
+        ("simulate-details", "simulate toy --progress 1 --runs 100 --no-save --details", 1),
         ("simulate-bug", "simulate toy --bug always-grants --save DIR/simulate", 1),
         (
             "simulate-keep-going",
@@ -189,7 +191,7 @@ fn json_is_one_document_that_names_its_exit_code() {
 }
 
 #[test]
-fn what_was_covered_is_told_only_if_asked_for_and_changes_nothing_else() {
+fn coverage_is_printed_on_request_and_changes_nothing_else() {
     let folder = tempfile::tempdir().expect("a folder");
     for (without, asked) in [("", "--coverage"), ("--json", "--json --coverage")] {
         let plain = answer(folder.path(), &format!("explore toy {without}")).out;
@@ -250,7 +252,7 @@ fn a_plan_that_is_printed_can_be_given_and_makes_the_same_run() {
             assert_eq!(answer(folder.path(), &again).out, printed.out);
         }
     }
-    // The command that makes a failing run again names the plan: of the run that shows the bug.
+    // The command that repeats a failed run names the plan file.
     let printed = answer(folder.path(), "simulate toy --first-run 3 --print-plan");
     std::fs::write(&plan, &printed.out).expect("a file");
     let failing = "simulate toy --bug always-grants --no-save --plan DIR/plan.toml";
@@ -286,7 +288,7 @@ fn refused(folder: &Path, arguments: &str, words: &[&str]) {
 }
 
 #[test]
-fn a_run_that_makes_no_progress_is_told_in_every_format() {
+fn a_stalled_run_is_rendered_in_every_format() {
     let folder = tempfile::tempdir().expect("a folder");
     let found = answer(folder.path(), "simulate toy --progress 1 --runs 100 --save DIR");
     assert_eq!(found.code, 1, "{}", found.err);
@@ -309,7 +311,7 @@ fn a_run_that_makes_no_progress_is_told_in_every_format() {
 }
 
 #[test]
-fn requests_that_make_no_sense_are_refused_in_one_paragraph() {
+fn invalid_requests_are_refused_in_one_line() {
     let folder = with_found();
     let table: &[(&str, &[&str])] = &[
         ("show nothing", &["no model `nothing`", "toy"]),
@@ -329,18 +331,20 @@ fn requests_that_make_no_sense_are_refused_in_one_paragraph() {
             &["no invariant `enters-agin`", "`enters-again`"],
         ),
         ("explore toy --progress 1 --only enters-again", &["no invariant `enters-again`"]),
-        ("simulate toy --runs 2 --first-run 18446744073709551615", &["numbers end at"]),
+        ("simulate toy --runs 2 --first-run 18446744073709551615", &["run numbers end at"]),
         ("simulate toy --plan DIR/none.toml", &["cannot read", "DIR/none.toml"]),
         ("simulate toy --plan DIR/GRANTS", &["DIR/", "line 1 of the plan", "--print-plan"]),
-        ("explore toy --web 192.0.2.1:80", &["cannot listen on 192.0.2.1:80"]),
+        ("explore toy --web BUSY", &["cannot listen on 127.0.0.1:"]),
         ("replay DIR/none.json", &["cannot read", "DIR/none.json"]),
         ("shrink DIR/none.json", &["cannot read", "DIR/none.json"]),
         ("explain DIR/none.json", &["cannot read", "DIR/none.json"]),
         ("explain DIR/GRANTS --out DIR/GRANTS/one.txt", &["cannot write", "nothing was written"]),
         ("shrink DIR/GRANTS --out DIR/GRANTS/one.json", &["cannot write", "nothing was written"]),
     ];
+    let busy = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let busy_address = busy.local_addr().expect("an address").to_string();
     for (arguments, words) in table {
-        let arguments = arguments.replace("GRANTS", GRANTS);
+        let arguments = arguments.replace("GRANTS", GRANTS).replace("BUSY", &busy_address);
         refused(folder.path(), &arguments, words);
         let answered = answer(folder.path(), &arguments);
         assert_eq!(answered.err.lines().count(), 1, "{arguments}: {}", answered.err);
@@ -348,7 +352,7 @@ fn requests_that_make_no_sense_are_refused_in_one_paragraph() {
 }
 
 #[test]
-fn flags_that_make_no_sense_are_refused() {
+fn invalid_flags_are_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     for (arguments, words) in [
         ("check", "<MODEL>"),
@@ -405,7 +409,7 @@ fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
 }
 
 #[test]
-fn a_file_that_was_asked_for_is_tried_before_the_work() {
+fn output_paths_are_checked_before_the_work() {
     let folder = with_found();
     for arguments in [
         "simulate toy --report DIR/GRANTS/report.html",
@@ -451,7 +455,7 @@ fn counterexamples_of_other_requests_are_kept_beside_each_other() {
 }
 
 #[test]
-fn files_that_make_no_sense_are_refused_with_the_place() {
+fn invalid_files_are_refused_with_a_location() {
     let folder = with_found();
     let sound = std::fs::read_to_string(folder.path().join(GRANTS)).expect("the file");
     let edited = |from: &str, to: &str| {
@@ -493,7 +497,7 @@ fn files_that_make_no_sense_are_refused_with_the_place() {
 }
 
 #[test]
-fn a_sound_file_whose_trace_goes_another_way_is_answered_not_refused() {
+fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
     let folder = with_found();
     let path = folder.path().join(GRANTS);
     let sound = std::fs::read_to_string(&path).expect("the file");
@@ -554,7 +558,7 @@ fn a_dash_is_standard_output() {
     let dashed = answer(folder.path(), &format!("explain DIR/{GRANTS} --out -"));
     assert!(!plain.out.is_empty());
     assert_eq!((dashed.code, dashed.out), (plain.code, plain.out));
-    // A counterexample that was made shorter is what a file of it would be.
+    // `shrink --out -` prints exactly the contents of the file.
     let short = |flags: &str| answer(folder.path(), &format!("shrink DIR/{FORGETS} --out {flags}"));
     assert_eq!(short("DIR/short.json").code, 0);
     let file = std::fs::read_to_string(folder.path().join("short.json")).expect("the file");
@@ -592,7 +596,7 @@ fn completions_know_the_parameters_of_the_models() {
 }
 
 #[test]
-fn a_scenario_made_for_exploring_that_fails_in_simulation_says_so() {
+fn simulating_a_scenario_meant_for_exploration_warns_on_failure() {
     let folder = tempfile::tempdir().expect("a folder");
     let simulated = |scenario: &str, more: &str| {
         let asked = format!("simulate toy --scenario {scenario} --runs 100 --no-save {more}");

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_plain_search_stood_in_it_says_that_nothing_is_known() {
+    fn the_reference_search_has_no_coverage() {
         let page = printed(None);
         assert!(page.contains("not known: only the packed search"), "{page}");
         assert!(!page.contains("what happened"), "{page}");

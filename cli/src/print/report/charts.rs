@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn pictures_of_one_figure_or_of_none_stay_on_their_sheet() {
+    fn charts_of_one_value_or_none_stay_within_their_bounds() {
         let one = Bucket { from: 0, to: 0, count: 1 };
         let alone =
             Percentiles { count: 1, p50: 0, p90: 0, p99: 0, p99_9: 0, max: 0, buckets: vec![one] };

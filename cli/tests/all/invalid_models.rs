@@ -1,4 +1,4 @@
-//! Faults of a model, not of its user: told in a sentence, or refused where its author sees it.
+//! Errors in a model's catalog entry.
 
 use std::panic::catch_unwind;
 
@@ -42,7 +42,7 @@ impl Model for Faulty {
     }
 }
 
-/// The exit code of a command line, and what it complains of.
+/// Returns the exit code and standard error of a command.
 fn answer(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) {
     let catalog = Catalog::new().with(Faulty { parameters });
     let (code, _, err) = super::answer("faulty", &catalog, &arguments.join(" "));
@@ -50,7 +50,7 @@ fn answer(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) 
 }
 
 #[test]
-fn a_model_that_panics_while_it_builds_is_told_in_a_sentence() {
+fn a_panic_while_building_a_scenario_is_an_error() {
     for arguments in [["explore", "faulty"], ["check", "faulty"], ["show", "faulty"]] {
         let (code, complaint) = answer(&[], &arguments);
         assert_eq!(code, 2, "{complaint}");
@@ -69,7 +69,7 @@ fn a_parameter_called_like_a_flag_is_refused_before_anything_else() {
     ];
     for parameters in NAMED {
         let refused = catch_unwind(|| answer(parameters, &["list"]));
-        let message = refused.expect_err("a clash is no small matter");
+        let message = refused.expect_err("a name clash panics");
         let message = message.downcast_ref::<String>().expect("a sentence");
         assert!(message.contains("rename the parameter"), "{message}");
     }

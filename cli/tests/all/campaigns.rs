@@ -1,5 +1,5 @@
-//! Long campaigns on a catalog of one's own: how they end, what they keep, the books they go on from,
-//! and the page that tells of them.
+//! Long simulations: when they stop, which failures they keep, how they resume from a campaign
+//! file, and their HTML report.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ fn folder() -> tempfile::TempDir {
 #[test]
 fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
     let folder = folder();
-    let (code, out, _) = answer(folder.path(), "simulate toy --for 1s");
+    let (code, out, _) = answer(folder.path(), "simulate toy --for 1s --threads 1");
     assert_eq!(code, 0, "an open campaign asks for no number of runs: {out}");
     assert!(out.contains("  covered       ") && !out.contains(" of 10,000 runs"), "{out}");
 
@@ -56,9 +56,9 @@ fn flags_that_do_not_go_together_are_refused() {
 }
 
 #[test]
-fn several_failures_are_kept_shrunk_saved_and_told() {
+fn failures_of_one_kind_are_counted_and_reported_once() {
     let folder = folder();
-    // The server forgets, and two are inside; nothing else can go wrong with it.
+    // This bug causes only one kind of failure.
     let found = "simulate toy --bug forgets-holder --runs 200 --failures 3 --save DIR";
     let report = in_json(folder.path(), found);
     assert_eq!(report["failure"]["alike"], report["failures"], "{report}");
@@ -70,7 +70,7 @@ fn several_failures_are_kept_shrunk_saved_and_told() {
 }
 
 #[test]
-fn a_campaign_that_is_asked_again_goes_on_from_its_books() {
+fn a_campaign_resumes_from_its_file() {
     let folder = folder();
     for arguments in [
         "simulate toy --seed 4",
@@ -90,20 +90,21 @@ fn a_campaign_that_is_asked_again_goes_on_from_its_books() {
             }
         }
         let campaign_file: Value =
-            serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("books"))
+            serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("a campaign file"))
                 .expect("JSON");
         assert_eq!(campaign_file["format"], "splitbrain-campaign");
     }
 }
 
 #[test]
-fn books_older_than_a_parameter_are_gone_on_with_at_its_default() {
+fn a_file_older_than_a_parameter_resumes_with_its_default() {
     let folder = folder();
     let path = folder.path().join("campaign.json");
     let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
     let whole = answer(folder.path(), asked);
     let mut older: Value =
-        serde_json::from_str(&std::fs::read_to_string(&path).expect("books")).expect("JSON");
+        serde_json::from_str(&std::fs::read_to_string(&path).expect("a campaign file"))
+            .expect("JSON");
     let parameters = older["campaign"]["parameters"].as_object_mut().expect("parameters");
     assert_eq!(parameters.remove("clients"), Some(2.into()));
     std::fs::write(&path, older.to_string()).expect("written");
@@ -114,12 +115,12 @@ fn books_older_than_a_parameter_are_gone_on_with_at_its_default() {
 }
 
 #[test]
-fn books_of_another_campaign_and_broken_ones_are_refused() {
+fn foreign_and_damaged_campaign_files_are_refused() {
     let folder = folder();
     let path = folder.path().join("campaign.json");
     let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
     assert_eq!(answer(folder.path(), asked).0, 0);
-    let sound = std::fs::read_to_string(&path).expect("books");
+    let sound = std::fs::read_to_string(&path).expect("a campaign file");
     let refused = |arguments: &str, words: &[&str]| {
         let (code, out, err) = answer(folder.path(), arguments);
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
@@ -129,16 +130,16 @@ fn books_of_another_campaign_and_broken_ones_are_refused() {
         }
     };
     for (more, words) in [
-        ("--seed 2", ["`seed` is 1", "2 is asked"]),
-        ("--clients 3", ["`parameters.clients` is 2", "3 is asked"]),
-        ("--bug always-grants", ["`bug` is nothing", "`always-grants` is asked"]),
+        ("--seed 2", ["`seed` is 1", "not 2"]),
+        ("--clients 3", ["`parameters.clients` is 2", "not 3"]),
+        ("--bug always-grants", ["`bug` is nothing", "not `always-grants`"]),
         ("--preset flaky", ["`plans` is nothing", "flaky"]),
-        ("--first-run 1", ["`first_run` is 0", "1 is asked"]),
-        ("--keep-going", ["`keep_going` is false", "true is asked"]),
-        ("--check-determinism", ["`twice` is false", "true is asked"]),
+        ("--first-run 1", ["`first_run` is 0", "not 1"]),
+        ("--keep-going", ["`keep_going` is false", "not true"]),
+        ("--check-determinism", ["`twice` is false", "not true"]),
     ] {
         refused(&format!("{asked} {more}"), &words);
-        refused(&format!("{asked} {more}"), &["campaign.json is of another campaign"]);
+        refused(&format!("{asked} {more}"), &["campaign.json belongs to another campaign"]);
     }
     let other = "simulate toy --campaign DIR/campaign.json";
     refused(&format!("{other} --runs 49"), &["of 50 runs", "of 49 runs", "as much or more"]);
@@ -150,8 +151,8 @@ fn books_of_another_campaign_and_broken_ones_are_refused() {
     for (text, words) in [
         (String::new(), ["line 1, column 0", "delete it to start over"]),
         (sound[..sound.len() / 2].to_string(), ["is the file cut off?", "delete it to start over"]),
-        ("{}".to_string(), ["is no campaign", "`splitbrain-campaign`"]),
-        (edited("splitbrain-campaign", "diary"), ["is no campaign", "says diary"]),
+        ("{}".to_string(), ["is not a campaign file", "`splitbrain-campaign`"]),
+        (edited("splitbrain-campaign", "diary"), ["is not a campaign file", "says diary"]),
         (edited("\"version\": 1", "\"version\": 9"), ["version 9", "reads version 1"]),
         (edited("\"runs\": 50", "\"runs\": \"many\""), ["line ", "expected u64"]),
         (edited("\"failures\": 0", "\"failures\": 9"), ["9 runs failed", "keeps 0"]),
@@ -205,33 +206,28 @@ fn the_report_is_one_page_that_needs_nothing_else_and_has_every_failure() {
 }
 
 #[test]
-fn books_of_a_model_that_has_changed_are_told_as_they_stood() {
+fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
     let folder = folder();
     let path = folder.path().join("campaign.json");
     let asked = |runs: u64, more: &str| {
         answer(
             folder.path(),
-            &format!("simulate toy --runs {runs} --campaign DIR/campaign.json {more}"),
+            &format!("simulate toy --runs {runs} --campaign DIR/campaign.json --details {more}"),
         )
     };
     let whole = asked(50, "").1;
-    let sound = std::fs::read_to_string(&path).expect("books");
+    let sound = std::fs::read_to_string(&path).expect("a campaign file");
     let first = sound.split_once("\"first_digest\": \"").expect("that of its first run").1;
     let first = &first[..16];
     for (what, from, to, why) in [
-        (
-            "an invariant",
-            "\"one-inside\"",
-            "\"nobody-waits\"",
-            "since then `one-inside` is asked of toy",
-        ),
-        ("a goal", "\"entered\"", "\"left\"", "since then `entered` is asked of toy"),
+        ("an invariant", "\"one-inside\"", "\"nobody-waits\"", "`one-inside` was added to toy"),
+        ("a goal", "\"entered\"", "\"left\"", "`entered` was added to toy"),
         ("a handler", first, "0123456789abcdef", "its run 0 went otherwise when it was made again"),
     ] {
         assert!(sound.contains(from), "{from} is in {sound}");
         let older = sound.replace(from, to);
         std::fs::write(&path, &older).expect("written");
-        // Whoever asks today's model gets no answer, also where all runs had been made.
+        // The result is inconclusive for the changed model, even if all runs were complete.
         for runs in [50, 60] {
             let (answered, out, err) = asked(runs, "--report DIR/r.html");
             assert_eq!((answered, err.as_str()), (3, ""), "{what}: {out}");
@@ -245,20 +241,24 @@ fn books_of_a_model_that_has_changed_are_told_as_they_stood() {
                 assert_eq!(of(&out), of(&whole), "{what}");
             }
         }
-        assert_eq!(std::fs::read_to_string(&path).expect("books"), older, "{what}: they stay");
+        assert_eq!(
+            std::fs::read_to_string(&path).expect("a campaign file"),
+            older,
+            "{what}: they stay"
+        );
     }
 }
 
-/// The books in that folder were written by the first release, as `asked.txt` there says.
+/// The first release wrote these files, with the commands in `asked.txt`.
 #[test]
-fn books_of_the_first_release_open_and_say_what_they_came_to() {
+fn campaign_files_of_the_first_release_still_open() {
     let kept = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
     let folder = folder();
     let asked = std::fs::read_to_string(kept.join("asked.txt")).expect("what was asked");
     let since = [
-        ("since then `learned-in-the-end` is asked of paxos", 3),
-        ("since then `served-in-the-end`, `updates-add-up` are asked of lock", 1),
-        // It is gone on with.
+        ("`learned-in-the-end` was added to paxos", 3),
+        ("`served-in-the-end`, `updates-add-up` were added to lock", 1),
+        // This one resumes.
         ("simulated: holds", 0),
     ];
     let (merge, asked): (Vec<&str>, Vec<&str>) =
@@ -269,10 +269,10 @@ fn books_of_the_first_release_open_and_say_what_they_came_to() {
     assert_eq!(asked.len(), since.len());
     for (asked, (words, code)) in asked.into_iter().zip(since) {
         let (command, name) = asked.rsplit_once(' ').expect("a file");
-        let campaign_file = std::fs::read_to_string(kept.join(name)).expect("books");
+        let campaign_file = std::fs::read_to_string(kept.join(name)).expect("a campaign file");
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
-        let arguments = format!("{command} {} --no-save --no-progress", path.display());
+        let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
         let (answered, out, err) = super::splitbrain(&arguments);
         assert_eq!((answered, err.as_str()), (code, ""), "{asked}: {out}");
         let campaign_file: Value = serde_json::from_str(&campaign_file).expect("JSON");

@@ -1,5 +1,5 @@
-//! `serialize`: what it prints of the histories beside this file, the forms that it reads, and every bad
-//! input. `GOLDENS=write cargo test` writes the goldens anew.
+//! `check-isolation`: its reports, input formats and errors.
+//! `GOLDENS=write cargo test` updates the goldens.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -19,7 +19,7 @@ fn histories() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/histories"))
 }
 
-/// The answer to a history with that text, with all blanks as one.
+/// Checks a history, and returns the exit code and the output with whitespace collapsed.
 fn judged(text: &str, flags: &str) -> (u8, String) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("history"), text).expect("written");
@@ -29,7 +29,7 @@ fn judged(text: &str, flags: &str) -> (u8, String) {
 }
 
 #[test]
-fn every_history_of_transactions_is_told_as_its_golden_says() {
+fn reports_of_transactions_match_their_goldens() {
     for (name, arguments, code) in [
         ("appends", "DIR/appends.jsonl", 0),
         ("read-only", "DIR/read-only.edn", 1),
@@ -179,7 +179,7 @@ fn numbers_of_json_keep_digits_that_a_double_has_no_room_for() {
 }
 
 #[test]
-fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
+fn invalid_transactions_are_refused_with_a_location_and_advice() {
     let begun = |end: &str| format!("0 :invoke :txn [[:w :x 1] [:r :y nil]]\n{end}");
     let done = |value: &str| format!("0 :ok :txn {value}");
     let table: Vec<(String, &str, &[&str])> = vec![
@@ -214,7 +214,7 @@ fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
 }
 
 #[test]
-fn a_packed_history_is_found_in_the_folder_of_a_test() {
+fn a_gzipped_history_is_found_in_a_test_directory() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
     packed.write_all(include_bytes!("../histories/read-only.edn")).expect("packed");

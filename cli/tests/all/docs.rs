@@ -1,0 +1,253 @@
+//! Runs the commands in the README and the docs, and compares their output with what is shown.
+//!
+//! In a `console` block, a line that starts with `$ splitbrain ` or `$ cargo run -- ` is a command,
+//! and the lines below it are its output. A line with only `…` stands for omitted lines.
+//! Indentation and blank lines are ignored. Outside the lessons, a block without any output is not
+//! run. `GOLDENS=write cargo test --test all docs::` updates the blocks and the pictures.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::golden::golden;
+use super::{splitbrain, thorough};
+
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const README: &str = include_str!("../../../README.md");
+const COMMANDS: &str = include_str!("../../../docs/commands.md");
+
+/// The line that stands for omitted lines.
+const GAP: &str = "…";
+
+/// Returns the arguments of a command, if it runs our program.
+fn arguments_of(command: &str) -> Option<&str> {
+    let command = command.split(" #").next()?.trim_end();
+    ["cargo run -- ", "splitbrain "].iter().find_map(|name| command.strip_prefix(name))
+}
+
+/// Runs a command, with the directory `found` in place of `found/`.
+fn run(found: &Path, arguments: &str) -> (u8, String) {
+    // `play` serves until it is stopped, so only check that its subject can be opened.
+    if let Some(subject) = arguments.strip_prefix("play ").filter(|it| !it.contains("--help")) {
+        let (code, output) = match subject.ends_with(".json") {
+            true => run(found, &format!("replay {subject}")),
+            false => run(found, &format!("explore {subject} --states 1")),
+        };
+        return if code == 2 { (code, output) } else { (0, String::new()) };
+    }
+    let folder = format!("{}/", found.display());
+    let command = arguments.split(' ').next().unwrap_or_default();
+    let saves = ["check", "explore", "simulate", "check-log"].contains(&command);
+    let save = if saves && !arguments.contains("-save") { " --save found/" } else { "" };
+    let line = format!("{arguments}{save} --no-progress").replace("found/", &folder);
+    let (code, out, err) = splitbrain(&line);
+    (code, (out + &err).replace(&folder, "found/"))
+}
+
+/// Returns the exit code that the verdicts in these lines imply.
+fn implied_code(lines: &[&str]) -> Option<u8> {
+    let signs = [("error", 2), ("✗ ", 1), ("? ", 3), ("∅ ", 4), ("✓ ", 0)];
+    let found = signs.iter().find(|(sign, _)| lines.iter().any(|line| line.starts_with(sign)));
+    found.map(|(_, code)| *code)
+}
+
+fn trimmed<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+    lines.iter().map(|line| line.trim()).filter(|line| !line.is_empty()).collect()
+}
+
+/// Returns whether `shown` equals `printed`, where [`GAP`] matches any number of lines.
+fn is_excerpt(shown: &[&str], printed: &[&str]) -> bool {
+    match shown {
+        [] => printed.is_empty(),
+        [GAP, rest @ ..] => (0..=printed.len()).any(|skip| is_excerpt(rest, &printed[skip..])),
+        [line, rest @ ..] => printed.first() == Some(line) && is_excerpt(rest, &printed[1..]),
+    }
+}
+
+/// Returns the part of `printed` that corresponds to the outdated excerpt `shown`.
+fn updated<'a>(shown: &[&str], printed: &[&'a str]) -> Vec<&'a str> {
+    if !shown.contains(&GAP) && trimmed(printed).len() <= 2 * shown.len() {
+        return printed.to_vec();
+    }
+    let mut keep = vec![false; printed.len()];
+    for line in shown.iter().filter(|line| **line != GAP) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let score = |index: &usize| {
+            let other: Vec<&str> = printed[*index].split_whitespace().collect();
+            (words.iter().filter(|word| other.contains(word)).count(), other == words)
+        };
+        let best = (0..printed.len()).rev().filter(|index| !keep[*index]).max_by_key(score);
+        if let Some(best) = best.filter(|best| 2 * score(best).0 >= words.len()) {
+            keep[best] = true;
+        }
+    }
+    let mut lines = Vec::new();
+    for (line, keep) in printed.iter().zip(keep) {
+        if keep {
+            lines.push(*line);
+        } else if !line.is_empty() && lines.last() != Some(&"  …") {
+            lines.push("  …");
+        }
+    }
+    lines
+}
+
+/// Runs the console blocks of a page. Returns the page with current output and the number of
+/// commands that were run, and adds each difference to `problems`.
+fn check_page(path: &Path, found: &Path, problems: &mut Vec<String>) -> (String, usize) {
+    let page = fs::read_to_string(path).expect("a page");
+    let is_lesson = path.parent().is_some_and(|folder| folder.ends_with("lessons"));
+    let mut parts = page.split("```console\n");
+    let (mut current, mut commands) = (parts.next().unwrap_or_default().to_string(), 0);
+    for part in parts {
+        let (block, rest) = part.split_once("```").expect("the end of the block");
+        let lines: Vec<&str> = block.lines().collect();
+        let runs = is_lesson || lines.iter().any(|line| !line.is_empty() && !line.starts_with('$'));
+        current.push_str("```console\n");
+        for entry in lines.chunk_by(|_, next| !next.starts_with("$ ")) {
+            let mut text = entry.join("\n");
+            let arguments = entry[0].strip_prefix("$ ").and_then(arguments_of);
+            // Checking a whole model takes half a minute.
+            let is_slow = |it: &str| it.starts_with("check ") && !it.contains("--bug");
+            if let Some(arguments) = arguments.filter(|it| runs && (all_pages() || !is_slow(it))) {
+                let (code, output) = run(found, arguments);
+                let (mut shown, printed) = (entry[1..].to_vec(), Vec::from_iter(output.lines()));
+                let place = format!("{}: `{arguments}`", path.display());
+                let is_current = trimmed(&shown).is_empty()
+                    || arguments.starts_with("play ")
+                    || is_excerpt(&trimmed(&shown), &trimmed(&printed));
+                // A changed verdict is never written into the page.
+                let expected =
+                    implied_code(&shown).or(implied_code(&printed).filter(|it| *it != 2));
+                if code != expected.unwrap_or(0) {
+                    problems.push(format!("{place} exits with {code}:\n{output}"));
+                } else if !is_current && !writes() {
+                    problems.push(format!("{place} now prints:\n{output}"));
+                } else if !is_current {
+                    shown = updated(&trimmed(&shown), &printed);
+                    text = format!("{}\n{}", entry[0], shown.join("\n"));
+                }
+                commands += 1;
+            }
+            current.extend([&text, "\n"]);
+        }
+        current.extend(["```", rest]);
+    }
+    (current, commands)
+}
+
+fn writes() -> bool {
+    std::env::var("GOLDENS").is_ok_and(|what| what == "write")
+}
+
+fn all_pages() -> bool {
+    thorough() || writes()
+}
+
+/// Returns the pages below `folder`, except for benchmarks and those that need another feature.
+fn pages(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path());
+    let mut paths: Vec<PathBuf> = entries.collect();
+    paths.retain(|path| !path.ends_with("performance.md") && !path.ends_with("databases"));
+    paths.sort();
+    let paths = paths.into_iter().flat_map(|it| if it.is_dir() { pages(&it) } else { vec![it] });
+    paths.filter(|path| path.extension().is_some_and(|it| it == "md")).collect()
+}
+
+#[test]
+fn console_blocks_show_what_their_commands_print() {
+    let (repository, found) = (Path::new(REPOSITORY), tempfile::tempdir().expect("a folder"));
+    let mut paths = vec![repository.join("README.md")];
+    match all_pages() {
+        true => paths.extend(pages(&repository.join("docs"))),
+        false => {
+            paths.extend(["docs/commands.md", "docs/linearize.md"].map(|it| repository.join(it)))
+        }
+    }
+    let (mut problems, mut commands) = (Vec::new(), 0);
+    for path in paths {
+        let (current, count) = check_page(&path, found.path(), &mut problems);
+        if writes() && count > 0 {
+            fs::write(&path, current).expect("the page is writable");
+        }
+        commands += count;
+    }
+    let advice = "`GOLDENS=write cargo test --test all docs::` updates changed output";
+    assert!(problems.is_empty(), "{}\n{advice}", problems.join("\n"));
+    assert!(commands >= if all_pages() { 40 } else { 3 }, "only {commands} commands were run");
+}
+
+#[test]
+fn an_outdated_excerpt_is_detected_and_updated() {
+    let printed =
+        ["✓ toy: holds", "  covered  9 states", "", "  bounds  none", "  a", "  b", "  c"];
+    let is_current = |shown: &[&str]| is_excerpt(&trimmed(shown), &trimmed(&printed));
+    assert!(is_current(&printed) && is_current(&["✓ toy: holds", GAP, "a", GAP]));
+    assert!(!is_current(&["✓ toy: holds"]) && !is_current(&[GAP, "b", GAP, "a", GAP]));
+    let current = updated(&["covered  8 states", "a line that is gone", GAP], &printed);
+    assert_eq!(current, ["  …", "  covered  9 states", "  …"]);
+    assert!(is_current(&current));
+}
+
+#[test]
+fn inline_commands_work_and_have_their_documented_exit_codes() {
+    let found = tempfile::tempdir().expect("a folder");
+    let inline = |page: &'static str| page.split('`').skip(1).step_by(2);
+    let mut commands = 0;
+    for command in inline(README).chain(inline(COMMANDS)) {
+        let Some(arguments) = arguments_of(command) else { continue };
+        let documented = COMMANDS.lines().find_map(|line| {
+            let (code, rest) = line.strip_prefix("| ")?.split_once(" | ")?;
+            rest.contains(&format!("`{command}`")).then(|| code.parse::<u8>().ok())?
+        });
+        let has_placeholder = command.contains("FILE") || command.contains("MODEL");
+        if has_placeholder || documented.is_none() && !thorough() {
+            continue;
+        }
+        let smaller = match arguments {
+            _ if arguments.starts_with("check ") => " --runs 200",
+            _ if arguments.ends_with("--nodes 5") => " --depth 10",
+            _ => "",
+        };
+        let (code, output) = run(found.path(), &format!("{arguments}{smaller}"));
+        let expected = documented.unwrap_or(u8::from(output.starts_with('✗')));
+        assert_eq!(code, expected, "{command}:\n{output}");
+        commands += 1;
+    }
+    assert!(commands >= if thorough() { 15 } else { 5 }, "only {commands} commands were run");
+}
+
+#[test]
+fn the_pictures_show_the_saved_counterexamples() {
+    for (picture, bug) in [("forgot-vote", "forgot-vote"), ("figure-8", "commit-old-term")] {
+        let (code, svg, err) =
+            splitbrain(&format!("explain counterexamples/raft-{bug}.json --format svg"));
+        assert_eq!(code, 0, "{err}");
+        golden(&format!("docs/{picture}.svg"), &svg);
+    }
+}
+
+#[test]
+fn the_reference_lists_every_command() {
+    let (_, help, _) = splitbrain("--help");
+    let (commands, _) = help.split_once("Options:").expect("options after the commands");
+    let commands = commands.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let commands: Vec<&str> = commands.collect();
+    assert!(commands.len() > 10, "{help}");
+    for command in commands {
+        let has_row = |end| COMMANDS.contains(&format!("| `splitbrain {command}{end}"));
+        assert!(has_row(' ') || has_row('`'), "docs/commands.md lacks `{command}`");
+    }
+}
+
+#[test]
+fn the_page_on_logs_shows_its_example_file() {
+    let page = include_str!("../../../docs/logs.md");
+    assert!(page.contains(include_str!("../../../docs/logs/election.jsonl")));
+}
+
+#[test]
+fn every_lesson_asks_for_a_prediction() {
+    let lessons = pages(&Path::new(REPOSITORY).join("docs/lessons"));
+    let pages = lessons.iter().map(|path| fs::read_to_string(path).expect("a page"));
+    assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 8);
+}

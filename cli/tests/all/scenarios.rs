@@ -1,0 +1,76 @@
+//! The command line for a plain list of scenarios.
+
+#[path = "../../examples/scenarios.rs"]
+#[expect(dead_code, reason = "its `main` reads the arguments of the process")]
+pub(super) mod example;
+
+use splitbrain::Faults;
+use splitbrain::catalog::{Catalog, Request, Scenarios};
+
+use super::answer_in;
+use example::scenario;
+
+fn catalog() -> Catalog {
+    let duplicates = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE });
+    Catalog::new().with(Scenarios::new("counter").check(scenario("reliable")).check(duplicates))
+}
+
+#[test]
+fn every_command_works_and_so_do_the_commands_that_it_prints() {
+    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let run = |line: &str, expected: u8| {
+        let (code, out, err) = answer_in(folder.path(), "counter", &catalog, line);
+        assert_eq!(code, expected, "{line}: {out}{err}");
+        out
+    };
+    for line in ["list", "show counter", "explore counter", "simulate counter --runs 20"] {
+        assert!(run(line, 0).contains("reliable"), "{line}");
+    }
+    let out = run("check counter --save DIR", 1);
+    assert!(out.contains("4 checks: 2 violated, 2 passed") && !out.contains("meant for"), "{out}");
+    let printed = |label: &str| -> Vec<&str> {
+        let rows = out.lines().filter_map(|line| line.strip_prefix(label));
+        rows.filter_map(|row| row.trim().strip_prefix("counter ")).collect()
+    };
+    let (replays, reruns) = (printed("  replay "), printed("  rerun "));
+    assert_eq!((replays.len(), reruns.len()), (2, 1), "{out}");
+    run(&format!("{} --no-save", reruns[0]), 1);
+    for replay in replays {
+        assert!(run(replay, 1).contains("exactly as recorded"));
+        let file = replay.trim_start_matches("replay ");
+        assert!(run(&format!("explain {file}"), 0).contains("counted 3 times"));
+        assert!(run(&format!("explain {file} --format html"), 0).contains("id=\"recording\""));
+        run(&format!("shrink {file} --out DIR/short.json"), 0);
+        run("replay DIR/short.json", 1);
+    }
+    let request = Request { scenario: "duplicates".to_string(), ..Request::default() };
+    let play = catalog.model("counter").expect("the model").play(&request).expect("a scenario");
+    assert!(!play.look("").menu.next.is_empty());
+}
+
+#[test]
+fn a_file_saved_by_a_test_replays() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let checked = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE }).explore();
+    let path = folder.path().join("found.json");
+    checked.assert_violates("at-most-once").save(&path).expect("a file");
+    let (code, out, err) = answer_in(folder.path(), "counter", &catalog(), "replay DIR/found.json");
+    assert!(code == 1 && out.contains("exactly as recorded"), "{out}{err}");
+}
+
+#[test]
+fn each_scenario_is_checked_by_its_own_engine() {
+    let model = Scenarios::new("counter").explore(scenario("a")).simulate(scenario("b"));
+    let catalog = Catalog::new().with(model.explore_deep(scenario("c")));
+    let (code, out, _) = super::answer("counter", &catalog, "check counter --runs 5");
+    assert_eq!(code, 0, "{out}");
+    for part in ["counter a, explored", "counter b, simulated", "2 checks", "1 large scenario"] {
+        assert!(out.contains(part), "{part}: {out}");
+    }
+}
+
+#[test]
+#[should_panic = "two scenarios called `a`"]
+fn two_scenarios_cannot_share_a_name() {
+    Scenarios::new("counter").explore(scenario("a")).simulate(scenario("a"));
+}
