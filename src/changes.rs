@@ -144,7 +144,8 @@ fn compare_maps(
     };
     let (lost, won) = (beyond(before, after), beyond(after, before));
     if !(lost.is_empty() && won.is_empty()) {
-        let said = shrunk_and_grown(lost.iter().collect(), won.iter().collect(), Shape::Set);
+        let said =
+            shrunk_and_grown(lost.iter().collect(), won.iter().collect(), Shape::Set, found.width);
         note(path, &said, found);
     }
 }

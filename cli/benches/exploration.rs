@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    splitbrain_cli::bench::benchmark("bench", |_| true)
+    splitbrain_cli::benchmarks::benchmark("bench", |_| true)
 }

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    splitbrain_cli::bench::benchmark("speed", |word| !word.starts_with('-'))
+    splitbrain_cli::benchmarks::benchmark("speed", |word| !word.starts_with('-'))
 }

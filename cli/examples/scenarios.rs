@@ -47,7 +47,7 @@ impl Protocol for Counter {
 fn at_most_once(_: &Counter, _: NodeId, node: &Node<Counter>) -> Held {
     match node.state {
         0..=2 => Ok(()),
-        count => Err(format!("two increments were counted {count} times")),
+        count => Err(format!("two increments were counted {count} times").into()),
     }
 }
 

@@ -24,7 +24,7 @@
 mod arguments;
 #[cfg(feature = "dev-tools")]
 #[doc(hidden)]
-pub mod bench;
+pub mod benchmarks;
 mod campaign_file;
 mod commands;
 mod files;
@@ -40,7 +40,7 @@ mod values;
 // The former name.
 #[cfg(feature = "dev-tools")]
 #[doc(hidden)]
-pub use bench as workshop;
+pub use benchmarks as workshop;
 
 use std::ffi::OsString;
 use std::io::{self, Write};

@@ -67,10 +67,10 @@ pub(super) fn check_log(
         page.whole_row("play", &Command::new(session.program, "play").file(path).to_string());
     }
     let mut value = json!(followed);
-    for (field, parts) in
+    for (field, content) in
         [("model", json!(model.name())), ("scenario", json!(scenario)), ("saved", json!(saved))]
     {
-        value[field] = parts;
+        value[field] = content;
     }
     Answer { page, value, code: followed.verdict.exit_code(), unsaved }.print(session)
 }

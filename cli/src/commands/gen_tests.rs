@@ -91,10 +91,10 @@ pub(super) fn gen_tests(
     }
     let mut value = json!(covering);
     names.extend(covering.skipped.iter().map(|(name, _)| name.as_str()));
-    for (field, parts) in
+    for (field, content) in
         [("tests", json!(tests)), ("steps", json!(steps)), ("left_out", json!(names))]
     {
-        value[field] = parts;
+        value[field] = content;
     }
     Answer { page, value, code, unsaved: None }.print(session)
 }

@@ -98,7 +98,7 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     let command = command(session, bugs).with("hits", path.display());
     let command = command.with("runs", bugs.runs).with("seed", bugs.seed).to_string();
     write_whole(path, &measured::hits(&rows, &command, bugs.runs, bugs.seed))?;
-    printed(session, &json!({ "hits": rows }), path)
+    print_result(session, &json!({ "hits": rows }), path)
 }
 
 /// Finds each hard bug from many seeds, with and without guidance.
@@ -135,7 +135,7 @@ pub(super) fn guidance(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> R
     let command = command.with("seeds", bugs.seeds).with("runs", bugs.runs);
     let command = command.with("seed", bugs.seed).to_string();
     write_whole(path, &measured::guidance(&rows, &command, bugs.runs))?;
-    printed(session, &json!({ "guidance": rows }), path)
+    print_result(session, &json!({ "guidance": rows }), path)
 }
 
 /// Returns the start of the command that generates a page.

@@ -66,7 +66,7 @@ pub(crate) fn perform(session: &mut Session<'_>, asked: &Invocation) -> Result<u
         #[cfg(not(feature = "histories"))]
         Command::CheckIsolation(_) => Err(Problem::needs_feature("check-isolation", "histories")),
         #[cfg(feature = "dev-tools")]
-        Command::Bench(_) => crate::bench::run(&asked.typed, !session.progress),
+        Command::Bench(_) => crate::benchmarks::run(&asked.typed, !session.progress),
         #[cfg(not(feature = "dev-tools"))]
         Command::Bench(_) => Err(Problem::needs_feature("bench", "dev-tools")),
         #[cfg(feature = "completions")]

@@ -30,7 +30,7 @@ fn evidence(checked: &Checked, limit: &str) -> Evidence {
     let looked = &checked.looked;
     let places = Places::of(looked);
     let mut evidence = Evidence { covered: covered(checked), ..Evidence::default() };
-    match &looked.printed {
+    match &looked.told {
         Told::Holds => {}
         Told::Violated { operation, key, situations, .. } => {
             let reason = broken(looked, &places, *operation, key.as_deref(), situations);
@@ -40,7 +40,7 @@ fn evidence(checked: &Checked, limit: &str) -> Evidence {
             let (key, one) = (of_key(key.as_deref()), &looked.operations[*reached]);
             evidence.omitted.push(Omission::Stopped(format!(
                 "{limit}, while linearizing {} by process {}{key} ({})",
-                printed(one),
+                describe(one),
                 one.process,
                 places.of_operation(one)
             )));
@@ -75,7 +75,7 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
     page.row("answers", &answers(checked));
     page.row("note", &note);
     explain(page, looked);
-    let why = if matches!(looked.printed, Told::Inconclusive { .. }) { limit } else { &why };
+    let why = if matches!(looked.told, Told::Inconclusive { .. }) { limit } else { &why };
     for (key, text) in [("history", name), ("why", why), ("note", &note)] {
         if !text.is_empty() {
             value[key] = json!(text);
@@ -87,7 +87,7 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
 
 /// Describes how many answers were checked and ignored.
 fn answers(checked: &Checked) -> String {
-    let is_stopped = matches!(checked.looked.printed, Told::Inconclusive { .. });
+    let is_stopped = matches!(checked.looked.told, Told::Inconclusive { .. });
     let verb = if is_stopped { "to check" } else { "checked" };
     let mut parts = format!("{} {verb}", count(checked.answers.checked as u64));
     for (reason, number) in &checked.answers.unchecked {
@@ -99,7 +99,7 @@ fn answers(checked: &Checked) -> String {
 /// Prints the context of a violation.
 fn explain(page: &mut Page, looked: &Looked) {
     let Told::Violated { operation, own, placed, situations, others, undecided, key } =
-        &looked.printed
+        &looked.told
     else {
         return;
     };
@@ -127,8 +127,8 @@ fn explain(page: &mut Page, looked: &Looked) {
         page.line(&all);
         for (at, number) in window.placed.iter().enumerate() {
             let one = &looked.operations[*number];
-            let (printed, place) = (printed(one), places.of_operation(one));
-            page.line(&format!("  [{}] process {}: {printed} ({place})", at + 1, one.process));
+            let (operation, place) = (describe(one), places.of_operation(one));
+            page.line(&format!("  [{}] process {}: {operation} ({place})", at + 1, one.process));
         }
     }
     if window.left_out > 0 {
@@ -166,7 +166,7 @@ fn of_key(key: Option<&str>) -> String {
     key.map(|key| format!(" of key {key}")).unwrap_or_default()
 }
 
-fn printed(one: &Operation) -> String {
+fn describe(one: &Operation) -> String {
     match &one.answered {
         Some(answer) if is_informative(answer) => format!("{} → {answer}", one.asked),
         Some(_) | None => one.asked.clone(),
@@ -356,7 +356,7 @@ fn draw(
             None if at == operation => "✗ ".to_string(),
             None => String::new(),
         };
-        let mut text = format!("{mark}{}", printed(one));
+        let mut text = format!("{mark}{}", describe(one));
         if text.chars().count() > LONGEST {
             text = text.chars().take(LONGEST - 1).chain(['…']).collect();
         }
@@ -400,7 +400,7 @@ fn add_details(value: &mut Value, checked: &Checked) {
         .iter()
         .map(|(why, answers)| json!({ "reason": why.to_string(), "answers": answers }));
     value["ignored"] = reasons.collect();
-    match &looked.printed {
+    match &looked.told {
         Told::Holds | Told::Vacuous { .. } => {}
         Told::Inconclusive { reached, key } => {
             value["key"] = json!(key);

@@ -1,5 +1,5 @@
 //! The output, exit codes and errors of every command, on the toy model.
-//! bad `GOLDENS=write cargo test` updates the goldens.
+//! `GOLDENS=write cargo test` updates the goldens.
 
 use std::path::Path;
 

@@ -17,8 +17,8 @@ pub(crate) fn run(words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Proble
     run_in(&Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("benches"), words, quiet)
 }
 
-fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
-    let manifest = workshop.join("Cargo.toml");
+fn run_in(package: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
+    let manifest = package.join("Cargo.toml");
     if !manifest.is_file() {
         return Err(Problem(format!(
             "`bench` is built from splitbrain's repository, and {} is not there; clone the \
