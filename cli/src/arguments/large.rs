@@ -17,7 +17,7 @@ pub(crate) struct LargeSearchFlags {
     /// Write checkpoints to DIR, and resume from one if it is there
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
-    /// Resume from the checkpoint in DIR, and write later checkpoints there
+    /// Resume from the checkpoint in DIR, and write later ones there
     #[arg(long, value_name = "DIR")]
     pub(crate) resume: Option<PathBuf>,
     /// Write a checkpoint at least this often

@@ -241,7 +241,7 @@ pub(crate) struct Explore {
     /// The number of threads, which does not affect the result [default: 1]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Keep messages that the model declares obsolete, instead of discarding them
+    /// Do not discard the messages that the model declares obsolete
     #[arg(long, alias = "full")]
     pub(crate) keep_obsolete: bool,
     /// Disable symmetry reduction

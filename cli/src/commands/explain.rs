@@ -15,7 +15,7 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
     let (place, text) = text_of(&explain.file)?;
     let model = crate::files::model_of(session.catalog, &text, &place)?;
     let story = model.story(&text, &place)?;
-    let printed = printed(model, explain.format, (&text, &place), &story)?;
+    let printed = render(model, explain.format, (&text, &place), &story)?;
     let out = explain.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
         write_whole(path, &printed)?;
@@ -35,7 +35,7 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
 }
 
 /// Renders a counterexample in `format`, given the file's text and name, and its story.
-pub(super) fn printed(
+pub(super) fn render(
     model: &dyn AnyModel,
     format: Format,
     (text, place): (&str, &str),

@@ -144,7 +144,7 @@ fn command(session: &Session<'_>, bugs: &Bugs) -> Command {
     bugs.model.iter().fold(command, |command, model| command.name(model))
 }
 
-fn printed(
+fn print_result(
     session: &mut Session<'_>,
     value: &serde_json::Value,
     path: &Path,

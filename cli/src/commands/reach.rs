@@ -6,7 +6,7 @@ use splitbrain::counterexample::write_whole;
 use splitbrain::explore::Limits;
 
 use crate::arguments::{Format, Invocation, Reach};
-use crate::commands::explain::printed;
+use crate::commands::explain::render;
 use crate::files::is_standard;
 use crate::print::{Mood, Page, length};
 use crate::progress::{Watch, memory_limit};
@@ -33,7 +33,7 @@ pub(super) fn reach(
         file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;
     drop(watch);
     let story = model.story(&file, &title)?;
-    let printed = printed(model, reach.format, (&file, &title), &story)?;
+    let printed = render(model, reach.format, (&file, &title), &story)?;
     let out = reach.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
         write_whole(path, &printed)?;

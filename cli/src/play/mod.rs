@@ -41,7 +41,7 @@ pub(crate) struct Server<'a> {
 
 /// The body of a request from the page.
 #[derive(Deserialize)]
-struct Invocation {
+struct Question {
     /// The codes of the steps so far.
     way: String,
     /// The text of the file that was opened on the page, if one was.
@@ -91,7 +91,7 @@ impl<'a> Server<'a> {
         let answer = match self.asked(&mut connection) {
             Ok((path, asked)) => match self.subject(&asked) {
                 Ok(play) if path == "/find" => return find(&play, &asked, socket.try_clone()?),
-                Ok(play) => printed(&play, &asked, &path),
+                Ok(play) => respond_to(&play, &asked, &path),
                 Err(refused) => refused,
             },
             Err(other) => other,
@@ -100,7 +100,7 @@ impl<'a> Server<'a> {
     }
 
     /// Returns the path and body of a request from the page, or the response to any other request.
-    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Invocation), Answer> {
+    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Question), Answer> {
         let head = connection.head()?;
         if !is_ours(self.port, head.header("Host"), head.header("Origin")) {
             let text = format!("this server answers only requests for {}", self.address());
@@ -118,7 +118,7 @@ impl<'a> Server<'a> {
     }
 
     /// Returns what to play: the file that was opened on the page, or else the command's argument.
-    fn subject(&self, asked: &Invocation) -> Result<Cow<'_, Play>, Answer> {
+    fn subject(&self, asked: &Question) -> Result<Cow<'_, Play>, Answer> {
         let Some(text) = &asked.file else { return Ok(Cow::Borrowed(&self.play)) };
         let place = "this file";
         let model = crate::files::model_of(self.catalog, text, place)
@@ -140,7 +140,7 @@ fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
 }
 
 /// Responds with the current view, or with the trace as a file or a standalone page.
-fn printed(play: &Play, asked: &Invocation, url: &str) -> Answer {
+fn respond_to(play: &Play, asked: &Question, url: &str) -> Answer {
     match url {
         "/save" => (200, "application/json", play.save(&asked.way).unwrap_or_default()),
         "/page" => (200, "text/html", play.page(&asked.way)),
@@ -150,7 +150,7 @@ fn printed(play: &Play, asked: &Invocation, url: &str) -> Answer {
 
 /// Runs a search, streaming one line per progress report and then the result. The client cancels
 /// the search by disconnecting.
-fn find(play: &Play, asked: &Invocation, socket: TcpStream) -> io::Result<()> {
+fn find(play: &Play, asked: &Question, socket: TcpStream) -> io::Result<()> {
     let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
     let limits = Limits { states: Some(STATES), ..Limits::default() };
@@ -291,7 +291,7 @@ mod tests {
         let huge = "Content-Length: 99999999999999\n\nx";
         let asked = [
             (format!("POST /look HTTP/1.1\n{host}{huge}"), "413", "16 MiB"),
-            (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", "nobody else"),
+            (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", "only requests for"),
             (format!("POST /look HTTP/2.0\n{host}{huge}"), "400", "version"),
             (format!("POST /look HTTP/1.1\n{host}\n"), "411", "Content-Length"),
             (format!("GET / HTTP/1.1\n{host}Cookie: {}", "x".repeat(1 << 19)), "400", "too long"),
@@ -300,20 +300,24 @@ mod tests {
             (post("look", r#"{"way":"\u0000.9z"}"#), "200", "\"way\":[]"),
             (post("look", &opened), "200", "\"bug\":\"forgot-vote\""),
             (post("look", r#"{"way":"","file":"{}"}"#), "400", "this file, line 1"),
-            (post("look", "{"), "400", "no question"),
+            (post("look", "{"), "400", "invalid request"),
             (post("save", r#"{"way":""}"#), "200", "\"invariant\": \"\""),
             (post("page", &opened), "200", "id=\"recording\">{"),
             (post("find", r#"{"way":"","sought":"leader-elected"}"#), "200", "\"way\":[\""),
             (post("find", r#"{"way":"","sought":"x"}"#), "200", "\"none\":"),
             (format!("GET /other HTTP/1.1\n{host}\n"), "404", "no such page"),
             (post("", ""), "404", "no such page"),
-            ("GET / HTTP/1.1\nConnection: close\n\n".to_string(), "403", "nobody else"),
+            ("GET / HTTP/1.1\nConnection: close\n\n".to_string(), "403", "only requests for"),
             (
                 "GET / HTTP/1.1\nHost: example.org:PORT\nConnection: close\n\n".to_string(),
                 "403",
-                "nobody else",
+                "only requests for",
             ),
-            (format!("GET / HTTP/1.1\n{host}Origin: http://example.org\n\n"), "403", "nobody else"),
+            (
+                format!("GET / HTTP/1.1\n{host}Origin: http://example.org\n\n"),
+                "403",
+                "only requests for",
+            ),
         ];
         let answers: Vec<String> = thread::scope(|scope| {
             scope.spawn(|| {
@@ -323,8 +327,8 @@ mod tests {
             asked.iter().map(|(lines, ..)| ask(table.port, lines)).collect()
         });
         for ((lines, code, part), answer) in asked.iter().zip(answers) {
-            let printed = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
-            assert!(printed, "{lines}\n{answer}");
+            let matches = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
+            assert!(matches, "{lines}\n{answer}");
         }
     }
 }

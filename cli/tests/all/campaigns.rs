@@ -156,7 +156,10 @@ fn foreign_and_damaged_campaign_files_are_refused() {
         (edited("\"version\": 1", "\"version\": 9"), ["version 9", "reads version 1"]),
         (edited("\"runs\": 50", "\"runs\": \"many\""), ["line ", "expected u64"]),
         (edited("\"failures\": 0", "\"failures\": 9"), ["9 runs failed", "keeps 0"]),
-        (edited("\"digest\": \"", "\"digest\": \"no"), ["no hexadecimal number", "campaign.json"]),
+        (
+            edited("\"digest\": \"", "\"digest\": \"no"),
+            ["not a hexadecimal number", "campaign.json"],
+        ),
     ] {
         std::fs::write(&path, text).expect("a file");
         refused(asked, &words);
@@ -222,7 +225,12 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
     for (what, from, to, why) in [
         ("an invariant", "\"one-inside\"", "\"nobody-waits\"", "`one-inside` was added to toy"),
         ("a goal", "\"entered\"", "\"left\"", "`entered` was added to toy"),
-        ("a handler", first, "0123456789abcdef", "its run 0 went otherwise when it was made again"),
+        (
+            "a handler",
+            first,
+            "0123456789abcdef",
+            "run 0 gave a different result when it was repeated",
+        ),
     ] {
         assert!(sound.contains(from), "{from} is in {sound}");
         let older = sound.replace(from, to);

@@ -90,7 +90,7 @@ fn histories_mean_what_the_manual_says() {
                 .into(),
             "",
             0,
-            "not looked at: shard",
+            "ignored fields: shard",
         ),
     ];
     for (name, text, flags, code, words) in table {
@@ -192,11 +192,11 @@ fn invalid_transactions_are_refused_with_a_location_and_advice() {
         (done("[[:cas :x [1 2]]]"), "", &["[append key value]; found [cas x [1 2]]"]),
         (done("[[:r :x]]"), "", &["found [r x]"]),
         (done("[[:w :x [1]]]"), "", &["a list that is written"]),
-        (done("[[:w :x nil]]"), "", &["nil is written to key x", "a value of its own"]),
-        (done("[[:w :x 0]]"), "--initial 0", &["0 is written to key x, which has that at first"]),
+        (done("[[:w :x nil]]"), "", &["nil is written to key x", "a unique value"]),
+        (done("[[:w :x 0]]"), "--initial 0", &["0 is written to key x, but is its initial value"]),
         (done("[[:w :x 1]]"), "--initial [", &["--initial:"]),
         (done("[[:w :x 1] [:append :x 2]]"), "", &["a list to T1, and a register to T1"]),
-        (begun("1 :ok :txn [[:w :x 1]]"), "", &["writes 1 to key x", "a value of its own"]),
+        (begun("1 :ok :txn [[:w :x 1]]"), "", &["writes 1 to key x", "a unique value"]),
         (begun("0 :invoke :txn []"), "", &["line 2", "that of line 1 has not ended"]),
         ("{:process 0 :type :ok :f :txn :ops [[:r 1 1]]}".into(), "", &["no `value` says"]),
         (begun("0 :ok :txn"), "", &["line 2", "other operations", "line 1"]),
@@ -228,6 +228,6 @@ fn a_gzipped_history_is_found_in_a_test_directory() {
 fn linearize_points_here_when_it_is_given_transactions() {
     for file in ["appends.jsonl", "read-only.edn", "blind-writes.edn"] {
         let (code, _, err) = answer(histories(), &format!("linearize DIR/{file}"));
-        assert!(code == 2 && err.contains("`serialize`"), "{file}: {err}");
+        assert!(code == 2 && err.contains("`check-isolation`"), "{file}: {err}");
     }
 }

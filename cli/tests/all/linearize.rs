@@ -90,7 +90,7 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
 }
 
 /// The errors for a truncated last event, in JSON and in EDN.
-const CUT_OFF: &str = "what begins here has no `}` at its end; is the file cut off?";
+const CUT_OFF: &str = "the value that begins here has no `}` at its end; is the file cut off?";
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
@@ -116,7 +116,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
             "",
             &["line 1, column 19", "and the text ends"],
         ),
-        ("text behind", "[] {}".into(), "", &["line 1, column 4", "nothing behind the vector"]),
+        ("trailing text", "[] {}".into(), "", &["line 1, column 4", "nothing after the vector"]),
         ("no process", "{\"type\": \"ok\"}".into(), "", &["line 1", "no `process`", "write one"]),
         ("no type", "{:process 0}".into(), "", &["line 1, column 1", "no `type`"]),
         ("no f", "{:process 0 :type :ok}".into(), "", &["no `f`"]),
@@ -144,13 +144,18 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
             &["by its `index`"],
         ),
         ("nothing to sort by", invoke.into(), "--sort", &["no `index` or no `time`"]),
-        ("transactions", invoke.replace("write", "txn"), "", &["`serialize`"]),
+        ("transactions", invoke.replace("write", "txn"), "", &["`check-isolation`"]),
         ("another type", invoke.replace("invoke", "start"), "", &["the type is \"start\"", "info"]),
         ("a number as f", invoke.replace("\"write\"", "7"), "", &["the f is 7"]),
         ("another f", invoke.replace("write", "fly"), "", &["`fly`", "enqueue, dequeue and drain"]),
         ("mixed fs", two(invoke, &ok.replace("write", "release")), "", &["line 2", "--as"]),
-        ("only reads", two(read, &read.replace("0", "1")), "", &["registers and counters", "--as"]),
-        ("an end of nothing", ok.into(), "", &["line 1", "has begun nothing"]),
+        (
+            "only reads",
+            two(read, &read.replace("0", "1")),
+            "",
+            &["cannot infer the object", "--as"],
+        ),
+        ("an end of nothing", ok.into(), "", &["line 1", "without invoking it"]),
         ("another end", two(invoke, &ok.replace("write", "cas")), "", &["line 2", "in line 1"]),
         ("two at once", two(invoke, invoke), "", &["line 2", "write of line 1 has not ended"]),
         ("a write of nil", invoke.replace("1}", "null}"), "", &["needs a value"]),
@@ -202,7 +207,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
              {:process 0 :type :ok :f :read :value [2 7]}"
                 .into(),
             "--as key-value",
-            &["line 2", "is about 1, and ends about 2"],
+            &["line 2", "begins with key 1 and ends with key 2"],
         ),
         (
             "no key at the end",
@@ -243,10 +248,10 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
             "a transaction of two operations",
             "0 :invoke :txn [[:append 1 5] [:r 2 nil]]".into(),
             "",
-            &["a transaction of 2 operations", "`serialize`"],
+            &["a transaction of 2 operations", "`check-isolation`"],
         ),
         (
-            "a bank of nobody knows what",
+            "a bank without balances",
             "0 :invoke :transfer {:from 0, :to 1, :amount 5}".into(),
             "",
             &["--initial '{0 10, 1 10}'"],
@@ -255,13 +260,13 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
             "a drain of one",
             "0 :invoke :drain nil\n0 :ok :drain 5".into(),
             "",
-            &["as a list; found 5"],
+            &["dequeued values; found 5"],
         ),
         (
-            "a number behind a text",
+            "a number after a string",
             "0 :invoke :append \"a\"\n0 :ok :append \"a\"\n0 :invoke :append 5".into(),
             "",
-            &["line 3", "they are texts, and 5 is none"],
+            &["line 3", "values must be strings, found 5"],
         ),
         (
             "a write without a version",
@@ -270,7 +275,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
             &["[nil value]; found 5"],
         ),
         ("an initial lock", read.replace("read", "acquire"), "--initial 1", &["begins free"]),
-        ("an initial text", invoke.replace("write", "add"), "--initial x", &["a whole number"]),
+        ("an initial text", invoke.replace("write", "add"), "--initial x", &["an integer"]),
         ("no initial value", invoke.into(), "--initial ]", &["--initial: line 1, column 1"]),
     ];
     let folder = tempfile::tempdir().expect("a folder");
@@ -384,10 +389,7 @@ fn a_jepsen_directory_is_read_even_if_gzipped() {
     std::fs::write(folder.path().join("half.gz"), &packed[..packed.len() / 2]).expect("a file");
     let (code, _, err) = answer(folder.path(), "linearize DIR/half.gz");
     assert_eq!(code, 2);
-    assert!(
-        err.contains("packed by gzip, and not whole") && err.contains("copy it again"),
-        "{err}"
-    );
+    assert!(err.contains("an incomplete gzip file") && err.contains("copy it again"), "{err}");
 }
 
 #[test]
@@ -452,7 +454,7 @@ fn common_history_formats_are_read() {
         ("a cas that is done", refused(r#""status": "ok""#), "", 0, "holds"),
         ("a cas that was refused", refused(r#""output": {"ok": false}"#), "", 1, "read → 2"),
         ("one that failed", refused(r#""status": "failed""#), "", 1, "read → 2"),
-        ("one that nobody knows of", refused(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
+        ("one of unknown outcome", refused(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
         ("an error", after("write", "2", r#""error": "lost""#).into(), "", 0, "1 of unknown"),
         ("another status", refused(r#""status": "blue""#), "", 2, ""),
         ("dates that go back", dated.into(), "", 2, ""),
@@ -462,13 +464,13 @@ fn common_history_formats_are_read() {
             lines.replace("10}", "10, \"room\": 3}").into(),
             "",
             0,
-            "at: room",
+            "ignored fields: room",
         ),
         ("to be sorted", apart.into(), "--sort", 0, "2 operations"),
         ("sets", edn("#{1 2}", "#{2 1}").into(), "", 0, "2 operations"),
         ("maps", edn("{:a 1 :b 2}", "{:b 2 :a 1}").into(), "", 0, "2 operations"),
         ("lists", edn("[1 2]", "[2 1]").into(), "", 1, "violated"),
-        ("text for a number", edn("1", "\"1\"").into(), "", 1, "write both alike"),
+        ("text for a number", edn("1", "\"1\"").into(), "", 1, "the same way"),
         ("nil for anything", edn("1", "nil").into(), "", 1, "--nil-is-unknown"),
         (
             "nil, which is unknown",

@@ -110,7 +110,7 @@ fn whatever_reads_a_file_reads_standard_input_too() {
         (&format!("shrink - --out {short}"), &counterexample, 0, "short.json"),
         ("shrink - --out -", &counterexample, 0, "\"steps\": ["),
         ("shrink -", &counterexample, 2, "--out PATH"),
-        ("simulate raft --runs 3 --plan -", &plan, 0, "3 runs with the plan that was given"),
+        ("simulate raft --runs 3 --plan -", &plan, 0, "3 runs with the given plan"),
         ("simulate lock --runs 3 --plan -", &history, 2, "error: standard input: "),
     ] {
         let input = std::fs::File::open(file).expect("a file");
@@ -365,6 +365,9 @@ fn commands_that_are_printed_can_be_pasted() {
 
 #[test]
 fn a_killed_campaign_resumes_with_the_same_result() {
+    if !super::thorough() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     let campaign_file = folder.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";

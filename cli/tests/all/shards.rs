@@ -77,7 +77,7 @@ fn an_unfinished_shard_cannot_be_merged_but_resumes() {
     let (folder, merge) = (folder.path(), "toy --runs 40 --merge DIR/1");
     let shard = "toy --runs 40 --shard 1/1 --campaign DIR/1";
     assert_eq!(simulate(folder, &format!("{shard} --memory 1")).0, 3);
-    assert_refused(folder, merge, "shard 1/1 (DIR/1) has made 32 of 40 runs");
+    assert_refused(folder, merge, "shard 1/1 (DIR/1) has finished 32 of 40 runs");
     assert_eq!(simulate(folder, shard).0, 0);
     assert_eq!(simulate(folder, merge), simulate(folder, "toy --runs 40"));
 }
@@ -93,15 +93,15 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
         ("--merge DIR/2", "shard 1/3 is missing, shard 3/3 is missing"),
         ("--merge DIR/1 DIR/2 DIR/3 DIR/2", "are both shard 2/3"),
         ("--merge DIR/1 DIR/half", "DIR/1 is shard 1/3, and DIR/half is shard 2/2"),
-        ("--merge DIR/whole", "no shard"),
+        ("--merge DIR/whole", "not a shard"),
         ("--merge DIR/none", "DIR/none"),
         ("--merge DIR/1 --seed 2", "`seed` is 1"),
-        ("--merge DIR/1 --campaign DIR/new", "keeps no books"),
+        ("--merge DIR/1 --campaign DIR/new", "writes no campaign file"),
         ("--merge DIR/1 --shard 1/3", "give one of them"),
         ("--merge DIR/1 --print-plan", "makes no runs"),
         ("--campaign DIR/1", "resume it with --shard 1/3"),
         ("--shard 1/3 --campaign DIR/2", "a file of its own"),
-        ("--shard 1/3 --campaign DIR/whole", "no shard"),
+        ("--shard 1/3 --campaign DIR/whole", "not a shard"),
         ("--shard 1/3 --campaign DIR/1 --report DIR/page", "give --report to --merge"),
         ("--shard 1/3", "give --campaign"),
         ("--shard 1/3 --guided", "from earlier ones"),
@@ -112,7 +112,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
     ] {
         assert_refused(folder, &format!("toy --runs 6 {flags}"), words);
     }
-    assert_refused(folder, "toy --runs 7 --merge DIR/1", "ask for the same");
+    assert_refused(folder, "toy --runs 7 --merge DIR/1", "request the same");
     assert_refused(folder, "toy --for 1s --shard 1/3", "give --runs");
     assert_refused(folder, "toy --virtual-time 1h --merge DIR/1", "give --runs");
 
@@ -127,7 +127,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
         (with("/part/digests", json!("00")), "damaged"),
         (with("/part/shard", json!("3/3")), "damaged"),
         (with("/part/shard", json!("0/0")), "counts from 1"),
-        (with("/campaign", json!(7)), "describes no campaign"),
+        (with("/campaign", json!(7)), "is not an object"),
         (sound[..sound.len() / 2].to_string(), "DIR/2, line"),
     ] {
         fs::write(folder.join("2"), text).expect("written");
@@ -141,12 +141,12 @@ fn a_shard_whose_runs_differ_here_is_refused() {
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
     let (campaign, mut digests) = (Campaign::new(2, 1), Vec::new());
     let ran = model.run_shard(&request, &campaign, &mut |one| digests.push(one), &mut Undisturbed);
-    let (campaign_file, _) = ran.expect("it makes sense");
+    let (results, _) = ran.expect("a valid shard");
     let append = |seed, digests: &[u64]| {
-        let sum = model.append_shard(&request, &Campaign::new(2, seed), &campaign_file, digests);
+        let sum = model.append_shard(&request, &Campaign::new(2, seed), &results, digests);
         sum.map_err(|error| error.to_string())
     };
-    assert_eq!(append(1, &digests).as_ref(), Ok(&campaign_file));
-    assert!(append(2, &digests).is_err_and(|why| why.contains("went otherwise")));
-    assert!(append(1, &[1, 2]).is_err_and(|why| why.contains("do not fit")));
+    assert_eq!(append(1, &digests).as_ref(), Ok(&results));
+    assert!(append(2, &digests).is_err_and(|why| why.contains("different result")));
+    assert!(append(1, &[1, 2]).is_err_and(|why| why.contains("do not match")));
 }

@@ -54,7 +54,7 @@ fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
     for command in ["explore", "simulate", "check"] {
         let line = format!("{command} toy --bug always-grants --save DIR");
         let (_, out, _) = super::toy_in(folder.path(), &line);
-        let parts = ["  violated  ", "┌", "  replay  ", "  covered  ", "3 nodes; "];
+        let parts = ["  violated  ", "┌", "  replay  ", "  covered  ", "  invariants  "];
         let places = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
         assert!(places.is_sorted(), "{out}");
     }

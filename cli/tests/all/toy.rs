@@ -375,7 +375,7 @@ fn invalid_flags_are_refused() {
         ("explore toy --fingerprint 64 --web 127.0.0.1:3000", "cannot be used with"),
         (
             "explore toy --fingerprint 64 --reference",
-            "ask for one of --reference and --fingerprint",
+            "use only one of --reference and --fingerprint",
         ),
         ("explore toy --coverage --reference", "cannot be used with"),
         ("explore toy --coverage --web 127.0.0.1:3000", "cannot be used with"),

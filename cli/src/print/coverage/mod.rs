@@ -129,14 +129,14 @@ mod tests {
     #[test]
     fn the_reference_search_has_no_coverage() {
         let page = printed(None);
-        assert!(page.contains("not known: only the packed search"), "{page}");
-        assert!(!page.contains("what happened"), "{page}");
+        assert!(page.contains("not available: only the packed search"), "{page}");
+        assert!(!page.contains("handler calls"), "{page}");
     }
 
     #[test]
     fn where_nothing_happened_it_says_so() {
         let page = printed(Some(Coverage::default()));
-        for words in ["none: nothing happened", "nothing: all of it is small", "0 to 0        █"]
+        for words in ["none: nothing happened", "nothing: every part is small", "0 to 0        █"]
         {
             assert!(page.contains(words), "no `{words}` in {page}");
         }
