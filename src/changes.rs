@@ -7,7 +7,7 @@ use crate::shape::{Shape, folded};
 /// The width to which values are shortened in violation reasons, which are saved in files.
 const IN_REASONS: usize = 60;
 /// The same in traces, which have room for more.
-const IN_TRACES: usize = 160;
+const IN_TRACES: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const SHORT: usize = 30;
 
@@ -228,6 +228,6 @@ mod tests {
         let long = format!("S {{ text: {:?} }}", "x".repeat(200));
         let [line] = changes("S { text: \"\" }", &long).try_into().expect("one change");
         assert!(line.ends_with('…'), "{line}");
-        assert!(line.chars().count() < 80, "{line}");
+        assert!(line.chars().count() < IN_TRACES + 20, "{line}");
     }
 }

@@ -241,7 +241,7 @@ mod tests {
             levels: &[0],
             deepest: None,
         };
-        assert_eq!(in_words(&exploring, None), "7 states, 3 of them waiting, depth 2");
+        assert_eq!(in_words(&exploring, None), "7 states, 3 queued, depth 2");
         assert_eq!(in_words(&exploring, Some(("led", 5))), "checking recovery (`led`), 5 states");
         let mut watch = CheckWatch::over("a check");
         watch.recovering("led", 5);

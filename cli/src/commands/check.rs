@@ -203,14 +203,14 @@ impl Tally {
         };
         let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started;
         page.headline(mood, &format!("{}: {}", of(checks, "check"), parts.join(", ")));
+        let mut hints = Vec::new();
         if skipped_deep > 0 {
-            page.line(&format!(
-                "Not checked without --deep: {}.",
-                of(skipped_deep, "large scenario")
-            ));
+            let skipped = of(skipped_deep, "large scenario");
+            hints.push(format!("Not checked without --deep: {skipped}."));
         }
         if self.summarized {
-            page.line("Add --details for the full reports.");
+            hints.push("Add --details for the full reports.".to_string());
         }
+        page.block(&hints.join(" "));
     }
 }

@@ -212,13 +212,16 @@ impl Observer for Search {
 
 #[cfg(test)]
 mod tests {
+    #[cfg(feature = "models")]
     use std::io::Read;
 
+    #[cfg(feature = "models")]
     use splitbrain::catalog;
 
     use super::*;
 
     /// Sends `lines` to this test's server, and returns the whole response.
+    #[cfg(feature = "models")]
     fn ask(port: u16, lines: &str) -> String {
         let mut socket = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it listens");
         let lines = lines.replace("PORT", &port.to_string()).replace('\n', "\r\n");

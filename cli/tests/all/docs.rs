@@ -251,3 +251,25 @@ fn every_lesson_asks_for_a_prediction() {
     let pages = lessons.iter().map(|path| fs::read_to_string(path).expect("a page"));
     assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 8);
 }
+
+#[test]
+fn the_readme_counts_the_bundled_models() {
+    let models = splitbrain_models::catalog().models().count();
+    assert!(README.contains(&format!("{models} models")), "there are {models} models");
+}
+
+#[test]
+fn the_commands_of_earlier_readmes_still_work() {
+    if !thorough() {
+        return;
+    }
+    let found = tempfile::tempdir().expect("a folder");
+    for (arguments, expected) in [
+        ("check raft", 0),
+        ("explore raft --scenario deep-crash --nodes 5 --depth 10", 0),
+        ("explore raft --bug commit-old-term", 1),
+    ] {
+        let (code, output) = run(found.path(), arguments);
+        assert_eq!(code, expected, "{arguments}:\n{output}");
+    }
+}

@@ -478,7 +478,7 @@ fn invalid_files_are_refused_with_a_location() {
         ("a value too large", edited("\"clients\":2", "\"clients\":7"), &["out of range"]),
         ("another invariant", edited("\"one-inside\"", "\"two\""), &["no invariant `two`"]),
         ("no such node", edited("\"node\":\"n0\"", "\"node\":\"n7\""), &["no n7", "step "]),
-        ("no node at all", edited("\"node\":\"n0\"", "\"node\":\"x\""), &["`x` is no node"]),
+        ("no node at all", edited("\"node\":\"n0\"", "\"node\":\"x\""), &["`x` is not a node"]),
         ("no nodes", edited("\"nodes\": 3", "\"nodes\": 0"), &["line 8", "not 0"]),
     ];
     for (what, text, words) in table {
