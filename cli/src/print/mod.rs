@@ -237,7 +237,7 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
 /// Prints the invariants that were checked, and the parameters.
 ///
 /// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
-/// both engines, so many of them have no effect on a given check.
+/// both engines, and some have no effect on a given check.
 pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
     let invariants: Vec<String> = system.invariants.iter().map(|(name, ..)| name.clone()).collect();
     match &system.only {

@@ -422,7 +422,7 @@ fn ctrl_c_saves_the_campaign_file_and_the_report() {
         assert!(page.contains(part), "no {part}");
     }
     let value: serde_json::Value =
-        serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("books"))
+        serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("a campaign file"))
             .expect("JSON");
     assert!(text.contains(&format!(" {} elections", value["books"]["measures"]["counts"][0])));
 }
