@@ -17,8 +17,8 @@ pub(crate) fn run(words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Proble
     run_in(&Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("benches"), words, quiet)
 }
 
-fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
-    let manifest = workshop.join("Cargo.toml");
+fn run_in(package: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u8, Problem> {
+    let manifest = package.join("Cargo.toml");
     if !manifest.is_file() {
         return Err(Problem(format!(
             "`bench` is built from splitbrain's repository, and {} is not there; clone the \
@@ -39,7 +39,7 @@ fn run_in(workshop: &Path, words: &[impl AsRef<OsStr>], quiet: bool) -> Result<u
     let code = ended.code().and_then(|code| u8::try_from(code).ok());
     code.filter(|code| *code <= exit::VACUOUS).ok_or_else(|| {
         Problem(format!(
-            "`bench` was not built, or did not come to its end ({ended}); the lines above say why"
+            "`bench` was not built, or did not finish ({ended}); the lines above say why"
         ))
     })
 }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_the_clone_is_gone_the_remedy_is_told() {
+    fn a_missing_checkout_is_explained() {
         let Err(Problem(why)) = run_in(Path::new("no/benches"), &["bench"], true) else {
             panic!("there is nothing to run");
         };
