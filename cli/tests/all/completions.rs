@@ -1,15 +1,15 @@
-//! What shells offer while a command line is typed.
+//! Shell completions.
 
 use std::path::Path;
 use std::process::Command;
 
 fn script(shell: &str) -> String {
     let asked = ["completions", shell];
-    let told = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(asked).output();
-    String::from_utf8(told.expect("the binary runs").stdout).expect("text")
+    let printed = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(asked).output();
+    String::from_utf8(printed.expect("the binary runs").stdout).expect("text")
 }
 
-/// What bash offers for the last of these words.
+/// Returns bash's completions for the last word.
 #[cfg(unix)]
 fn offered(script: &Path, words: &[&str]) -> Vec<String> {
     let complete = ". \"$0\"; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1))\n\
@@ -17,14 +17,14 @@ fn offered(script: &Path, words: &[&str]) -> Vec<String> {
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
     let mut bash = Command::new("bash");
     bash.args(["-c", complete]).arg(script).args(words);
-    let told = bash.output().expect("bash runs");
-    let told = String::from_utf8(told.stdout).expect("text");
-    told.lines().map(str::to_string).collect()
+    let printed = bash.output().expect("bash runs");
+    let printed = String::from_utf8(printed.stdout).expect("text");
+    printed.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]
 #[test]
-fn bash_offers_what_there_is_of_the_model_that_is_named() {
+fn bash_completes_names_of_the_given_model() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("splitbrain.bash");
     std::fs::write(&file, script("bash")).expect("written");
@@ -40,6 +40,7 @@ fn bash_offers_what_there_is_of_the_model_that_is_named() {
         ("splitbrain explore lock --ti", "--ticks --time"),
         ("splitbrain check --al", "--all"),
         ("splitbrain help com", "completions"),
+        ("splitbrain check-", "check-isolation check-log"),
     ] {
         let mut found = offered(&file, &line.split(' ').collect::<Vec<_>>());
         found.sort();
@@ -50,7 +51,7 @@ fn bash_offers_what_there_is_of_the_model_that_is_named() {
 }
 
 #[test]
-fn zsh_and_fish_are_told_the_same() {
+fn zsh_and_fish_have_the_same_completions() {
     let (zsh, fish) = (script("zsh"), script("fish"));
     for part in [
         "'multi_paxos:",
@@ -64,7 +65,9 @@ fn zsh_and_fish_are_told_the_same() {
     let of_raft =
         "__fish_splitbrain_using_subcommand reach; and __fish_seen_subcommand_from raft\"";
     for part in [
-        format!("{of_lock} -l bug -d 'One bug of it' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"),
+        format!(
+            "{of_lock} -l bug -d 'Describe this bug' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"
+        ),
         format!("{of_raft} -f -a \"second-leader\""),
     ] {
         assert!(fish.contains(&part), "{part}");

@@ -1,5 +1,5 @@
-//! `linearize`: what it prints of the histories beside this file, its exit codes, and every bad input.
-//! `GOLDENS=write cargo test` writes the goldens anew.
+//! `linearize`: its reports, exit codes and errors.
+//! `GOLDENS=write cargo test` updates the goldens.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -13,7 +13,7 @@ use splitbrain_cli::inside::Stopwatch;
 use super::golden::golden;
 use super::{Answer, answer_in};
 
-/// Answers a command line. It needs no models.
+/// Runs a command with an empty catalog.
 fn answer(folder: &Path, arguments: &str) -> Answer {
     answer_in(folder, "splitbrain", &Catalog::new(), arguments)
 }
@@ -23,7 +23,7 @@ fn histories() -> &'static Path {
 }
 
 #[test]
-fn every_history_is_told_as_its_golden_says() {
+fn reports_of_histories_match_their_goldens() {
     for (name, arguments, code) in [
         ("register", "DIR/register.jsonl", 0),
         ("register-initial", "DIR/register.jsonl --initial 0", 1),
@@ -47,9 +47,17 @@ fn every_history_is_told_as_its_golden_says() {
 #[test]
 fn no_spelling_or_file_shape_decides_a_verdict() {
     for (arguments, code, words) in [
-        ("drain-loses.edn", 1, "end of drain → nil (lines 5 and 6) cannot be placed: 2 would fit"),
-        ("drain-backwards.edn", 1, "dequeue → 2 (lines 5 and 6) cannot be placed: 1 would fit"),
-        ("empty-error.jsonl", 1, "2 would fit"),
+        (
+            "drain-loses.edn",
+            1,
+            "end of drain → nil (lines 5 and 6) cannot be linearized: 2 would be valid",
+        ),
+        (
+            "drain-backwards.edn",
+            1,
+            "dequeue → 2 (lines 5 and 6) cannot be linearized: 1 would be valid",
+        ),
+        ("empty-error.jsonl", 1, "2 would be valid"),
         ("refused-compare-and-set.jsonl", 1, "cas 1 to 2 → refused"),
         ("refused-compare-and-set.jsonl --ok-false failed", 1, "read → 2"),
         ("refused-cas.jsonl", 1, "it holds; if that is what it is: --ok-false failed"),
@@ -59,12 +67,16 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
         ("touching.jsonl", 0, "2 checked, none ignored"),
         ("edn-floats.edn", 0, "holds"),
         ("edn-inst.edn", 0, "holds"),
-        ("edn-char.edn", 1, r#"read → \a (lines 3 and 4) cannot be placed: "a" would fit"#),
+        (
+            "edn-char.edn",
+            1,
+            r#"read → \a (lines 3 and 4) cannot be linearized: "a" would be valid"#,
+        ),
         ("no-client-ids.jsonl", 0, "1 checked"),
         ("etcd.jsonl", 3, "it is violated; if that is what it is: --ok-false unused"),
         ("etcd.jsonl --ok-false unused", 1, "read → 1"),
         ("failed-cas.edn", 0, "--fail-is-refusal"),
-        ("failed-cas.edn --fail-is-refusal", 1, "swapped would fit"),
+        ("failed-cas.edn --fail-is-refusal", 1, "swapped would be valid"),
         ("touching.jsonl --memory 1K", 3, "out of memory (--memory 1K), while reading the history"),
     ] {
         let asked = format!("linearize DIR/operations/{arguments}");
@@ -77,14 +89,14 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
     }
 }
 
-/// What is said of a history whose last event is not whole, in JSON and in EDN.
-const CUT_OFF: &str = "what begins here has no `}` at its end; is the file cut off?";
+/// The errors for a truncated last event, in JSON and in EDN.
+const CUT_OFF: &str = "the value that begins here has no `}` at its end; is the file cut off?";
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
 
 #[test]
-fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
+fn invalid_histories_are_refused_with_a_location_and_advice() {
     let invoke = r#"{"process": 0, "type": "invoke", "f": "write", "value": 1}"#;
     let ok = r#"{"process": 0, "type": "ok", "f": "write"}"#;
     let read = r#"{"process": 0, "type": "invoke", "f": "read"}"#;
@@ -104,7 +116,7 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
             "",
             &["line 1, column 19", "and the text ends"],
         ),
-        ("text behind", "[] {}".into(), "", &["line 1, column 4", "nothing behind the vector"]),
+        ("trailing text", "[] {}".into(), "", &["line 1, column 4", "nothing after the vector"]),
         ("no process", "{\"type\": \"ok\"}".into(), "", &["line 1", "no `process`", "write one"]),
         ("no type", "{:process 0}".into(), "", &["line 1, column 1", "no `type`"]),
         ("no f", "{:process 0 :type :ok}".into(), "", &["no `f`"]),
@@ -132,13 +144,18 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
             &["by its `index`"],
         ),
         ("nothing to sort by", invoke.into(), "--sort", &["no `index` or no `time`"]),
-        ("transactions", invoke.replace("write", "txn"), "", &["`serialize`"]),
+        ("transactions", invoke.replace("write", "txn"), "", &["`check-isolation`"]),
         ("another type", invoke.replace("invoke", "start"), "", &["the type is \"start\"", "info"]),
         ("a number as f", invoke.replace("\"write\"", "7"), "", &["the f is 7"]),
         ("another f", invoke.replace("write", "fly"), "", &["`fly`", "enqueue, dequeue and drain"]),
         ("mixed fs", two(invoke, &ok.replace("write", "release")), "", &["line 2", "--as"]),
-        ("only reads", two(read, &read.replace("0", "1")), "", &["registers and counters", "--as"]),
-        ("an end of nothing", ok.into(), "", &["line 1", "has begun nothing"]),
+        (
+            "only reads",
+            two(read, &read.replace("0", "1")),
+            "",
+            &["cannot infer the object", "--as"],
+        ),
+        ("an end of nothing", ok.into(), "", &["line 1", "without invoking it"]),
         ("another end", two(invoke, &ok.replace("write", "cas")), "", &["line 2", "in line 1"]),
         ("two at once", two(invoke, invoke), "", &["line 2", "write of line 1 has not ended"]),
         ("a write of nil", invoke.replace("1}", "null}"), "", &["needs a value"]),
@@ -190,7 +207,7 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
              {:process 0 :type :ok :f :read :value [2 7]}"
                 .into(),
             "--as key-value",
-            &["line 2", "is about 1, and ends about 2"],
+            &["line 2", "begins with key 1 and ends with key 2"],
         ),
         (
             "no key at the end",
@@ -231,10 +248,10 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
             "a transaction of two operations",
             "0 :invoke :txn [[:append 1 5] [:r 2 nil]]".into(),
             "",
-            &["a transaction of 2 operations", "`serialize`"],
+            &["a transaction of 2 operations", "`check-isolation`"],
         ),
         (
-            "a bank of nobody knows what",
+            "a bank without balances",
             "0 :invoke :transfer {:from 0, :to 1, :amount 5}".into(),
             "",
             &["--initial '{0 10, 1 10}'"],
@@ -243,13 +260,13 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
             "a drain of one",
             "0 :invoke :drain nil\n0 :ok :drain 5".into(),
             "",
-            &["as a list; found 5"],
+            &["dequeued values; found 5"],
         ),
         (
-            "a number behind a text",
+            "a number after a string",
             "0 :invoke :append \"a\"\n0 :ok :append \"a\"\n0 :invoke :append 5".into(),
             "",
-            &["line 3", "they are texts, and 5 is none"],
+            &["line 3", "values must be strings, found 5"],
         ),
         (
             "a write without a version",
@@ -258,7 +275,7 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
             &["[nil value]; found 5"],
         ),
         ("an initial lock", read.replace("read", "acquire"), "--initial 1", &["begins free"]),
-        ("an initial text", invoke.replace("write", "add"), "--initial x", &["a whole number"]),
+        ("an initial text", invoke.replace("write", "add"), "--initial x", &["an integer"]),
         ("no initial value", invoke.into(), "--initial ]", &["--initial: line 1, column 1"]),
     ];
     let folder = tempfile::tempdir().expect("a folder");
@@ -278,9 +295,9 @@ fn histories_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
     assert!(err.contains("cannot read DIR/none.edn"), "{err}");
 }
 
-/// What an object of each kind may answer, and what it may not. Operations are one after the other.
+/// Valid and invalid results for each kind of object, in sequential histories.
 #[test]
-fn objects_are_held_to_what_they_are() {
+fn each_object_is_checked_against_its_specification() {
     let did = |f: &str, asked: &str, answered: &str| {
         format!("0 :invoke :{f} {asked}\n0 :ok :{f} {answered}\n")
     };
@@ -298,13 +315,20 @@ fn objects_are_held_to_what_they_are() {
     let single = done("txn", "[[:w 1 5]]");
     for (what, history, last, flags, code, words) in [
         ("texts", &texts, found("read", r#""ab""#), "", 0, "as a register"),
-        ("a text twice", &texts, found("read", r#""abb""#), "", 1, r#""ab" would fit"#),
+        ("a text twice", &texts, found("read", r#""abb""#), "", 1, r#""ab" would be valid"#),
         ("lists", &lists, found("read", "[5 6]"), "", 0, "holds"),
-        ("a list that lacks one", &lists, found("read", "[5]"), "", 1, "[5 6] would fit"),
+        ("a list that lacks one", &lists, found("read", "[5]"), "", 1, "[5 6] would be valid"),
         ("a delete", &deleted, found("read", "nil"), "", 0, "holds"),
-        ("what was deleted", &deleted, found("read", "1"), "", 1, "nil would fit"),
+        ("what was deleted", &deleted, found("read", "1"), "", 1, "nil would be valid"),
         ("versions", &versions, did("read", "[nil nil]", "[2 8]"), "", 0, "with versions"),
-        ("an old version", &versions, did("read", "[nil nil]", "[1 8]"), "", 1, "[2 8] would fit"),
+        (
+            "an old version",
+            &versions,
+            did("read", "[nil nil]", "[1 8]"),
+            "",
+            1,
+            "[2 8] would be valid",
+        ),
         ("a key", &keyed, did("read", "[k [nil nil]]", "[k [1 7]]"), "", 0, "on 1 key"),
         (
             "a lock",
@@ -314,7 +338,7 @@ fn objects_are_held_to_what_they_are() {
             0,
             "is violated; if that is what it is: --as mutex",
         ),
-        ("a mutex", &held, found("release", "nil"), "--as mutex", 1, "refused would fit"),
+        ("a mutex", &held, found("release", "nil"), "--as mutex", 1, "refused would be valid"),
         ("no order", &queue, found("dequeue", "2"), "", 1, "--as unordered-queue"),
         ("none asked for", &queue, found("dequeue", "2"), "--as unordered-queue", 0, "holds"),
         (
@@ -323,14 +347,14 @@ fn objects_are_held_to_what_they_are() {
             found("dequeue", "3"),
             "--as unordered-queue",
             1,
-            "another one would fit",
+            "another one would be valid",
         ),
         ("a drain", &queue, found("drain", "[1 2]"), "", 0, "4 operations"),
         ("a drain of more", &queue, found("drain", "[1 2 3]"), "", 1, "dequeue → 3"),
         ("a bank", &bank, found("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0, "as a bank"),
         ("lost money", &bank, found("read", "{0 5, 1 0}"), "--initial {0,10,1,0}", 1, "(total 5)"),
         ("one operation", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0, "on 1 key"),
-        ("another", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would fit"),
+        ("another", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would be valid"),
     ] {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("history"), format!("{history}{last}")).expect("a file");
@@ -342,7 +366,7 @@ fn objects_are_held_to_what_they_are() {
 }
 
 #[test]
-fn a_folder_of_jepsen_has_a_history_and_that_may_be_packed() {
+fn a_jepsen_directory_is_read_even_if_gzipped() {
     let folder = tempfile::tempdir().expect("a folder");
     let (code, _, err) = answer(folder.path(), "linearize DIR");
     assert_eq!(code, 2);
@@ -365,14 +389,11 @@ fn a_folder_of_jepsen_has_a_history_and_that_may_be_packed() {
     std::fs::write(folder.path().join("half.gz"), &packed[..packed.len() / 2]).expect("a file");
     let (code, _, err) = answer(folder.path(), "linearize DIR/half.gz");
     assert_eq!(code, 2);
-    assert!(
-        err.contains("packed by gzip, and not whole") && err.contains("copy it again"),
-        "{err}"
-    );
+    assert!(err.contains("an incomplete gzip file") && err.contains("copy it again"), "{err}");
 }
 
 #[test]
-fn histories_are_read_as_people_have_them() {
+fn common_history_formats_are_read() {
     let events = [
         r#"{"process": 0, "type": "invoke", "f": "write", "value": 1, "time": 10}"#,
         r#"{"process": 0, "type": "ok", "f": "write", "value": 1, "time": 20}"#,
@@ -398,7 +419,7 @@ fn histories_are_read_as_people_have_them() {
         {"ClientId": 0, "Input": {"op": "put", "key": "a", "value": 1}, "Call": 10, "Return": 20}
         {"ClientId": 1, "Input": {"op": "get", "key": "a"}, "Output": {"value": 1}, "Call": 5, "Return": 40}"#;
     let apart = [events[2], events[3], events[0], events[1]].join("\n");
-    // A cas or a write, and the read of 2 behind it.
+    // A cas or a write, and the read of 2 after it.
     let after = |f: &str, value: &str, output: &str| {
         format!(
             r#"{{"client": 0, "op": "write", "value": 1, "start": 1, "end": 2}}
@@ -433,7 +454,7 @@ fn histories_are_read_as_people_have_them() {
         ("a cas that is done", refused(r#""status": "ok""#), "", 0, "holds"),
         ("a cas that was refused", refused(r#""output": {"ok": false}"#), "", 1, "read → 2"),
         ("one that failed", refused(r#""status": "failed""#), "", 1, "read → 2"),
-        ("one that nobody knows of", refused(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
+        ("one of unknown outcome", refused(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
         ("an error", after("write", "2", r#""error": "lost""#).into(), "", 0, "1 of unknown"),
         ("another status", refused(r#""status": "blue""#), "", 2, ""),
         ("dates that go back", dated.into(), "", 2, ""),
@@ -443,13 +464,13 @@ fn histories_are_read_as_people_have_them() {
             lines.replace("10}", "10, \"room\": 3}").into(),
             "",
             0,
-            "at: room",
+            "ignored fields: room",
         ),
         ("to be sorted", apart.into(), "--sort", 0, "2 operations"),
         ("sets", edn("#{1 2}", "#{2 1}").into(), "", 0, "2 operations"),
         ("maps", edn("{:a 1 :b 2}", "{:b 2 :a 1}").into(), "", 0, "2 operations"),
         ("lists", edn("[1 2]", "[2 1]").into(), "", 1, "violated"),
-        ("text for a number", edn("1", "\"1\"").into(), "", 1, "write both alike"),
+        ("text for a number", edn("1", "\"1\"").into(), "", 1, "the same way"),
         ("nil for anything", edn("1", "nil").into(), "", 1, "--nil-is-unknown"),
         (
             "nil, which is unknown",
@@ -473,7 +494,7 @@ fn histories_are_read_as_people_have_them() {
 }
 
 #[test]
-fn a_history_that_holds_says_where_the_faults_left_nothing_to_be_wrong() {
+fn a_pass_notes_faults_during_which_nothing_succeeded() {
     let fault = ":nemesis :info :start nil\n";
     let (write, read) =
         ("0 :invoke :write 1\n0 :ok :write 1\n", "0 :invoke :read nil\n0 :ok :read 1\n");
@@ -509,7 +530,7 @@ fn a_history_that_holds_says_where_the_faults_left_nothing_to_be_wrong() {
 }
 
 #[test]
-fn what_a_wrong_key_left_undecided_is_told() {
+fn a_violation_lists_the_undecided_keys() {
     // Each value is written twice at once, so that it takes long to find an order.
     let hard = |key: usize| {
         let mut text = String::new();
@@ -533,7 +554,7 @@ fn what_a_wrong_key_left_undecided_is_told() {
     let folder = tempfile::tempdir().expect("a folder");
     let write = |history| std::fs::write(folder.path().join("history"), history).expect("a file");
     let one_line = |out: &str| out.split_whitespace().collect::<Vec<_>>().join(" ");
-    // Without a limit, a wrong key is found behind one that is hard.
+    // Without a limit, a violated key is found after one that is slow to check.
     write([hard(1), wrong(8)].concat());
     let (code, out, err) = answer(folder.path(), "linearize DIR/history --as key-value");
     assert_eq!(code, 1, "{out}{err}");
@@ -553,25 +574,25 @@ fn what_a_wrong_key_left_undecided_is_told() {
         assert_eq!(code, 1, "{out}{err}");
         assert!(one_line(&out).contains(words), "no `{words}` in {out}");
         let (_, out, _) = answer(folder.path(), &format!("{asked} --json"));
-        let told: serde_json::Value = serde_json::from_str(&out).expect("JSON");
-        assert_eq!(told["other_keys_violated"], violated);
-        assert_eq!(told["keys_not_decided"], undecided);
+        let printed: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        assert_eq!(printed["other_keys_violated"], violated);
+        assert_eq!(printed["keys_not_decided"], undecided);
     }
 }
 
-/// What a client of a drawn history is at.
+/// The state of a client in a random history.
 #[derive(Clone, Copy)]
 enum Client {
     Idle,
-    /// It wants to write that, or to read.
+    /// It has invoked a write of this value, or a read.
     Asks(Option<u64>),
-    /// It wrote or read that, and has not heard of it.
+    /// Its operation has taken effect, but has not returned.
     Done(&'static str, u64),
 }
 
-/// A history of one register as eight clients saw it, written as Jepsen writes it. Each operation takes
-/// effect at a drawn moment between its beginning and its end. If it is to be wrong, the first read that
-/// ends in its second half finds what nobody wrote.
+/// Returns a random history of one register with eight clients, in Jepsen's format. Each operation
+/// takes effect between its start and its end. If `wrong` is set, the first read that ends in the
+/// second half returns a value that was never written.
 fn drawn(operations: u64, mut wrong: bool) -> String {
     let mut state = operations;
     let mut below = |bound: u64| {
@@ -617,7 +638,7 @@ fn drawn(operations: u64, mut wrong: bool) -> String {
     text
 }
 
-/// Looks at a drawn history in a file, and says what that took in seconds and in megabytes.
+/// Checks a random history, and returns the seconds and megabytes that it took.
 fn measured(operations: u64, wrong: bool) -> (f64, u64) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("long.edn"), drawn(operations, wrong)).expect("a file");
@@ -634,12 +655,12 @@ fn measured(operations: u64, wrong: bool) -> (f64, u64) {
 }
 
 #[test]
-fn ten_thousand_operations_are_looked_at_and_one_is_found_wrong() {
+fn one_wrong_read_is_found_among_ten_thousand_operations() {
     measured(10_000, false);
     measured(10_000, true);
 }
 
-/// What docs/linearize.md says of long histories.
+/// Checks the documented cost of long histories.
 #[test]
 #[ignore = "it measures, and takes a release build"]
 fn a_million_operations_take_seconds() {
