@@ -19,13 +19,17 @@ pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) 
     document(scenario, &states(scenario, before, last), None)
 }
 
-/// Exports a run that does not recover: a lasso, unless the run ends.
+/// Exports a counterexample to liveness: a lasso, unless the run ends.
 pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
-    let trace = &run.steps[..run.calm];
-    let lost = Situation::behind(scenario, trace).0.lost(scenario, Some(&run.violation.invariant));
     // State `n` is the result of step `n`, counted from 1.
-    let again = lost.and_then(|(_, lost)| Some(run.calm - starts_in(trace) + lost.again? + 1));
-    let states = states(scenario, &[], &run.steps);
+    let again = run.again.map(|again| again - starts_in(&run.steps[..run.calm]) + 1);
+    let mut states = states(scenario, &[], &run.steps);
+    // A loop needs a state, so stuttering repeats the last one.
+    if let Some(mut last) = states.last().filter(|_| run.again == Some(run.steps.len())).cloned() {
+        last["#meta"]["index"] = json!(states.len());
+        last["step"] = json!("stutter");
+        states.push(last);
+    }
     document(scenario, &states, again.filter(|index| *index < states.len()))
 }
 

@@ -24,10 +24,11 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{Scope, Violation};
 use crate::shape::{Shape, clear};
 use crate::shrink::Minimality;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::replay::{follow, possible_acts, unwatched};
 use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
-use crate::system::untyped::{AnyNode, AnyScenario, AnyStep, untyped_steps};
+use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
 
 pub use crate::explain::Highlights;
 // Old names, kept for compatibility.
@@ -280,7 +281,7 @@ impl Play {
         let ends = broken.into_iter().find(|(taken, _)| Some(*taken) == last);
         let ends = match self.unrecovered_by(&steps) {
             Some(whole) => Some((whole.calm - self.started.len(), whole.violation.clone())),
-            None => ends.or_else(|| Some((steps.len(), self.lost(&here)?))),
+            None => ends.or_else(|| Some((steps.len(), self.lost(&steps, &here)?))),
         };
         let (length, violation) = ends.unwrap_or((steps.len(), Violation::none()));
         steps.truncate(length);
@@ -299,10 +300,15 @@ impl Play {
         self.scenario.protocol.has_files().then(|| file.text())
     }
 
-    /// Returns the violation that follows if faults stop in this state.
-    fn lost(&self, here: &Situation) -> Option<Violation> {
-        let names = self.scenario.invariants.iter().map(|invariant| invariant.name);
-        names.filter_map(|name| here.lost(&self.scenario, Some(name))).map(|(it, _)| it).next()
+    /// Returns the violation that follows if faults stop in `here`, the state after `steps`, or if
+    /// the steps are read as a lasso.
+    fn lost(&self, steps: &[AnyStep], here: &Situation) -> Option<Violation> {
+        let trace = [&self.started[..], steps].concat();
+        self.scenario.invariants.iter().find_map(|invariant| {
+            let name = Some(invariant.name);
+            let lasso = LivenessViolation::of(&self.scenario, &trace, name).map(|it| it.violation);
+            lasso.or_else(|| Some(here.lost(&self.scenario, name)?.0))
+        })
     }
 
     /// Takes the steps of `way`, calling `watch` before each.
@@ -342,7 +348,7 @@ impl Play {
         let greetings = position.teller.greetings.iter().map(|sends| self.ending(sends)).collect();
         let named = |name: &str, sentence: &str| (name.to_string(), sentence.to_string());
         let Scenario { model, name, bug, invariants, goals, .. } = &self.scenario;
-        let once_calm = invariants.iter().filter(|it| matches!(it.scope, Scope::Recovers(..)));
+        let once_calm = invariants.iter().filter(|it| self.needs_search(it));
         View {
             model: model.clone(),
             scenario: name.clone(),
@@ -459,13 +465,18 @@ impl Play {
         let explored = explore(&from, &limits, observer)?;
         let found = explored.found.into_iter().find(|found| found.invariant == sought);
         let found = found.ok_or_else(|| explored.verdict.to_string())?;
-        let asked = self.scenario.find_invariant(sought).map(|invariant| &invariant.scope);
+        let asked = self.scenario.find_invariant(sought);
         let way = way(&found.trace);
-        let file = matches!(asked, Some(Scope::Recovers(..))).then(|| {
+        let file = asked.is_some_and(|it| self.needs_search(it)).then(|| {
             let violation = Violation { invariant: found.invariant, reason: found.reason };
             self.file(found.trace, violation)
         });
         Ok(WayFound { way, file: file.flatten() })
+    }
+
+    /// Whether the states of a run are not enough to check an invariant.
+    fn needs_search(&self, invariant: &AnyInvariant) -> bool {
+        matches!(invariant.scope, Scope::Recovers(..)) || invariant.has_claims(&self.scenario.protocol)
     }
 
     /// Returns the initial state.

@@ -7,6 +7,7 @@ use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
 use crate::simulate::{Failure, Later, Rerun};
 use crate::system::answer::blaming;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the
@@ -23,7 +24,9 @@ pub(crate) fn of_found(
         // Other counterexamples of the same invariant may be longer.
         let of_same = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let least = of_same.map(|one| one.trace.len()).min();
-        let minimality = match least.is_none_or(|least| found.trace.len() <= least) {
+        // Only the prefix of a lasso is a shortest one.
+        let is_lasso = LivenessViolation::of(scenario, &trace, Some(&found.invariant)).is_some();
+        let minimality = match !is_lasso && least.is_none_or(|least| found.trace.len() <= least) {
             true => Minimality::Shortest { within: scenario.in_words() },
             false => Minimality::AsFound,
         };

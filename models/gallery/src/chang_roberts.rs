@@ -4,10 +4,10 @@
 //! Each candidate sends its ID around the ring, and only the smallest returns. A node's ID is its
 //! position on the ring, as in MCChangRoberts.
 //!
-//! Every run terminates, so `Liveness` is checked as an invariant on the states in which no action
-//! is enabled.
+//! The scenario `temporal` checks `Liveness` under fairness. Every run terminates, so it can also be
+//! checked as an invariant on the states in which no action is enabled, as `small` does.
 
-use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
+use splitbrain::{Enabled, Fairness, Scenario, SmallSet, StateStorage, Transitions, data};
 
 use crate::sets::subsets;
 
@@ -81,6 +81,16 @@ impl Transitions for ChangRoberts {
             }
         }
     }
+
+    /// Each node is a weakly fair process.
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        let process = |me| {
+            Fairness::weak(format!("node({me})"), move |_, action| match *action {
+                Action::Start(at) | Action::Receive { at, .. } => at == me,
+            })
+        };
+        (0..self.nodes).map(process).collect()
+    }
 }
 
 fn winner(ring: &[Node]) -> Option<usize> {
@@ -103,4 +113,17 @@ pub fn scenario(election: ChangRoberts) -> Scenario<ChangRoberts> {
             !began || winner(ring).is_some() || !election.enabled(ring).is_empty()
         })
         .sometimes("elected", "A node wins.", |_, ring| winner(ring).is_some())
+}
+
+/// Checks `Liveness` as a temporal property. No node becomes a candidate later, and a winner stays
+/// one, so "leads to" is equivalent to the original, which speaks of the initial state.
+pub fn temporal(election: ChangRoberts) -> Scenario<ChangRoberts> {
+    let mut scenario = scenario(election);
+    scenario.invariants.retain(|invariant| invariant.name != "liveness");
+    scenario.leads_to(
+        "liveness",
+        "If there is a candidate, a node eventually wins.",
+        |_, ring| ring.iter().any(|node| node.standing == Standing::Candidate),
+        |_, ring| winner(ring).is_some(),
+    )
 }

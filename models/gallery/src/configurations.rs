@@ -9,6 +9,7 @@ use splitbrain::catalog::{
 };
 use splitbrain::engine::Saved;
 
+use crate::allocator::{self, Allocator};
 use crate::byzantine_broadcast::{self, Broadcast};
 use crate::chang_roberts::{self, ChangRoberts};
 use crate::commit_point::{self, Learns, Mongo};
@@ -30,6 +31,7 @@ pub fn catalog() -> Catalog {
         .with(entry::<ChangRoberts>())
         .with(entry::<Ewd840>())
         .with(entry::<Ring>())
+        .with(entry::<Allocator>())
         .with(entry::<Store>())
         .with(entry::<Mutex>())
         .with(entry::<Lamport>())
@@ -92,8 +94,17 @@ impl Published for ChangRoberts {
         source: "ChangRoberts in github.com/tlaplus/Examples",
         prose: include_str!("chang_roberts.rs"),
         parameters: &[constant("nodes", 3, 1..=8, "N: the nodes of the ring.")],
-        scenarios: &[small("small", &[], "MCChangRoberts.cfg.")],
-        ..ModelInfo::new(|ask| Ok(chang_roberts::scenario(Self { nodes: get(ask, "nodes") })))
+        scenarios: &[
+            small("small", &[], "MCChangRoberts.cfg."),
+            small("temporal", &[], "The same, with Liveness under fairness."),
+        ],
+        ..ModelInfo::new(|ask| {
+            let election = Self { nodes: get(ask, "nodes") };
+            Ok(match ask.scenario {
+                "temporal" => chang_roberts::temporal(election),
+                _ => chang_roberts::scenario(election),
+            })
+        })
     };
 }
 
@@ -104,8 +115,17 @@ impl Published for Ewd840 {
         source: "EWD840 in github.com/tlaplus/Examples",
         prose: include_str!("ewd840.rs"),
         parameters: &[constant("nodes", 3, 1..=4, "N: the nodes of the ring.")],
-        scenarios: &[small("small", &[], "EWD840.cfg.")],
-        ..ModelInfo::new(|ask| Ok(ewd840::scenario(Self { nodes: get(ask, "nodes") })))
+        scenarios: &[
+            small("small", &[], "EWD840.cfg."),
+            small("temporal", &[], "The same, with Liveness and the refinement TDSpec."),
+        ],
+        ..ModelInfo::new(|ask| {
+            let ring = Self { nodes: get(ask, "nodes") };
+            Ok(match ask.scenario {
+                "temporal" => ewd840::temporal(ring),
+                _ => ewd840::scenario(ring),
+            })
+        })
     };
 }
 
@@ -119,8 +139,57 @@ impl Published for Ring {
         scenarios: &[
             small("small", &[], "Two machines."),
             large("large", &[("nodes", 3)], "EWD998Small.cfg."),
+            small("temporal", &[], "Two machines, with Liveness and the refinement TDSpec."),
+            large("large-liveness", &[("nodes", 3)], "EWD998Small.cfg with Liveness."),
         ],
-        ..ModelInfo::new(|ask| Ok(ewd998::scenario(get(ask, "nodes"))))
+        ..ModelInfo::new(|ask| {
+            let machines = get(ask, "nodes");
+            Ok(match ask.scenario {
+                "temporal" => ewd998::temporal(machines),
+                "large-liveness" => ewd998::liveness(machines),
+                _ => ewd998::scenario(machines),
+            })
+        })
+    };
+}
+
+impl Published for Allocator {
+    const INFO: ModelInfo<Self> = ModelInfo {
+        name: "allocator",
+        about: "A resource allocator whose liveness needs strong fairness.",
+        source: "SimpleAllocator in github.com/tlaplus/Examples",
+        prose: include_str!("allocator.rs"),
+        parameters: &[
+            constant("clients", 3, 1..=6, "Clients: how many there are."),
+            constant("resources", 2, 2..=4, "Resources: how many there are."),
+        ],
+        scenarios: &[small("small", &[], "SimpleAllocator.cfg.")],
+        bugs: &[
+            BugInfo {
+                name: "weak-fairness",
+                about: "Allocation to a client is only weakly fair, so others can starve it.",
+                source: "SimpleAllocator, with WF in place of SF",
+                invariant: "clients-will-obtain",
+                explored: ("small", &[]),
+                simulated: ("small", &[]),
+            },
+            BugInfo {
+                name: "holds-and-waits",
+                about: "A client need not return resources while it waits for more.",
+                source: "SimpleAllocator2 in the same module",
+                invariant: "clients-will-obtain",
+                explored: ("small", &[]),
+                simulated: ("small", &[]),
+            },
+        ],
+        ..ModelInfo::new(|ask| {
+            Ok(allocator::scenario(Self {
+                clients: get(ask, "clients"),
+                resources: get(ask, "resources"),
+                is_strongly_fair: ask.bug != Some("weak-fairness"),
+                returns_while_waiting: ask.bug != Some("holds-and-waits"),
+            }))
+        })
     };
 }
 
@@ -252,10 +321,14 @@ impl Published for PaxosCommit {
         scenarios: &[
             small("small", &[], "One ballot."),
             large("large", &[("ballots", 2)], "PaxosCommit.cfg."),
+            small("refinement", &[], "One ballot, with the refinement of TCommit."),
         ],
         ..ModelInfo::new(|ask| {
             let (managers, ballots) = (get(ask, "managers"), get(ask, "ballots"));
-            Ok(paxos_commit::scenario(Self { managers, ballots }))
+            Ok(match ask.scenario {
+                "refinement" => paxos_commit::refinement(Self { managers, ballots }),
+                _ => paxos_commit::scenario(Self { managers, ballots }),
+            })
         })
     };
 }

@@ -3,13 +3,11 @@
 //!
 //! Active nodes wake others with messages that arrive instantly. Node 0 sends a token around the
 //! ring, in descending order, to learn whether all have become passive.
-//!
-//! Not modelled:
-//! - `Liveness`, and the refinement `TDSpec`: they are temporal formulas.
 
-use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
+use splitbrain::{Enabled, Fairness, Mapping, Scenario, SmallSet, StateStorage, Transitions, data};
 
 use crate::sets::subsets;
+use crate::termination::{self, Termination};
 
 #[data(Saved)]
 pub struct Ewd840 {
@@ -87,6 +85,13 @@ impl Transitions for Ewd840 {
             enabled.add(Action::Deactivate(from), |state| _ = state.active.remove(&from));
         }
     }
+
+    /// `WF_vars(System)`: the token keeps moving, but nodes need not stop working.
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        vec![Fairness::weak("System", |_, action| {
+            matches!(action, Action::InitiateProbe | Action::PassToken(_))
+        })]
+    }
 }
 
 impl State {
@@ -110,4 +115,21 @@ pub fn scenario(ring: Ewd840) -> Scenario<Ewd840> {
                 || it.token.black
         })
         .sometimes("detected", "Termination is detected.", |_, state| state.is_detected())
+}
+
+/// Adds `Liveness`, and `TDSpec`: the refinement of `SyncTerminationDetection`.
+pub fn temporal(ring: Ewd840) -> Scenario<Ewd840> {
+    let spec = Termination { nodes: ring.nodes, is_synchronous: true };
+    let mapping = Mapping::state(|ring: &Ewd840, state| termination::State {
+        nodes: (0..ring.nodes).map(|node| (state.active.contains(&node), 0)).collect(),
+        is_detected: state.is_detected(),
+    });
+    scenario(ring)
+        .leads_to(
+            "liveness",
+            "Termination is eventually detected.",
+            |_, state| state.active.is_empty(),
+            |_, state| state.is_detected(),
+        )
+        .refines(spec, mapping)
 }

@@ -5,9 +5,11 @@
 //! received, so machine 0 learns whether any message is still in flight.
 //!
 //! Not modelled:
-//! - `Inv`, Safra's inductive invariant, and the temporal formulas.
+//! - `Inv`, Safra's inductive invariant.
 
-use splitbrain::{Enabled, Scenario, StateStorage, Transitions, data};
+use splitbrain::{Enabled, Fairness, Mapping, Scenario, StateStorage, Transitions, data};
+
+use crate::termination::{self, Termination};
 
 /// A ring with the given number of machines.
 #[data(Saved)]
@@ -102,6 +104,13 @@ impl Transitions for Ring {
             }
         }
     }
+
+    /// `WF_vars(System)`: the token keeps moving, but machines need not stop working.
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        vec![Fairness::weak("System", |_, action| {
+            matches!(action, Action::InitiateProbe | Action::PassToken(_))
+        })]
+    }
 }
 
 impl State {
@@ -132,4 +141,23 @@ pub fn scenario(machines: usize) -> Scenario<Ring> {
             !state.is_detected() || state.has_terminated()
         })
         .sometimes("detected", "Termination is detected.", |_, state| state.is_detected())
+}
+
+/// Adds `Liveness`.
+pub fn liveness(machines: usize) -> Scenario<Ring> {
+    scenario(machines).leads_to(
+        "liveness",
+        "Termination is eventually detected.",
+        |_, state| state.has_terminated(),
+        |_, state| state.is_detected(),
+    )
+}
+
+/// Adds `Liveness`, and `TDSpec`: the refinement of `AsyncTerminationDetection`.
+pub fn temporal(machines: usize) -> Scenario<Ring> {
+    let mapping = Mapping::state(|_, state: &State| termination::State {
+        nodes: state.machines.iter().map(|it| (it.active, it.pending)).collect(),
+        is_detected: state.is_detected(),
+    });
+    liveness(machines).refines(Termination { nodes: machines, is_synchronous: false }, mapping)
 }

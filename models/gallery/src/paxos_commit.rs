@@ -4,7 +4,9 @@
 //! Each resource manager has an instance of Paxos, which chooses whether it is prepared. The
 //! instances share three acceptors. Messages are never removed.
 
-use splitbrain::{Enabled, Scenario, SmallSet, StateStorage, Transitions, data};
+use splitbrain::{Enabled, Mapping, Scenario, SmallSet, StateStorage, Transitions, data};
+
+use crate::transaction_commit::TransactionCommit;
 
 const ACCEPTORS: u8 = 3;
 /// Any two of the three are a majority.
@@ -217,4 +219,10 @@ pub fn scenario(commit: PaxosCommit) -> Scenario<PaxosCommit> {
         })
         .sometimes("commits", "One commits.", |_, state| state.has(Manager::Committed))
         .sometimes("aborts", "One aborts.", |_, state| state.has(Manager::Aborted))
+}
+
+/// Adds `TC!TCSpec`: the resource managers behave as transaction commit allows.
+pub fn refinement(commit: PaxosCommit) -> Scenario<PaxosCommit> {
+    let spec = TransactionCommit { managers: commit.managers };
+    scenario(commit).refines(spec, Mapping::state(|_, state: &State| state.managers.clone()))
 }
