@@ -70,7 +70,7 @@ pub struct View {
     pub nodes: Vec<String>,
     /// The name and description of each invariant.
     pub invariants: Vec<(String, String)>,
-    /// The invariants about recovery after faults stop, which no single step violates.
+    /// The invariants about recovery and liveness, which no single step violates.
     pub once_calm: Vec<String>,
     /// The name and description of each goal.
     pub goals: Vec<(String, String)>,
@@ -106,8 +106,8 @@ pub struct View {
 pub struct WayFound {
     /// Its codes, from the first step on.
     pub way: Vec<String>,
-    /// The path as a counterexample file, if the violation is a failure to recover. Opening the
-    /// file also shows the steps after faults stop.
+    /// The path as a counterexample file, if the violation is one of liveness. Opening the file
+    /// also shows the steps after faults stop, or the loop.
     pub file: Option<String>,
 }
 

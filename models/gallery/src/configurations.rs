@@ -162,32 +162,16 @@ impl Published for Allocator {
         parameters: &[
             constant("clients", 3, 1..=6, "Clients: how many there are."),
             constant("resources", 2, 2..=4, "Resources: how many there are."),
+            constant("strong", 1, 0..=1, "0 makes allocation only weakly fair."),
+            constant("returns", 1, 0..=1, "0 is SimpleAllocator2: a waiting client keeps all."),
         ],
         scenarios: &[small("small", &[], "SimpleAllocator.cfg.")],
-        bugs: &[
-            BugInfo {
-                name: "weak-fairness",
-                about: "Allocation to a client is only weakly fair, so others can starve it.",
-                source: "SimpleAllocator, with WF in place of SF",
-                invariant: "clients-will-obtain",
-                explored: ("small", &[]),
-                simulated: ("small", &[]),
-            },
-            BugInfo {
-                name: "holds-and-waits",
-                about: "A client need not return resources while it waits for more.",
-                source: "SimpleAllocator2 in the same module",
-                invariant: "clients-will-obtain",
-                explored: ("small", &[]),
-                simulated: ("small", &[]),
-            },
-        ],
         ..ModelInfo::new(|ask| {
             Ok(allocator::scenario(Self {
                 clients: get(ask, "clients"),
                 resources: get(ask, "resources"),
-                is_strongly_fair: ask.bug != Some("weak-fairness"),
-                returns_while_waiting: ask.bug != Some("holds-and-waits"),
+                is_strongly_fair: is_on(ask, "strong"),
+                returns_while_waiting: is_on(ask, "returns"),
             }))
         })
     };

@@ -95,8 +95,13 @@ impl Transitions for Ewd840 {
 }
 
 impl State {
+    /// Returns whether all nodes are passive.
+    pub fn has_terminated(&self) -> bool {
+        self.active.is_empty()
+    }
+
     /// Returns whether node 0 concludes that all nodes have terminated.
-    fn is_detected(&self) -> bool {
+    pub fn is_detected(&self) -> bool {
         let is_white = !self.token.black && !self.black.contains(&0);
         self.token.at == 0 && is_white && !self.active.contains(&0)
     }
@@ -128,7 +133,7 @@ pub fn temporal(ring: Ewd840) -> Scenario<Ewd840> {
         .leads_to(
             "liveness",
             "Termination is eventually detected.",
-            |_, state| state.active.is_empty(),
+            |_, state| state.has_terminated(),
             |_, state| state.is_detected(),
         )
         .refines(spec, mapping)

@@ -1,0 +1,271 @@
+//! Liveness properties and predicates on steps of transition systems. The gallery's tests compare
+//! published specifications with TLC.
+
+mod graph;
+mod random_graphs;
+
+use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::{Replay, replay};
+use splitbrain::explore::{Exploration, Limits, explore, ways};
+use splitbrain::play::Play;
+use splitbrain::settings::Firing;
+use splitbrain::shrink::{Effort, Minimality, shrink};
+use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::{Act, NodeId, Observer, Progress, Scenario, Step, Temporal, Transitions};
+use splitbrain::Undisturbed;
+
+use graph::{Edge, Fair, Form, Graph};
+
+/// Action 0 leads into a loop of the states 1 and 2. Action 1 leaves it, but only from state 2.
+const LOOP: [Edge; 4] = [(0, 0, 1), (1, 0, 2), (2, 0, 1), (2, 1, 3)];
+/// Action 0 counts from 0 to 3.
+const LINE: [Edge; 3] = [(0, 0, 1), (1, 0, 2), (2, 0, 3)];
+
+/// Returns the scenario in which state 3 must be reached. It is if `exit` is strongly fair.
+fn looping(exit: Fair) -> Scenario<Graph> {
+    Graph::new(&LOOP, &[Fair::weak(0), exit], 3).scenario(&Form::Eventually)
+}
+
+fn explored(scenario: &Scenario<Graph>, limits: Limits) -> Exploration<Graph> {
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+}
+
+fn steps(actions: &[u8]) -> Vec<Step<Graph>> {
+    actions.iter().map(|action| Step::new(NodeId(0), Act::Timeout(*action))).collect()
+}
+
+#[track_caller]
+fn assert_says(verdict: impl ToString, start: &str, part: &str) {
+    let text = verdict.to_string();
+    assert!(text.starts_with(start) && text.contains(part), "{text}");
+}
+
+#[test]
+fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
+    assert_says(looping(Fair::strong(1)).explore().verdict, "holds", "; `p` under WF(f0), SF(f1)");
+    let checked = looping(Fair::weak(1)).explore();
+    let file = checked.assert_violates("p");
+    assert_eq!((&file.steps, &file.minimality), (&steps(&[0, 0, 0]), &Minimality::AsFound));
+    assert_eq!(
+        file.reason,
+        "the condition never holds: steps 2 to 3 repeat forever; fair actions taken: WF(f0); \
+         disabled at times: WF(f1)"
+    );
+}
+
+#[test]
+fn a_step_that_changes_nothing_neither_enables_nor_takes_a_fair_action() {
+    let idle = Graph::new(&[(0, 0, 0), (0, 1, 1)], &[Fair::weak(0)], 1);
+    let verdict = idle.scenario(&Form::Eventually).explore().verdict;
+    assert_says(verdict, "violated", "in the initial state; fair actions disabled: WF(f0)");
+    let moves = Graph::new(&[(0, 0, 0), (0, 0, 1)], &[Fair::weak(0)], 1);
+    moves.scenario(&Form::Eventually).explore().assert_holds();
+    assert_eq!(moves.successors(&0), [(0, 0), (0, 1)]);
+}
+
+#[test]
+fn a_replay_checks_that_the_loop_closes_is_fair_and_violates_the_property() {
+    let breaks = |exit, actions: &[u8]| match replay(&looping(exit), &steps(actions), Some("p")) {
+        Replay::Breaks { .. } => true,
+        Replay::RanToEnd => false,
+        Replay::WentAnotherWay(detour) => panic!("{}", detour.why),
+    };
+    assert!(breaks(Fair::weak(1), &[0, 0, 0]));
+    assert!(!breaks(Fair::weak(1), &[0, 0]), "the loop does not close");
+    assert!(!breaks(Fair::strong(1), &[0, 0, 0]), "the loop is unfair");
+    assert!(!breaks(Fair::weak(1), &[0, 0, 1]), "the property holds");
+}
+
+#[test]
+fn a_saved_lasso_reproduces_until_it_is_fixed() {
+    let (folder, broken) = (tempfile::tempdir().expect("a folder"), [looping(Fair::weak(1))]);
+    let path = folder.path().join("lasso.json");
+    broken[0].explore().assert_violates("p").save(&path).expect("it is saved");
+    assert_eq!(Counterexample::<Graph>::load(&path).expect("it loads").version, 1);
+    assert_reproduces(folder.path(), &broken);
+    assert_fixed(folder.path(), &[looping(Fair::strong(1))]);
+    // The saved loop is unfair here, but the behaviour can stutter in a new dead end.
+    let mut moved = looping(Fair::strong(1));
+    moved.protocol.edges.push((1, 2, 4));
+    for (scenario, message) in [(broken, "still violates `p`"), ([moved], "another run of 2 steps")] {
+        let fixed = std::panic::AssertUnwindSafe(|| assert_fixed(folder.path(), &scenario));
+        let panic = std::panic::catch_unwind(fixed).expect_err("it is not fixed");
+        assert_says(panic.downcast_ref::<String>().expect("a message"), "", message);
+    }
+}
+
+#[test]
+fn a_lasso_is_drawn_played_and_exported_with_its_loop() {
+    let stuck = Graph::new(&LINE[..1], &[Fair::weak(0)], 3).scenario(&Form::Eventually);
+    for (scenario, remark, first_in_loop, states) in [
+        (looping(Fair::weak(1)), "and again from step 2", 2, 4),
+        (stuck, "the behaviour stutters forever", 2, 3),
+    ] {
+        let checked = scenario.explore();
+        let file = checked.assert_violates("p");
+        let story = file.story(&scenario);
+        for picture in [story.to_text(), story.to_svg(), story.to_mermaid()] {
+            assert!(picture.contains(remark), "{picture}");
+        }
+        let itf: serde_json::Value = serde_json::from_str(&file.to_itf(&scenario)).expect("JSON");
+        assert_eq!(itf["loop"], first_in_loop);
+        assert_eq!(itf["states"].as_array().map(Vec::len), Some(states));
+        assert_eq!(itf["states"][first_in_loop - 1]["nodes"], itf["states"][states - 1]["nodes"]);
+        assert!(itf["#meta"].get("description").is_none());
+
+        let play = Play::new(&scenario, &[]);
+        assert_eq!(play.look("").once_calm, ["p"], "the page must not show it as satisfied");
+        let found = play.find("", "p", &Limits::default(), &mut Undisturbed).expect("a lasso");
+        assert_eq!(found.way.len(), file.steps.len());
+
+        let shrunk = shrink(&scenario, &file.steps, "p", None, Effort::default(), &mut Undisturbed);
+        assert_eq!(shrunk.expect("it violates `p`").trace, file.steps);
+    }
+}
+
+#[test]
+fn a_property_that_nothing_tests_is_vacuous() {
+    let line = Graph::new(&LINE, &[Fair::weak(0)], 3);
+    let never = Graph { left: 0, ..line.clone() }.scenario(&Form::LeadsTo);
+    assert_says(never.explore().verdict, "vacuous", "the left side of `p`");
+    let none = Scenario::of("line", line.clone()).temporal("p", "P.", |_| Vec::new());
+    assert_says(none.explore().verdict, "vacuous", "any formula of `p`");
+    let each = Scenario::of("line", line).temporal("p", "P.", |_| {
+        let from = |first: u8| {
+            Temporal::leads_to(move |it| *it == first, |it| *it == 3).labelled(format!("{first}"))
+        };
+        vec![from(1), from(5)]
+    });
+    assert_says(each.explore().verdict, "vacuous", "the left side of `p` for 5");
+}
+
+#[test]
+fn a_bound_neither_invents_stuttering_nor_hides_it_in_silence() {
+    // Each graph is cut after state 1, by a state constraint and by a depth limit.
+    let verdicts = |edges: &[Edge], fair: &[Fair], good| {
+        let graph = Graph::new(edges, fair, good);
+        let within = Graph { within: !0b1100, ..graph.clone() }.scenario(&Form::Eventually);
+        [within, graph.scenario(&Form::Eventually).depth(1)].map(|it| it.explore().verdict)
+    };
+    let with_exit = [&LINE[..], &[(0, 0, 4)]].concat();
+    let exits_always = [&with_exit[..], &[(1, 0, 4)]].concat();
+    for (edges, fair, good, start, part) in [
+        (&LINE[..], &[Fair::weak(0)][..], 3, "vacuous", "a fair behaviour within the bounds"),
+        (&LINE, &[], 3, "violated", "stutters forever"),
+        (&with_exit, &[Fair::weak(0)], 4, "inconclusive", "cuts off a behaviour"),
+        (&exits_always, &[Fair::weak(0)], 4, "holds", "never leave the bounds (some do)"),
+    ] {
+        verdicts(edges, fair, good).iter().for_each(|verdict| assert_says(verdict, start, part));
+    }
+    // A loop whose last step starts at the depth limit is within it.
+    looping(Fair::weak(1)).depth(2).explore().assert_violates("p");
+}
+
+#[test]
+fn a_check_that_cannot_decide_liveness_is_inconclusive() {
+    let scenario = looping(Fair::strong(1));
+    let undecided = "the liveness property `p` is undecided";
+    assert_says(scenario.simulate(5, 1).verdict, "inconclusive", undecided);
+    let folder = tempfile::tempdir().expect("a folder");
+    for limits in [
+        Limits { plain: true, ..Limits::default() },
+        Limits { coverage: true, ..Limits::default() },
+        Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() },
+    ] {
+        assert_says(explored(&scenario, limits).verdict, "inconclusive", undecided);
+    }
+    let bounded = scenario.clone().timer("steps", |_| true, Firing::Times(9));
+    assert_says(bounded.explore().verdict, "inconclusive", undecided);
+    let few = Limits { states: Some(3), ..Limits::default() };
+    assert_says(explored(&scenario, few).verdict, "inconclusive", "state limit");
+    assert!(ways(&scenario, "p", 2, &Limits::default(), &mut Undisturbed).is_err());
+    #[cfg(feature = "stateright")]
+    assert!(splitbrain::explore::oracle::Oracle::new(scenario.clone()).is_err());
+
+    /// Stops the check once all states are known.
+    struct StopsLate;
+    impl Observer for StopsLate {
+        fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+            matches!(progress, Progress::Exploring { frontier: 0, .. }).then(|| "time".to_string())
+        }
+    }
+    let stopped = explore(&scenario, &Limits::default(), &mut StopsLate).expect("it is valid");
+    assert_says(stopped.verdict, "inconclusive", "undecided: time");
+}
+
+#[test]
+fn a_search_that_stops_early_still_finds_a_lasso_in_what_it_has_seen() {
+    let mut scenario = looping(Fair::weak(1));
+    scenario.protocol.edges.push((3, 0, 4));
+    let stopped = explored(&scenario, Limits { states: Some(4), ..Limits::default() });
+    assert!(!stopped.exhausted);
+    assert_says(stopped.verdict, "violated", "steps 2 to 3 repeat forever");
+}
+
+#[test]
+fn the_steps_before_a_search_count() {
+    let line = Graph::new(&LINE, &[Fair::weak(0)], 1);
+    let after = |graph: &Graph, form| graph.scenario(&form).after("two steps", steps(&[0, 0]));
+    after(&line, Form::Eventually).explore().assert_holds();
+    after(&line, Form::LeadsTo).explore().assert_holds();
+    let checked = after(&Graph { good: 0, ..line }, Form::LeadsTo).explore();
+    assert_eq!(checked.assert_violates("p").steps, steps(&[0, 0, 0]));
+}
+
+#[test]
+fn a_predicate_that_panics_violates_its_property() {
+    let scenario = looping(Fair::strong(1)).always_eventually("q", "Q.", |_, state| {
+        assert_ne!(*state, 2, "two");
+        true
+    });
+    let checked = scenario.explore();
+    let file = checked.assert_violates("q");
+    assert_says(&file.reason, "its check panicked", "two");
+    assert!(matches!(file.replay(&scenario), Replay::Breaks { steps: 2, .. }));
+    let only = explored(&scenario, Limits { only: Some("p".to_string()), ..Limits::default() });
+    assert!(only.verdict.holds(), "{}", only.verdict);
+}
+
+#[test]
+fn every_engine_checks_a_predicate_on_steps() {
+    let grows = |edges: &[Edge]| {
+        let scenario = Scenario::of("graph", Graph::new(edges, &[], 0));
+        scenario.always_step("grows", "It grows.", |_, before, after| after > before)
+    };
+    // A step that changes nothing is exempt. The violating step leads to a known state.
+    let (good, bad) = (grows(&[&LINE[..], &[(1, 1, 1)]].concat()), grows(&LOOP));
+    good.explore().assert_holds();
+    good.simulate(5, 1).assert_holds();
+    for checked in [bad.explore(), bad.simulate(20, 1)] {
+        let file = checked.assert_violates("grows");
+        assert_eq!(file.steps, steps(&[0, 0, 0]));
+        assert_eq!(file.reason, "it is false of the step from 2 to 1");
+    }
+    let plain = explored(&bad, Limits { plain: true, ..Limits::default() });
+    assert_eq!(plain.found[0].trace, steps(&[0, 0, 0]));
+    assert_says(grows(&[(0, 0, 0)]).explore().verdict, "vacuous", "`grows`");
+}
+
+#[test]
+fn a_refinement_must_keep_the_fairness_of_its_specification() {
+    // The states 0 to 2 map to 0, and the specification must go from there to 1.
+    let refines = |exit, spec: &[Edge]| {
+        let map = [0, 0, 0, 1, 0, 0, 0, 0];
+        let graph = Graph { map, ..Graph::new(&LOOP, &[Fair::weak(0), exit], 0) };
+        graph.scenario(&Form::Refines(Graph::new(spec, &[Fair::weak(0)], 0)))
+    };
+    let (fair, unfair) = (refines(Fair::strong(1), &LINE), refines(Fair::weak(1), &LINE));
+    let verdict = fair.explore().verdict;
+    assert!(verdict.holds() && !verdict.to_string().contains("safety only"), "{verdict}");
+    let checked = unfair.explore();
+    let file = checked.assert_violates("p");
+    assert_says(&file.reason, "the specification's WF(f0) stays enabled", "steps 2 to 3 repeat");
+    assert!(matches!(file.replay(&unfair), Replay::Breaks { steps: 3, .. }));
+    assert_says(unfair.simulate(20, 1).verdict, "holds", "`p`: safety only");
+    let plain = Limits { plain: true, ..Limits::default() };
+    assert_says(explored(&unfair, plain).verdict, "inconclusive", "`p` is undecided");
+    // A forbidden step is reported as that, although the trace is a lasso too.
+    let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();
+    assert_says(&unsafe_step.assert_violates("p").reason, "the last step changes", "from 0 to 1");
+    assert!(unsafe_step.story().expect("a trace").remarks.is_empty());
+}
