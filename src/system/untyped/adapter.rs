@@ -3,9 +3,9 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::protocol::{Embeds, Protocol};
+use crate::protocol::{Protocol};
 use crate::scenario::incremental::Begins;
-use crate::scenario::invariant::{Goal, Invariant, Scope};
+use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::{Scenario, TimerRule, Timers};
 use crate::system::untyped::saved_values::Files;
 use crate::system::untyped::typed::{Typed, world};
@@ -84,15 +84,8 @@ impl<P: Protocol> Debug for Adapter<P> {
 }
 
 fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
-    let Scope::World(check) = &invariant.scope else {
-        let still = invariant.still.clone().map(Begins::seen_through);
-        return Invariant { still, ..invariant.clone().seen_through() };
-    };
-    let check = Arc::clone(check);
-    let scope = Scope::World(Arc::new(move |protocol: &AnyProtocol, outer| {
-        check(Embeds::<P>::inner(protocol), &world(outer))
-    }));
-    Invariant { name: invariant.name, sentence: invariant.sentence, scope, still: None }
+    let still = invariant.still.clone().map(Begins::seen_through);
+    Invariant { still, ..invariant.clone().lifted(world::<P>) }
 }
 
 fn timer_rule<P: Protocol>(rule: &TimerRule<P>) -> AnyTimerRule {

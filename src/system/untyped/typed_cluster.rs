@@ -16,6 +16,7 @@ use crate::scenario::invariant::{Goal, Sign, Violation, Watch};
 use crate::scenario::{Scenario, To};
 use crate::system::checks::Checks;
 use crate::system::monitors::{Audience, Shown};
+use crate::system::refinement::{RunParts, RunRefinement, see_action};
 use crate::system::situation::{Look, first_watches, violations_of};
 use crate::system::untested::Unmoved;
 use crate::system::untyped::numbered_cluster::{
@@ -63,6 +64,7 @@ struct TypedCluster<'a, P: Protocol> {
     watches: Vec<Watch<P>>,
     unmoved: Unmoved<P>,
     checks: Checks<'a, P>,
+    refinement: Option<Box<RunRefinement<'a, P>>>,
     shown: Shown,
     /// Whether monitors may have observed something since the last check.
     heard: bool,
@@ -113,6 +115,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             watches: first_watches(scenario),
             unmoved: Unmoved::first(scenario),
             checks: Checks::begin(scenario),
+            refinement: RunRefinement::of(scenario),
             shown: Shown::default(),
             heard: true,
             held: true,
@@ -124,6 +127,16 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             many: 0,
             journal: Vec::new(),
             listener,
+        }
+    }
+
+    /// Calls `check` if the scenario has refinements that monitors alone cannot check.
+    #[inline(always)]
+    fn refine(&mut self, check: impl FnOnce(&mut RunRefinement<'a, P>, &Outbox<P>, RunParts<'_, P>)) {
+        if let Some(refinement) = &mut self.refinement {
+            let (world, watches, unmoved) = (&mut self.world, &mut self.watches, &mut self.unmoved);
+            check(refinement, &self.out, RunParts { world, watches, unmoved });
+            self.heard = true;
         }
     }
 
@@ -149,6 +162,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     #[inline(always)]
     fn receive(&mut self, me: NodeId, from: NodeId, slot: u32) {
         let message = self.mail.take(slot);
+        self.refine(|refinement, _, _| refinement.delivers(from, &message));
         if self.keeps_mail {
             let mail = Arc::make_mut(&mut self.world.mail[me.index()]);
             mail.take(self.scenario.links, from, &message);
@@ -167,6 +181,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     #[inline(always)]
     fn wake(&mut self, me: NodeId, number: u32) {
         let timer = self.timers[me.index()].name(number).clone();
+        self.refine(|_, _, run| see_action(run.watches, &timer));
         if self.keeps != RecordLevel::Nothing {
             self.act = Some(Act::Timeout(timer.clone()));
         }
@@ -245,6 +260,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             if self.keeps != RecordLevel::Nothing {
                 self.note(Step::new(node, Act::Tick));
             }
+            self.refine(|refinement, _, run| refinement.ticked(node, run));
         });
         if moved {
             for (node, clock) in self.world.nodes.iter_mut().zip(clocks) {
@@ -351,6 +367,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         let (goals, watches, shown) = (&self.goals, &mut self.watches, &mut self.shown);
         Audience::new(&self.scenario.protocol, goals, watches, shown).hear(me, &node, &self.out);
         self.world.nodes.push(Shared::new(node).alone());
+        self.refine(|refinement, out, run| refinement.started(me, out, run));
         self.out.marks.clear();
         self.say(me, said);
     }
@@ -391,6 +408,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             ClusterEvent::Wiped => self.react(me, what, Act::Wiped, Occurrence::Wiped),
         }
         let changed = self.come(said);
+        self.refine(|refinement, out, run| refinement.stepped(me, out, run));
         if let Some(listener) = &mut self.listener {
             listener.came(me, &self.out);
         }
@@ -505,6 +523,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         if self.keeps != RecordLevel::Nothing && self.scenario.links == Links::Unordered {
             self.note(Step::new(to, Act::Duplicate { from, message: message.clone() }));
         }
+        self.refine(|refinement, _, run| refinement.network_fault((to, from, &message), true, run));
         self.mail.put(message)
     }
 
@@ -519,6 +538,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         if self.keeps_mail {
             Arc::make_mut(&mut self.world.mail[to.index()]).take(links, from, &message);
         }
+        self.refine(|refinement, _, run| refinement.network_fault((to, from, &message), false, run));
         if self.keeps != RecordLevel::Nothing && links != Links::Set {
             self.note(Step::new(to, Act::Drop { from, message }));
         }
