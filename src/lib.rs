@@ -214,6 +214,7 @@ pub mod compact {
 /// replicated log, and [`documents`](foreign::documents) a CRDT.
 pub mod foreign {
     pub use crate::protocol::foreign::{Keyed, Machine, Replayed};
+    pub use crate::scenario::append_only_log::{AppendOnlyLog, Commit};
     pub use crate::scenario::document::{Document, Documents, documents};
     pub use crate::scenario::replica::{
         Replica, ReplicaEvent, Shows, log_invariants, something_committed, state_machine_safety,

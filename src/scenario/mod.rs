@@ -3,13 +3,14 @@
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
-//! - `refinement`: mappings to a specification.
+//! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `calm`: the assumptions after faults stop.
 //! - `storm`: the fault and workload settings of a simulation.
 //! - `liars`: Byzantine nodes.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
+pub(crate) mod append_only_log;
 pub(crate) mod budget;
 pub(crate) mod calm;
 mod deprecated;

@@ -59,6 +59,7 @@ mod members;
 pub mod membership;
 mod model;
 pub mod parts;
+mod refinement;
 mod replication;
 mod scenarios;
 mod state;
@@ -85,6 +86,7 @@ pub use log::{Base, Entry, Index, Log, Payload};
 pub use members::Configuration;
 pub use membership::{Change, RaftMembershipModel};
 pub use model::RaftModel;
+pub use refinement::{CommandLog, LogAction, refining_log};
 pub use state::{Event, Input, Leader, Message, Progress, Role, State, Term, Timer, Wait};
 
 /// The Raft protocol, replicating the state machine `S`.

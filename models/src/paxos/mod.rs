@@ -46,6 +46,7 @@
 
 mod bugs;
 mod invariants;
+mod refinement;
 mod scenarios;
 mod state;
 
@@ -56,6 +57,7 @@ use crate::parts::quorum::{Phases, QuorumSystem};
 
 pub use bugs::Bug;
 pub use invariants::Votes;
+pub use refinement::{Choice, Consensus, ConsensusAction, refining_consensus};
 pub use scenarios::PaxosModel;
 pub use state::{Acceptor, Event, Message, Phase, Propose, Proposer, State, Timer, Value, Vote};
 

@@ -39,6 +39,7 @@
 pub mod atomic_commit;
 mod bugs;
 mod invariants;
+mod refinement;
 mod scenarios;
 
 use std::collections::BTreeSet;
@@ -46,6 +47,7 @@ use std::collections::BTreeSet;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
+pub use refinement::{Decision, TransactionCommit, refining_transaction_commit};
 pub use scenarios::TwoPhaseCommitModel;
 
 /// A coordinator, n0, and participants.

@@ -1,0 +1,221 @@
+//! Verdicts, failure reports and bad input, on systems that are small enough to follow by hand.
+
+use splitbrain::conformance::Log;
+use splitbrain::engine::{Replay, Undisturbed};
+use splitbrain::explore::{DeadMail, Limits, Symmetry, explore};
+use splitbrain::{
+    Enabled, Faults, Mapping, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Transitions,
+    Units, Verdict, data,
+};
+
+use super::{NAME, explored};
+
+/// Counts from 0 to `limit`, by any of `steps` at a time.
+#[data(Saved)]
+struct Counter {
+    steps: Vec<u32>,
+    limit: u32,
+}
+
+impl Transitions for Counter {
+    type State = u32;
+    type Action = u32;
+
+    fn first(&self) -> Vec<u32> {
+        vec![0]
+    }
+
+    fn next(&self, count: &u32, enabled: &mut Enabled<'_, Self>) {
+        for &step in self.steps.iter().filter(|step| count + **step <= self.limit) {
+            enabled.add(step, |count| *count += step);
+        }
+    }
+
+    fn in_words(&self, step: &u32) -> String {
+        format!("Add({step})")
+    }
+}
+
+fn counter(steps: &[u32], limit: u32) -> Counter {
+    Counter { steps: steps.to_vec(), limit }
+}
+
+/// Each node greets the others once, and counts the greetings that it receives.
+#[data(Saved)]
+struct Greeters;
+
+#[data(Saved)]
+enum Signal {
+    Hello,
+}
+
+impl Protocol for Greeters {
+    type State = u32;
+    type Message = Signal;
+    type Timer = Signal;
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        out.set_timer(Signal::Hello, 1.ms()..9.ms());
+        0
+    }
+
+    fn on_timeout(&self, _: &mut u32, hello: Signal, out: &mut Outbox<Self>) {
+        out.broadcast(hello);
+    }
+
+    fn on_message(&self, count: &mut u32, _: NodeId, _: Signal, _: &mut Outbox<Self>) {
+        *count += 1;
+    }
+
+    fn restart(&self, _: &u32, _: &mut Outbox<Self>) -> u32 {
+        0
+    }
+}
+
+fn greeters() -> Scenario<Greeters> {
+    Scenario::new("greeters", Greeters, 3)
+}
+
+fn total() -> Mapping<Greeters, Counter> {
+    Mapping::<Greeters, _>::nodes(|_, nodes| nodes.iter().map(|node| node.state).sum())
+}
+
+fn reason<P: Protocol>(scenario: &Scenario<P>) -> String {
+    let explored = explored(scenario, &Limits::default());
+    let Verdict::Violated { reason, .. } = explored.verdict else { panic!("{}", explored.verdict) };
+    reason
+}
+
+#[test]
+fn a_pass_says_what_it_covers_and_which_reductions_are_off() {
+    let scenario = greeters().refines(counter(&[1], 6), total());
+    let limits = Limits { by_name: Some(0), ..Limits::default() };
+    let explored = explored(&scenario, &limits);
+    let verdict = explored.verdict.to_string();
+    assert!(verdict.starts_with("holds") && verdict.contains("`refinement`: safety only"), "{verdict}");
+    assert!(verdict.ends_with("turns off symmetry reduction and sleep sets"), "{verdict}");
+    assert!(matches!(explored.searched.symmetry, Symmetry::None { .. }));
+    assert_eq!((explored.states, &explored.untested[..]), (125, &[][..]));
+    let verdict = scenario.simulate(5, 1).verdict.to_string();
+    assert!(verdict.starts_with("holds") && verdict.ends_with("safety only"), "{verdict}");
+}
+
+#[test]
+fn a_mapping_of_messages_keeps_obsolete_ones() {
+    let sent = Mapping::<Greeters, _>::world(|_, world| {
+        let in_flight = world.mail.iter().map(|mail| mail.letters().len() as u32);
+        in_flight.chain(world.nodes.iter().map(|node| node.state)).sum()
+    });
+    let explored = explored(&greeters().refines(counter(&[2], 6), sent), &Limits::default());
+    assert!(explored.verdict.holds(), "{}", explored.verdict);
+    assert!(matches!(explored.searched.dead_mail, DeadMail::Kept { .. }));
+}
+
+#[test]
+fn a_constant_mapping_is_vacuous() {
+    let missing = vec!["a step that changes the abstract state of `refinement`".to_string()];
+    for mapping in [Mapping::nodes(|_, _| 0), Mapping::events(|_| None, |_| true)] {
+        let scenario = greeters().refines(counter(&[1], 6), mapping);
+        assert_eq!(scenario.explore().verdict, Verdict::Vacuous { missing: missing.clone() });
+        assert_eq!(scenario.simulate(5, 1).verdict, Verdict::Vacuous { missing: missing.clone() });
+    }
+}
+
+#[test]
+fn a_failure_shows_both_states_and_the_closest_steps() {
+    let scenario = Scenario::of("seven", counter(&[7], 7));
+    assert_eq!(
+        reason(&scenario.clone().refines(counter(&[1, 2], 9), Mapping::state(|_, it| *it))),
+        "the last step changes the abstract state from 0 to 7, which the specification does not \
+         allow; closest allowed steps: Add(1) to 1; Add(2) to 2"
+    );
+    assert_eq!(
+        reason(&scenario.clone().refines(counter(&[1], 9), Mapping::state(|_, it| it + 1))),
+        "the initial state maps to 1, which is not an initial state of the specification; closest \
+         initial states: 0"
+    );
+    assert_eq!(
+        reason(&scenario.refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true))),
+        "the last step stands for Add(7), which the specification does not allow in the abstract \
+         state 0; closest allowed steps: Add(1); Add(2); Add(3) (and 1 more)"
+    );
+}
+
+#[test]
+fn trace_inclusion_sees_the_actions_of_a_transition_system() {
+    let scenario = |limit| {
+        let twos = Mapping::<Counter, _>::actions(|step| (*step == 2).then_some(2), |it| *it == 2);
+        Scenario::of("counter", counter(&[1, 2], 6)).refines(counter(&[1, 2], limit), twos)
+    };
+    scenario(6).explore().assert_holds();
+    scenario(6).simulate(20, 1).assert_holds();
+    assert_eq!(scenario(5).explore().assert_violates(NAME).steps.len(), 3);
+    assert_eq!(scenario(5).simulate(200, 1).assert_violates(NAME).steps.len(), 3);
+}
+
+#[test]
+fn a_step_into_a_known_state_is_found_shrunk_and_replayed() {
+    let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    let scenario = greeters().faults(faults).refines(counter(&[1], 6), total());
+    for checked in [scenario.explore(), scenario.simulate(200, 1)] {
+        let found = checked.assert_violates(NAME);
+        // A greeting is sent and received, and its receiver crashes and restarts.
+        assert_eq!(found.steps.len(), 4);
+        assert!(found.reason.contains("from 1 to 0"), "{}", found.reason);
+        assert!(matches!(found.replay(&scenario), Replay::Breaks { steps: 4, .. }));
+    }
+}
+
+#[test]
+fn two_refinements_are_checked_separately() {
+    let second = || total().named("at-most-five", "At most five greetings arrive.");
+    let scenario = |limit| greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], limit), second());
+    scenario(6).explore().assert_holds();
+    scenario(5).explore().assert_violates("at-most-five");
+    scenario(5).simulate(5, 1).assert_violates("at-most-five");
+    let same_name = greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], 6), total());
+    assert_eq!(same_name.validate().unwrap_err(), "two invariants are called `refinement`: rename one");
+}
+
+#[test]
+fn a_panic_in_the_mapping_is_a_violation() {
+    let mapping = Mapping::<Greeters, _>::nodes(|_, nodes| [0, 1][nodes[0].state as usize]);
+    let scenario = greeters().refines(counter(&[1], 6), mapping);
+    for checked in [scenario.explore(), scenario.simulate(5, 1)] {
+        assert!(checked.assert_violates(NAME).reason.starts_with("its check panicked: index out"));
+    }
+}
+
+#[test]
+fn a_log_that_violates_a_mapping_does_not_pass() {
+    let text = r#"{"node":"n0","timeout":"hello"}
+{"node":"n1","receive":"hello","from":"n0"}"#;
+    let verdict = |spec, mapping| greeters().refines(spec, mapping).follow(&Log::new("log", text)).verdict;
+    assert!(verdict(counter(&[1], 6), total()).holds());
+    assert!(!verdict(counter(&[2], 6), total()).holds());
+    assert!(!verdict(counter(&[1], 6), Mapping::nodes(|_, _| 1)).holds());
+}
+
+#[test]
+fn a_checkpoint_is_refused() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let limits = Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() };
+    let refused = explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut Undisturbed);
+    assert!(refused.unwrap_err().contains("refinement mapping"));
+}
+
+#[test]
+#[should_panic(expected = "more than 100000 states at once: bound its hidden actions")]
+fn unbounded_hidden_actions_are_an_error() {
+    let _ = greeters().refines(counter(&[1], u32::MAX), Mapping::events(|_| None, |_| false));
+}
+
+#[test]
+#[should_panic(expected = "returns the action 1, which its `is_visible` calls hidden")]
+fn an_event_for_a_hidden_action_is_an_error() {
+    let crash = |observed: &Observed<'_, Greeters>| matches!(observed, Observed::Crash { .. }).then_some(1);
+    let scenario = greeters().faults(Faults { crashes: 1, ..Faults::NONE });
+    let _ = scenario.refines(counter(&[1], 6), Mapping::events(crash, |_| false)).explore();
+}

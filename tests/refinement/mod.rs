@@ -1,0 +1,26 @@
+//! Tests of `Scenario::refines`.
+
+mod basics;
+mod models;
+mod random;
+
+use splitbrain::engine::Undisturbed;
+use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::{Protocol, Scenario};
+
+/// The default name of the invariant.
+const NAME: &str = "refinement";
+
+/// Explores a scenario until it violates its refinement.
+fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
+    let limits = Limits { only: Some(NAME.to_string()), ..limits.clone() };
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+}
+
+/// Removes the invariants and goals, so that only a refinement can decide the verdict.
+fn bare<P: Protocol>(mut scenario: Scenario<P>) -> Scenario<P> {
+    scenario.invariants.clear();
+    scenario.goals.clear();
+    scenario.storm.progress = None;
+    scenario
+}
