@@ -7,6 +7,7 @@ use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
 use crate::simulate::{Failure, Later, Rerun};
 use crate::system::answer::blaming;
+use crate::system::behaviour::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the
@@ -23,14 +24,16 @@ pub(crate) fn of_found(
         // Other counterexamples of the same invariant may be longer.
         let of_same = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let least = of_same.map(|one| one.trace.len()).min();
-        let minimality = match least.is_none_or(|least| found.trace.len() <= least) {
+        // Only the prefix of a lasso is a shortest one.
+        let is_lasso = LivenessViolation::of(scenario, &trace, Some(&found.invariant)).is_some();
+        let minimality = match !is_lasso && least.is_none_or(|least| found.trace.len() <= least) {
             true => Minimality::Shortest { within: scenario.in_words() },
             false => Minimality::AsFound,
         };
         let file = Counterexample::new(scenario, trace, violation, FoundBy::Explore, minimality);
         return (scenario.clone(), file);
     }
-    observer.found(&format!("`{}` breaks", found.invariant));
+    observer.found(&format!("`{}` is violated", found.invariant));
     let (sought, by, effort) = (&found.invariant, FoundBy::Explore, Effort::default());
     match short_trace((scenario, &trace, sought), None, by.clone(), effort, observer) {
         Ok(short) => (short.scenario, short.file),
@@ -95,7 +98,7 @@ pub(crate) fn of_failure(
     if !replays && !stalls {
         return None;
     }
-    observer.found(&format!("run {run} breaks `{}`", violation.invariant));
+    observer.found(&format!("run {run} violates `{}`", violation.invariant));
     let by = FoundBy::Simulate { seed: *seed, run: *run };
     let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
     let sought = violation.invariant.as_str();

@@ -1,4 +1,4 @@
-//! What only a process shows: its exit code, a reader that goes away, Ctrl-C, limits.
+//! Behaviour that needs a real process: exit codes, closed pipes, signals and limits.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
@@ -38,10 +38,10 @@ fn bench_is_run_by_cargo_as_it_was_typed() {
     assert_eq!(gone.status.code(), Some(2), "{why}");
     assert!(why.contains("install Rust from https://rustup.rs"), "{why}");
     if cfg!(unix) {
-        let told = bench("echo").stdout;
-        let told = String::from_utf8_lossy(&told);
-        assert!(told.starts_with("run --release --manifest-path "), "{told}");
-        assert!(told.ends_with(" --quiet -- --json bench paxos --short\n"), "{told}");
+        let printed = bench("echo").stdout;
+        let printed = String::from_utf8_lossy(&printed);
+        assert!(printed.starts_with("run --release --manifest-path "), "{printed}");
+        assert!(printed.ends_with(" --quiet -- --json bench paxos --short\n"), "{printed}");
         assert_eq!(bench("false").status.code(), Some(1), "its exit code is ours");
     }
 }
@@ -54,23 +54,26 @@ fn a_reader_that_goes_away_is_no_failure() {
 }
 
 #[test]
-fn what_nobody_reads_any_more_is_not_begun() {
+fn no_check_starts_after_the_pipe_is_closed() {
     let mut child =
         splitbrain("check lock --runs 20").stdout(Stdio::piped()).spawn().expect("it runs");
     let mut first = [0; 1];
     let mut pipe = child.stdout.take().expect("a pipe");
-    pipe.read_exact(&mut first).expect("the first check is told");
+    pipe.read_exact(&mut first).expect("the first check is printed");
     drop(pipe);
-    assert_eq!(child.wait().expect("it ends").code(), Some(3), "others were not begun");
+    assert_eq!(child.wait().expect("it ends").code(), Some(3), "the others were not started");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn progress_that_cannot_be_written_ends_nothing() {
+fn a_failure_to_write_progress_is_ignored() {
     let full = || std::fs::File::create("/dev/full").expect("a full disk");
-    let told = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
-    assert_eq!(told.status.code(), Some(0), "{}", String::from_utf8_lossy(&told.stdout));
-    // Lines of progress are five seconds apart.
+    let printed = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
+    assert_eq!(printed.status.code(), Some(0), "{}", String::from_utf8_lossy(&printed.stdout));
+    if !super::thorough() {
+        return;
+    }
+    // Progress lines are five seconds apart.
     let long = || {
         let mut long = splitbrain("simulate lock --for 6s --threads 1");
         long.stdout(Stdio::piped());
@@ -99,7 +102,7 @@ fn whatever_reads_a_file_reads_standard_input_too() {
     let short = folder.path().join("short.json").display().to_string();
     for (arguments, file, code, words) in [
         ("linearize -", &history, 1, "✗ standard input, as a register"),
-        ("serialize -", &transactions, 1, "✗ standard input, serializable"),
+        ("check-isolation -", &transactions, 1, "✗ standard input, serializable"),
         ("replay -", &counterexample, 1, "standard input"),
         ("replay - --json", &history, 2, r#""file": "standard input""#),
         ("replay - --without-bug", &counterexample, 0, "standard input"),
@@ -107,7 +110,7 @@ fn whatever_reads_a_file_reads_standard_input_too() {
         (&format!("shrink - --out {short}"), &counterexample, 0, "short.json"),
         ("shrink - --out -", &counterexample, 0, "\"steps\": ["),
         ("shrink -", &counterexample, 2, "--out PATH"),
-        ("simulate raft --runs 3 --plan -", &plan, 0, "3 runs with the plan that was given"),
+        ("simulate raft --runs 3 --plan -", &plan, 0, "3 runs with the given plan"),
         ("simulate lock --runs 3 --plan -", &history, 2, "error: standard input: "),
     ] {
         let input = std::fs::File::open(file).expect("a file");
@@ -121,27 +124,27 @@ fn whatever_reads_a_file_reads_standard_input_too() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_path_that_is_no_text_is_told_as_it_can_be() {
+fn a_path_that_is_not_utf8_is_printed_lossily() {
     use std::os::unix::ffi::OsStrExt as _;
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
-    let told = |arguments: &str| {
+    let printed = |arguments: &str| {
         let answered = splitbrain(arguments).arg(&path).output().expect("it runs");
         let text = String::from_utf8(answered.stdout).expect("text");
         (answered.status.code(), serde_json::from_str::<serde_json::Value>(&text).expect("JSON"))
     };
     let name = path.display().to_string();
-    let (code, replayed) = told("replay --json");
+    let (code, replayed) = printed("replay --json");
     assert_eq!((code, &replayed["replays"][0]["file"]), (Some(2), &name.as_str().into()));
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let counterexample =
         repository.join("counterexamples/raft-forgot-vote.json").display().to_string();
-    // What is reached is also what simulated runs must come to.
+    // This goal is also the progress goal of simulation.
     for arguments in
         [&format!("explain {counterexample} --json --out"), "reach lock acquired --json --out"]
     {
-        let (code, told) = told(arguments);
-        assert_eq!((code, &told["written"]), (Some(0), &name.as_str().into()), "{arguments}");
+        let (code, printed) = printed(arguments);
+        assert_eq!((code, &printed["written"]), (Some(0), &name.as_str().into()), "{arguments}");
     }
 }
 
@@ -163,9 +166,9 @@ fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     assert!(!help("simulate raft -h").contains("--acceptors"));
 }
 
-/// Two nodes of three are cut off for most of the time: clients wait, and nothing is broken.
+/// Two of three nodes are isolated for most of the run, so clients wait but nothing is violated.
 #[test]
-fn a_note_of_runs_names_one_of_them_and_the_command_that_shows_it() {
+fn a_note_about_runs_has_a_command_that_repeats_one() {
     let folder = tempfile::tempdir().expect("a folder");
     let plan = folder.path().join("bridge.toml");
     let cut = |way: &str| {
@@ -184,15 +187,16 @@ fn a_note_of_runs_names_one_of_them_and_the_command_that_shows_it() {
 
 #[test]
 fn limits_end_with_what_was_covered() {
-    for (arguments, why) in [
+    let limits = [
         ("explore raft --elections 4 --crashes 2 --time 300ms", "out of time (--time 300ms)"),
         (
             "explore raft --elections 4 --crashes 2 --memory 20M --no-spill",
             "out of memory (--memory 20M)",
         ),
-        // Its tables are too large, and those stay in memory.
+        // Spilling does not help, because the tables stay in memory.
         ("explore raft --elections 4 --crashes 2 --memory 20M", "out of memory"),
-    ] {
+    ];
+    for (arguments, why) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
         let ended = output(arguments);
         let text = String::from_utf8_lossy(&ended.stdout);
         assert_eq!(ended.status.code(), Some(3), "{arguments}: {text}");
@@ -225,13 +229,13 @@ fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
 }
 
 #[test]
-fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
+fn distinct_counterexamples_are_printed_and_saved() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = folder.path().display();
-    let told = output(&format!("explore chain --bug ack-not-tail --ways 2 --save {place}"));
-    let text = String::from_utf8_lossy(&told.stdout);
-    assert_eq!(told.status.code(), Some(1), "{text}");
-    assert!(text.contains("another way   linearizability (5 steps)"), "{text}");
+    let printed = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {place}"));
+    let text = String::from_utf8_lossy(&printed.stdout);
+    assert_eq!(printed.status.code(), Some(1), "{text}");
+    assert!(text.contains("other traces  linearizability (5 steps)"), "{text}");
     for (name, minimality) in [("", "shortest"), ("-2", "as_found")] {
         let name = format!("chain-ack-not-tail-linearizability{name}.json");
         let file = std::fs::read_to_string(folder.path().join(&name)).expect("a counterexample");
@@ -241,7 +245,7 @@ fn other_ways_to_break_an_invariant_are_told_and_saved_on_request() {
 
 #[cfg(unix)]
 #[test]
-fn what_is_interrupted_ends_with_what_was_covered() {
+fn an_interrupted_search_reports_what_it_covered() {
     for signal in ["-INT", "-TERM"] {
         let mut child = splitbrain("explore raft --elections 6 --crashes 3")
             .stdout(Stdio::piped())
@@ -265,8 +269,8 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
     let found = folder.path().display();
     let report = folder.path().join("report.html");
     let asked = "simulate raft --bug minority-quorum --runs 20 --keep-going";
-    let told = format!("{asked} --save {found} --report {}", report.display());
-    let answered = output(&told);
+    let printed = format!("{asked} --save {found} --report {}", report.display());
+    let answered = output(&printed);
     let text = String::from_utf8_lossy(&answered.stdout);
     assert_eq!(answered.status.code(), Some(1), "{text}");
     assert!(text.contains("2 kinds of failure were kept. The one above is the first of"), "{text}");
@@ -285,7 +289,7 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
     assert!(value["other_failures"].is_null() && value["failure"]["run"].is_number());
 }
 
-/// What the server at that address answers.
+/// Returns the body of the server's response.
 fn fetched(address: &str, method: &str, path: &str) -> String {
     let mut stream = std::net::TcpStream::connect(address).expect("it listens");
     let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
@@ -300,12 +304,12 @@ fn the_web_explorer_keeps_to_the_depth_and_the_budgets_asked_for() {
     let asked = "explore lock --clients 1 --ticks 0 --depth 2 --web 127.0.0.1:0";
     let mut child = splitbrain(asked).stderr(Stdio::piped()).spawn().expect("it runs");
     let mut line = String::new();
-    let told = child.stderr.take().expect("a pipe");
-    BufReader::new(told).read_line(&mut line).expect("a line");
+    let printed = child.stderr.take().expect("a pipe");
+    BufReader::new(printed).read_line(&mut line).expect("a line");
     let address = line.split(['/', ';']).nth(2).expect("an address").to_string();
     // A test that fails leaves no server behind.
     let answers = std::panic::catch_unwind(|| {
-        // The server begins behind that line.
+        // The server starts after printing that line.
         let listens = |_| {
             std::thread::sleep(Duration::from_millis(10));
             std::net::TcpStream::connect(&address).is_ok()
@@ -337,7 +341,8 @@ fn commands_that_are_printed_can_be_pasted() {
         shell.args(["-c", line]).current_dir(folder.path()).env_remove("RUST_LOG");
         shell.env("PATH", format!("{}:{path}", binaries.display())).output().expect("a shell")
     };
-    for place in ["it's $HOME", "-f \"*\" `ls`;#"] {
+    let places = ["-f \"*\" `ls`;#", "it's $HOME"];
+    for place in places.into_iter().take(if super::thorough() { 2 } else { 1 }) {
         let asked = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
         let mut found = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
         found.args(asked.split(' ')).arg(format!("--save={place}")).current_dir(folder.path());
@@ -346,32 +351,35 @@ fn commands_that_are_printed_can_be_pasted() {
         assert_eq!(found.status.code(), Some(1), "{text}");
         let commands = text.lines().filter_map(|line| {
             let (label, command) = line.trim().split_once(' ')?;
-            ["replay", "again"].contains(&label).then(|| command.trim())
+            ["replay", "rerun"].contains(&label).then(|| command.trim())
         });
         let commands: Vec<&str> = commands.collect();
         assert!(commands.len() >= 3, "{text}");
         for command in commands {
             let again = in_shell(command);
-            let said = String::from_utf8_lossy(&again.stderr);
-            assert_eq!(again.status.code(), Some(1), "{command}: {said}");
+            let message = String::from_utf8_lossy(&again.stderr);
+            assert_eq!(again.status.code(), Some(1), "{command}: {message}");
         }
     }
 }
 
 #[test]
-fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
+fn a_killed_campaign_resumes_with_the_same_result() {
+    if !super::thorough() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
-    let books = folder.path().join("books.json");
+    let campaign_file = folder.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";
-    let kept = format!("{lock} --campaign {}", books.display());
+    let kept = format!("{lock} --campaign {}", campaign_file.display());
     let mut child = splitbrain(&kept).stdout(Stdio::null()).spawn().expect("it runs");
-    while !books.exists() {
+    while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
     child.kill().expect("it was running");
     child.wait().expect("it ends");
     let runs = || -> u64 {
-        let text = std::fs::read_to_string(&books).expect("whole or not at all");
+        let text = std::fs::read_to_string(&campaign_file).expect("whole or not at all");
         let value: serde_json::Value = serde_json::from_str(&text).expect("JSON");
         value["books"]["runs"].as_u64().expect("a number")
     };
@@ -385,17 +393,19 @@ fn a_campaign_that_is_killed_goes_on_and_comes_to_what_it_would_have_come_to() {
 
 #[cfg(unix)]
 #[test]
-fn ctrl_c_leaves_the_books_of_an_open_campaign() {
+fn ctrl_c_saves_the_campaign_file_and_the_report() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (books, report) = (folder.path().join("books.json"), folder.path().join("report.html"));
-    let (kept, told) = (books.display(), report.display());
-    let mut child =
-        splitbrain(&format!("simulate raft --for 1h --campaign {kept} --report {told}"))
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("it runs");
-    while !books.exists() {
+    let (campaign_file, report) =
+        (folder.path().join("campaign.json"), folder.path().join("report.html"));
+    let (kept, printed) = (campaign_file.display(), report.display());
+    let mut child = splitbrain(&format!(
+        "simulate raft --for 1h --details --campaign {kept} --report {printed}"
+    ))
+    .stdout(Stdio::piped())
+    .stderr(Stdio::null())
+    .spawn()
+    .expect("it runs");
+    while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
     let sent = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
@@ -412,6 +422,7 @@ fn ctrl_c_leaves_the_books_of_an_open_campaign() {
         assert!(page.contains(part), "no {part}");
     }
     let value: serde_json::Value =
-        serde_json::from_str(&std::fs::read_to_string(books).expect("books")).expect("JSON");
+        serde_json::from_str(&std::fs::read_to_string(campaign_file).expect("a campaign file"))
+            .expect("JSON");
     assert!(text.contains(&format!(" {} elections", value["books"]["measures"]["counts"][0])));
 }

@@ -1,4 +1,4 @@
-//! Faults of a model, not of its user: told in a sentence, or refused where its author sees it.
+//! Errors in a model's catalog entry.
 
 use std::panic::catch_unwind;
 
@@ -42,7 +42,7 @@ impl Model for Faulty {
     }
 }
 
-/// The exit code of a command line, and what it complains of.
+/// Returns the exit code and standard error of a command.
 fn answer(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) {
     let catalog = Catalog::new().with(Faulty { parameters });
     let (code, _, err) = super::answer("faulty", &catalog, &arguments.join(" "));
@@ -50,12 +50,12 @@ fn answer(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) 
 }
 
 #[test]
-fn a_model_that_panics_while_it_builds_is_told_in_a_sentence() {
+fn a_panic_while_building_a_scenario_is_an_error() {
     for arguments in [["explore", "faulty"], ["check", "faulty"], ["show", "faulty"]] {
         let (code, complaint) = answer(&[], &arguments);
         assert_eq!(code, 2, "{complaint}");
         assert!(complaint.contains("declares no parameter `users`"), "{complaint}");
-        assert!(complaint.contains("a fault in the program or in the model"), "{complaint}");
+        assert!(complaint.contains("the program or the model panicked"), "{complaint}");
     }
 }
 
@@ -69,8 +69,8 @@ fn a_parameter_called_like_a_flag_is_refused_before_anything_else() {
     ];
     for parameters in NAMED {
         let refused = catch_unwind(|| answer(parameters, &["list"]));
-        let said = refused.expect_err("a clash is no small matter");
-        let said = said.downcast_ref::<String>().expect("a sentence");
-        assert!(said.contains("rename the parameter"), "{said}");
+        let message = refused.expect_err("a name clash panics");
+        let message = message.downcast_ref::<String>().expect("a sentence");
+        assert!(message.contains("rename the parameter"), "{message}");
     }
 }

@@ -1,5 +1,5 @@
-//! `serialize`: what it prints of the histories beside this file, the forms that it reads, and every bad
-//! input. `GOLDENS=write cargo test` writes the goldens anew.
+//! `check-isolation`: its reports, input formats and errors.
+//! `GOLDENS=write cargo test` updates the goldens.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -19,17 +19,17 @@ fn histories() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/histories"))
 }
 
-/// The answer to a history with that text, with all blanks as one.
+/// Checks a history, and returns the exit code and the output with whitespace collapsed.
 fn judged(text: &str, flags: &str) -> (u8, String) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("history"), text).expect("written");
-    let (code, out, err) = answer(folder.path(), &format!("serialize DIR/history {flags}"));
+    let (code, out, err) = answer(folder.path(), &format!("check-isolation DIR/history {flags}"));
     assert_eq!(err.is_empty(), code != 2, "{text}: {err}");
     (code, (out + &err).split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 #[test]
-fn every_history_of_transactions_is_told_as_its_golden_says() {
+fn reports_of_transactions_match_their_goldens() {
     for (name, arguments, code) in [
         ("appends", "DIR/appends.jsonl", 0),
         ("read-only", "DIR/read-only.edn", 1),
@@ -40,7 +40,7 @@ fn every_history_of_transactions_is_told_as_its_golden_says() {
         ("open-json", "DIR/blind-writes.edn --steps 0 --json", 3),
         ("help", "--help", 0),
     ] {
-        let (answered, out, err) = answer(histories(), &format!("serialize {arguments}"));
+        let (answered, out, err) = answer(histories(), &format!("check-isolation {arguments}"));
         assert_eq!((answered, err.as_str()), (code, ""), "{name}: {out}");
         golden(&format!("cli/tests/goldens/serialize-{name}.txt"), &out);
     }
@@ -90,12 +90,12 @@ fn histories_mean_what_the_manual_says() {
                 .into(),
             "",
             0,
-            "not looked at: shard",
+            "ignored fields: shard",
         ),
     ];
     for (name, text, flags, code, words) in table {
-        let (answered, said) = judged(&text, flags);
-        assert!(answered == code && said.contains(words), "{name}: {answered}, {said}");
+        let (answered, message) = judged(&text, flags);
+        assert!(answered == code && message.contains(words), "{name}: {answered}, {message}");
     }
 }
 
@@ -120,7 +120,7 @@ fn each_level_forbids_what_elle_forbids() {
         ("own-write-rc", "read-committed", 0, "holds"),
         ("own-write-rc", "snapshot-isolation", 1, "internal"),
     ] {
-        let asked = format!("serialize DIR/transactions/{file}.edn --as {level}");
+        let asked = format!("check-isolation DIR/transactions/{file}.edn --as {level}");
         let (answered, out, err) = answer(histories(), &asked);
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(answered == code && line.contains(words), "{asked}: {answered}, {out}{err}");
@@ -140,8 +140,8 @@ fn a_check_that_was_not_done_is_inconclusive() {
         ("--as strict-serializable", "the invoke is missing in 2 of 2 transactions"),
         ("--memory 1K", "out of memory (--memory 1K), while reading"),
     ] {
-        let (code, said) = judged(ends, flags);
-        assert!(code == 3 && said.contains(words), "{flags}: {said}");
+        let (code, message) = judged(ends, flags);
+        assert!(code == 3 && message.contains(words), "{flags}: {message}");
     }
 }
 
@@ -151,8 +151,11 @@ fn long_cycles_and_values_are_cut_in_the_text_report() {
     let link =
         |at: usize| format!("{at} :ok :txn [[:w {at} \"{long}\"] [:r {} nil]]\n", (at + 1) % 500);
     let ring: String = (0..500).map(link).collect();
-    let (code, said) = judged(&ring, "");
-    assert!(code == 1 && said.contains("488 more transactions") && said.len() < 5_000, "{said}");
+    let (code, message) = judged(&ring, "");
+    assert!(
+        code == 1 && message.contains("488 more transactions") && message.len() < 5_000,
+        "{message}"
+    );
     let report: serde_json::Value = serde_json::from_str(&judged(&ring, "--json").1).expect("JSON");
     assert_eq!(report["cycle"].as_array().map(Vec::len), Some(500));
 }
@@ -170,13 +173,13 @@ fn numbers_of_json_keep_digits_that_a_double_has_no_room_for() {
         let event = |f, value| {
             format!(r#"{{"process": 0, "type": "ok", "value": [["{f}", "x", {value} ]]}}"#)
         };
-        let (answered, said) = judged(&(event("w", written) + "\n" + &event("r", read)), "");
-        assert_eq!(answered, code, "{written}, {read}: {said}");
+        let (answered, message) = judged(&(event("w", written) + "\n" + &event("r", read)), "");
+        assert_eq!(answered, code, "{written}, {read}: {message}");
     }
 }
 
 #[test]
-fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
+fn invalid_transactions_are_refused_with_a_location_and_advice() {
     let begun = |end: &str| format!("0 :invoke :txn [[:w :x 1] [:r :y nil]]\n{end}");
     let done = |value: &str| format!("0 :ok :txn {value}");
     let table: Vec<(String, &str, &[&str])> = vec![
@@ -189,11 +192,11 @@ fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
         (done("[[:cas :x [1 2]]]"), "", &["[append key value]; found [cas x [1 2]]"]),
         (done("[[:r :x]]"), "", &["found [r x]"]),
         (done("[[:w :x [1]]]"), "", &["a list that is written"]),
-        (done("[[:w :x nil]]"), "", &["nil is written to key x", "a value of its own"]),
-        (done("[[:w :x 0]]"), "--initial 0", &["0 is written to key x, which has that at first"]),
+        (done("[[:w :x nil]]"), "", &["nil is written to key x", "a unique value"]),
+        (done("[[:w :x 0]]"), "--initial 0", &["0 is written to key x, but is its initial value"]),
         (done("[[:w :x 1]]"), "--initial [", &["--initial:"]),
         (done("[[:w :x 1] [:append :x 2]]"), "", &["a list to T1, and a register to T1"]),
-        (begun("1 :ok :txn [[:w :x 1]]"), "", &["writes 1 to key x", "a value of its own"]),
+        (begun("1 :ok :txn [[:w :x 1]]"), "", &["writes 1 to key x", "a unique value"]),
         (begun("0 :invoke :txn []"), "", &["line 2", "that of line 1 has not ended"]),
         ("{:process 0 :type :ok :f :txn :ops [[:r 1 1]]}".into(), "", &["no `value` says"]),
         (begun("0 :ok :txn"), "", &["line 2", "other operations", "line 1"]),
@@ -202,19 +205,22 @@ fn transactions_that_make_no_sense_are_refused_with_the_place_and_what_to_do() {
         (done("[[:r :x nil]]"), "--as linearizable", &["snapshot-isolation"]),
     ];
     for (text, flags, words) in table {
-        let (code, said) = judged(&text, flags);
-        assert!(code == 2 && words.iter().all(|it| said.contains(it)), "{text}: {code}, {said}");
+        let (code, message) = judged(&text, flags);
+        assert!(
+            code == 2 && words.iter().all(|it| message.contains(it)),
+            "{text}: {code}, {message}"
+        );
     }
 }
 
 #[test]
-fn a_packed_history_is_found_in_the_folder_of_a_test() {
+fn a_gzipped_history_is_found_in_a_test_directory() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
     packed.write_all(include_bytes!("../histories/read-only.edn")).expect("packed");
     let file = folder.path().join("history.edn.gz");
     std::fs::write(file, packed.finish().expect("packed")).expect("written");
-    let (code, out, _) = answer(folder.path(), "serialize DIR");
+    let (code, out, _) = answer(folder.path(), "check-isolation DIR");
     assert!(code == 1 && out.starts_with("✗ DIR/history.edn.gz, serializable"), "{out}");
 }
 
@@ -222,6 +228,6 @@ fn a_packed_history_is_found_in_the_folder_of_a_test() {
 fn linearize_points_here_when_it_is_given_transactions() {
     for file in ["appends.jsonl", "read-only.edn", "blind-writes.edn"] {
         let (code, _, err) = answer(histories(), &format!("linearize DIR/{file}"));
-        assert!(code == 2 && err.contains("`serialize`"), "{file}: {err}");
+        assert!(code == 2 && err.contains("`check-isolation`"), "{file}: {err}");
     }
 }
