@@ -174,13 +174,19 @@ fn the_engine_names_no_protocol() {
     // The diagram tests use a toy protocol, which is compiled only for tests.
     assert_eq!(with_words(&sources("src"), &words), ["src/explain/toy.rs"]);
     let models = with_words(&sources("models/src"), &words);
-    assert!(models.contains(&"models/src/raft/mod.rs".to_string()), "the search finds words");
+    assert!(models.contains(&"models/src/paxos/mod.rs".to_string()), "the search finds words");
 }
 
 #[test]
 fn the_engine_uses_no_source_of_nondeterminism() {
     let unsteady = ["HashMap", "HashSet", "Instant", "SystemTime", "thread_rng", "OsRng"];
-    for folder in ["invariants/src", "crates/histories/src", "models/src", "models/databases/src"] {
+    for folder in [
+        "invariants/src",
+        "crates/histories/src",
+        "models/src",
+        "models/raft/src",
+        "models/databases/src",
+    ] {
         assert_eq!(with_words(&sources(folder), &unsteady), [""; 0], "{folder}");
     }
     assert_eq!(with_words(&sources("src"), &unsteady), ["src/testing/watch.rs"]);
@@ -200,6 +206,8 @@ fn dependencies_point_one_way() {
         ("crates/drive/Cargo.toml", 2),
         ("crates/hosts/Cargo.toml", 2),
         ("async/Cargo.toml", 2),
+        ("models/raft/Cargo.toml", 2),
+        ("models/raft/check/Cargo.toml", 2),
         ("models/Cargo.toml", 2),
         ("models/databases/Cargo.toml", 3),
         ("cli/Cargo.toml", 3),

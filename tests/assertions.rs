@@ -166,7 +166,7 @@ fn a_file_whose_steps_no_longer_replay_does_not_prove_a_fix() {
     shifted.steps.insert(first + 1, shifted.steps[first].clone());
     for (name, file, words) in [
         ("without-cause", without_cause, "says nothing any more: step 1"),
-        ("shifted", shifted, "another run of 6 steps still breaks `one-leader`"),
+        ("shifted", shifted, "another run of 6 steps still violates `one-leader`"),
     ] {
         let folder = folder(name);
         file.save(&folder.join("one.json")).expect("saved");

@@ -371,7 +371,7 @@ fn the_checkpoint_of_another_search_is_refused() {
         &limits,
         "this search has `--depth: 2`",
     );
-    refused(&scenario, &Limits { full: true, ..limits.clone() }, "it has `--full: false`");
+    refused(&scenario, &Limits { full: true, ..limits.clone() }, "it has `--keep-obsolete: false`");
     refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole states");
     STRIDE.store(2, Ordering::Relaxed);
     refused(&scenario, &limits, "handlers behave differently than when the checkpoint");

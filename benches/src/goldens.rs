@@ -119,9 +119,10 @@ fn perform(session: &Session<'_>, command: &str) -> Result<(), String> {
             _ => Err(String::from_utf8_lossy(&[out, err].concat()).into_owned()),
         };
     }
-    let ran = Command::new(splitbrain_cli::workshop::cargo())
+    let ran = Command::new(splitbrain_cli::benchmarks::cargo())
         .args(words.skip(1))
         .env("GOLDENS", "write")
+        .env("THOROUGH", "1")
         // Some of the tests that write files are compiled only in thorough mode.
         .env("THOROUGH", "1")
         .stdin(Stdio::null())

@@ -366,6 +366,7 @@ impl Catalog {
     ///
     /// # Errors
     /// The text is not a counterexample, or its model is not in the catalog.
+    #[inline]
     pub fn model_of(&self, text: &str, place: &str) -> Result<&dyn AnyModel, FileError> {
         let header = Header::parse(text, place)?;
         self.model(&header.model).map_err(|_| {

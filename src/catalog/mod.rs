@@ -12,6 +12,7 @@ mod scenarios;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use crate::lists::inserted;
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
@@ -230,7 +231,7 @@ fn ask(
     let info = find(scenarios, scenario, |info| info.name, "scenario", of(model))?;
     let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", of(model))).transpose()?;
     let mut settings: BTreeMap<String, u64> =
-        parameters.iter().map(|one| (one.name.to_string(), one.default)).collect();
+        inserted(parameters.iter().map(|one| (one.name.to_string(), one.default)));
     let mut set = |pairs: &[(&'static str, u64)]| {
         settings.extend(pairs.iter().map(|(name, value)| ((*name).to_string(), *value)));
     };

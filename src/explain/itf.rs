@@ -15,11 +15,13 @@ use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyNode, AnyScenario, AnyStep};
 
 /// Exports the state after the steps `before`, and the state after each step of `last`.
+#[inline]
 pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> String {
     document(scenario, &states(scenario, before, last), None)
 }
 
 /// Exports a run that does not recover: a lasso, unless the run ends.
+#[inline]
 pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
     let trace = &run.steps[..run.calm];
     let lost = Situation::behind(scenario, trace).0.lost(scenario, Some(&run.violation.invariant));
@@ -29,6 +31,7 @@ pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> S
     document(scenario, &states, again.filter(|index| *index < states.len()))
 }
 
+#[inline]
 fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> Vec<Json> {
     let scenario = &unwatched(scenario);
     let (mut here, told) = match before {
@@ -47,6 +50,7 @@ fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> Vec<J
     states
 }
 
+#[inline]
 fn document(scenario: &AnyScenario, states: &[Json], loop_start: Option<usize>) -> String {
     let names = scenario.node_ids().map(|node| format!("{node}: {}", scenario.node_name(node)));
     // The crate `itf` accepts only strings here.
@@ -115,6 +119,7 @@ fn visit(value: &mut Json, path: &str, visitor: &mut dyn FnMut(&str, &mut Json))
 }
 
 /// Returns one state: the step that led to it, the nodes, and the messages in flight.
+#[inline]
 fn state(scenario: &AnyScenario, here: &Situation, index: usize, step: &str) -> Json {
     let names: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
     let nodes =
@@ -132,6 +137,7 @@ fn state(scenario: &AnyScenario, here: &Situation, index: usize, step: &str) -> 
     })
 }
 
+#[inline]
 fn of(scenario: &AnyScenario, node: &AnyNode) -> Json {
     let name = |timer: String| unquoted(&timer).unwrap_or(timer);
     let timers: Vec<String> = scenario.own_timers(node).map(|timer| name(clear(timer))).collect();
@@ -148,6 +154,7 @@ fn read(value: &impl std::fmt::Debug) -> Json {
 }
 
 /// Converts a value to an ITF expression. Enum variants and named structs become ITF variants.
+#[inline]
 fn expression(shape: &Shape) -> Json {
     let all = |items: &[Shape]| items.iter().map(expression).collect::<Vec<Json>>();
     let variant = |name: &str, value: Json| match name {

@@ -1,5 +1,6 @@
 //! A run that does not recover: its trace, and a fault-free continuation that ends or loops.
 
+use crate::lists::SharedSort;
 use crate::scenario::invariant::Violation;
 use crate::system::situation::Situation;
 use crate::system::starts::starts_in;
@@ -43,7 +44,7 @@ impl Unrecovered {
         if let Some(behind) = hopeless.filter(|behind| *behind < known) {
             remarks.push((behind, "from here on there is no way out".to_string()));
         }
-        remarks.sort_by_key(|(behind, _)| *behind);
+        remarks.shared_sort_by_key(|(behind, _)| *behind);
         let end = match lost.again {
             Some(again) => format!("and again from step {}", calm + again + 1 - starts_in(trace)),
             None => "and nothing happens any more".to_string(),

@@ -16,6 +16,7 @@ impl Story {
     /// sequence diagram.
     ///
     /// Arrows are horizontal: each is placed where its message arrives, not where it was sent.
+    #[inline]
     pub fn to_mermaid(&self) -> String {
         let cast = self.cast();
         let mut page = format!("sequenceDiagram\n    title {}\n", plain(&self.title()));
@@ -51,6 +52,7 @@ impl Story {
     }
 
     /// Returns the lines for one step: its message arrow, if any, and a note with its effects.
+    #[inline]
     fn signals(&self, moment: &Moment) -> Vec<String> {
         let (node, number) = (moment.node, self.number_of(moment.number));
         let (subject, _) = shortened(&self.named(&moment.subject), MESSAGE);

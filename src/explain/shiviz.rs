@@ -19,6 +19,7 @@ impl Story {
     /// [ShiViz](https://bestchai.bitbucket.io/shiviz/) draws the happens-before relation.
     ///
     /// Every node begins with a `start` event. Drops and duplications happen at a separate host.
+    #[inline]
     pub fn to_shiviz(&self) -> String {
         let names =
             if self.has_nodes() { &self.nodes[..] } else { std::slice::from_ref(&self.model) };
@@ -69,6 +70,7 @@ impl Story {
 
 /// Returns a unique host name for each node, followed by that of the network. ShiViz ends a name at
 /// its first space and ignores case.
+#[inline]
 fn hosts(names: &[String]) -> Vec<String> {
     let mut hosts = vec![NETWORK.to_string()];
     for (node, name) in names.iter().enumerate() {

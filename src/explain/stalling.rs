@@ -7,6 +7,7 @@ use std::fmt::{self, Debug, Write};
 use crate::explain::itf::itf;
 use crate::explain::story::{Ending, Story};
 use crate::explain::telling::tell_from;
+use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
 use crate::shape::{Shape, clear};
@@ -42,6 +43,7 @@ pub(super) fn tell_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Story
 }
 
 /// Exports the states of the steps that are shown.
+#[inline]
 pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
     let (_, steps) = run.record(scenario, goal);
     let (before, last) = told_apart(&steps);
@@ -72,7 +74,7 @@ fn kinds(steps: &[AnyStep]) -> Vec<(String, usize)> {
         *kinds.entry((is_usual(&step.act), kind(&step.act))).or_default() += 1;
     }
     let mut kinds: Vec<((bool, String), usize)> = kinds.into_iter().collect();
-    kinds.sort_by_key(|((usual, _), many)| (*usual, Reverse(*many)));
+    kinds.shared_sort_by_key(|((usual, _), many)| (*usual, Reverse(*many)));
     kinds.into_iter().map(|((_, kind), many)| (kind, many)).collect()
 }
 

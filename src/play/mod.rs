@@ -4,8 +4,6 @@
 //! dots, such as `0c.4k`. A code is the step's index among the enabled steps, followed by a
 //! checksum letter that detects stale paths.
 
-use std::collections::BTreeSet;
-
 use serde::Serialize;
 
 use crate::counterexample::{Counterexample, FoundBy};
@@ -14,6 +12,7 @@ use crate::explain::lost_run::Unrecovered;
 use crate::explain::telling::Teller;
 use crate::explain::{Moment, Sent};
 use crate::explore::{Limits, explore, reach};
+use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::protocol::mail::Links;
@@ -335,9 +334,7 @@ impl Play {
         let breaks = effects.iter().position(|effect| !effect.broken.is_empty());
         let proof = breaks.into_iter().flat_map(|at| {
             let reasons = effects[at].broken.iter();
-            reasons
-                .flat_map(|(_, why)| contradicting(&moments[..=at], &nodes, why))
-                .collect::<BTreeSet<_>>()
+            distinct(reasons.flat_map(|(_, why)| contradicting(&moments[..=at], &nodes, why)))
         });
         let greetings = position.teller.greetings.iter().map(|sends| self.ending(sends)).collect();
         let named = |name: &str, sentence: &str| (name.to_string(), sentence.to_string());
@@ -427,7 +424,7 @@ impl Play {
             };
             Some(Held { node: me.index(), why, from: from.index(), message: clear(message) })
         });
-        held.collect::<BTreeSet<_>>().into_iter().collect()
+        distinct(held)
     }
 
     /// Extends `way` by a shortest path, within the scenario's bounds, to the goal `sought` or to a

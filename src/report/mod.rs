@@ -15,6 +15,7 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::{Ending, Story};
 use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, Found, Searched};
+use crate::lists::inserted;
 use crate::observer::{GRACE, Observer, Undisturbed};
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
@@ -193,7 +194,7 @@ impl ExploreReport {
             completed: explored.completed,
             cut: explored.cut.iter().map(|bound| scenario.bound_in_words(*bound)).collect(),
             goals: explored.goals.iter().map(|(name, depth)| (owned(name), *depth)).collect(),
-            marks: explored.marks.iter().map(|(mark, times)| (owned(mark), *times)).collect(),
+            marks: inserted(explored.marks.iter().map(|(mark, times)| (owned(mark), *times))),
             quiet: explored.quiet,
             recovers: explored.recovers.iter().map(|(name, most)| (owned(name), *most)).collect(),
             recovery: explored.recovery.clone(),
@@ -303,6 +304,7 @@ impl SimulateReport {
         SimulateReport::new(&system, campaign, &simulated, effort, observer)
     }
 
+    #[inline]
     pub(crate) fn new(
         scenario: &AnyScenario,
         campaign: &Campaign,

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::counterexample::{Counterexample, parse, read};
+use crate::lists::SharedSort;
 use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
@@ -26,6 +27,7 @@ pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenar
 }
 
 #[track_caller]
+#[inline]
 fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
     for_each_file(folder, scenarios, files, &|place, file, scenario| match file.replay(scenario) {
         Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
@@ -89,6 +91,7 @@ pub fn assert_fixed_with<P: Saved>(
 }
 
 #[track_caller]
+#[inline]
 fn are_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort: &Recheck) {
     for_each_file(folder, scenarios, files, &|place, file, restored| {
         let declared = scenarios.iter().find(|own| own.name == restored.name).unwrap_or(restored);
@@ -128,6 +131,7 @@ fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {
 }
 
 #[track_caller]
+#[inline]
 fn for_each_file(
     folder: &Path,
     scenarios: &[AnyScenario],
@@ -161,7 +165,7 @@ fn for_each_file(
 fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
     let mut paths = entries.collect::<io::Result<Vec<PathBuf>>>()?;
     paths.retain(|path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json")));
-    paths.sort();
+    paths.shared_sort();
     Ok(paths)
 }
 

@@ -91,7 +91,7 @@ fn assert_fails_with(part: &str, assertion: impl FnOnce()) {
 #[test]
 fn a_trace_that_runs_to_its_end_proves_nothing() {
     let folder = found(&tanks(buggy(2), 1, 3).explore());
-    assert_fails_with("another run of 3 steps still breaks `no-overflow`", || {
+    assert_fails_with("another run of 3 steps still violates `no-overflow`", || {
         assert_fixed(&folder, &[tanks(buggy(3), 1, 3)]);
     });
     assert_fixed(&folder, &[tanks(FIXED, 1, 3)]);
@@ -136,7 +136,7 @@ fn a_timer_budget_that_excludes_the_trace_is_no_proof() {
 fn a_failure_found_by_simulation_is_simulated_again() {
     let folder = found(&tanks(buggy(3), 1, 1).simulate(100, 1));
     // It now takes more requests than both the scenario's bounds and the trace have.
-    assert_fails_with("of seed 1 still breaks `no-overflow`", || {
+    assert_fails_with("of seed 1 still violates `no-overflow`", || {
         assert_fixed(&folder, &[tanks(buggy(6), 1, 1)]);
     });
     assert_fixed(&folder, &[tanks(FIXED, 1, 1)]);

@@ -383,7 +383,7 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
         assert_fixed(&folder, &[panics]);
     });
     let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    assert!(reported.contains("does not come to `answered`"), "{reported}");
+    assert!(reported.contains("does not reach `answered`"), "{reported}");
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
     long.storm.steps = 10;
@@ -435,7 +435,8 @@ fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
     let folder = folder.path().to_path_buf();
     let reported = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
     let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    let expected = format!("its plan still fails `answered` with the draws of run {unlucky}:");
+    let expected =
+        format!("its plan still fails `answered` with the random choices of run {unlucky}:");
     assert!(reported.contains(&expected), "{reported}");
 }
 

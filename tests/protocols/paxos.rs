@@ -159,7 +159,7 @@ fn invalid_parameters_are_refused() {
             "{n0, n1} may promise while {n2, n3} accept",
         ),
         ("race", &[("prepare", 4)], "any 4 of 3 is never reached"),
-        ("rivals", &[("acceptors", 5)], "rivals are two proposers before three acceptors"),
+        ("rivals", &[("acceptors", 5)], "`rivals` needs two proposers and three acceptors"),
         (
             "race",
             &[("turns", 13)],

@@ -72,8 +72,8 @@ fn simulations_name_only_existing_servers() {
     common::are_refused(
         &RaftMembershipModel,
         &[
-            ("storm", &[("nodes", 3)], "set `nodes` so"),
-            ("storm-joint", &[("nodes", 4)], "set `nodes` so"),
+            ("storm", &[("nodes", 3)], "set `nodes` accordingly"),
+            ("storm-joint", &[("nodes", 4)], "set `nodes` accordingly"),
             ("add", &[("members", 4)], "4 of 3 servers"),
         ],
     );

@@ -75,7 +75,7 @@ fn invalid_settings_are_refused() {
             &[("turns", 10)],
             "`turns` names nodes by digits from 1 to 3 (1 is n0), and 0 is none",
         ),
-        ("elections", &[("turns", 3)], "there is no way to where exploration begins"),
+        ("elections", &[("turns", 3)], "the starting state of the exploration is unreachable"),
     ];
     common::are_refused(&ReplicatedLockModel, &table);
 }

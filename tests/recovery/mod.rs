@@ -169,8 +169,8 @@ fn elections_recover_or_loop_forever() {
             "candidates never retry: behind 2: after faults stop, a run ends: nobody leads",
             "n1 is behind, others wait on: `well` within at most 4 timeouts",
             "n1 is behind, others reset their timers: behind 0: after faults stop, a run can loop for ever (3 steps): nobody leads; it could recover, but nothing forces it to",
-            "the same, terms unknown: whether it recovers is not known: `well`: a run has not recovered after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
-            "odd terms only: whether it recovers is not known: `well`: the protocol does more with terms than compare and increment them: `n1: deliver Ask(1) from n0` behaves differently in Voter { term: 0, votes: {}, leads: false, follows: false } with higher terms",
+            "the same, terms unknown: recovery is undecided: `well`: a run has not recovered after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
+            "odd terms only: recovery is undecided: `well`: the protocol does more with terms than compare and increment them: `n1: deliver Ask(1) from n0` behaves differently in Voter { term: 0, votes: {}, leads: false, follows: false } with higher terms",
         ],
     );
 }
@@ -205,7 +205,7 @@ fn known_traps_for_liveness_checkers_are_avoided() {
             "a timer that heartbeats reset: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
             "Joins, Unordered: `well` within at most 2 timeouts",
             "Cycles, Unordered: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
-            "Chatters, Fifo: whether it recovers is not known: `well`: messages can flow for ever while a timer stays set, and timers fire only when no message is in flight",
+            "Chatters, Fifo: recovery is undecided: `well`: messages can flow for ever while a timer stays set, and timers fire only when no message is in flight",
             "OnlyChatters, Fifo: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
             "CallsOnce, Fifo: behind 0: after faults stop, a run ends: nobody is there",
             "CallsOnce, Set: behind 0: after faults stop, a run ends: nobody is there",
@@ -220,7 +220,7 @@ const STARVES: &str = "
   1  n1: timeout Think — state: Idle → Waits; sends Ask to n0
   2  n3: timeout Think — state: Idle → Waits; sends Ask to n0; faults stop here
   3  n0: deliver Ask from n1 — held: false → true; sends Grant to n1
-  4  n0: deliver Ask from n3 — queue: + [n3]; what follows repeats for ever
+  4  n0: deliver Ask from n3 — queue: + [n3]; the following steps repeat forever
   5  n1: deliver Grant from n0 — state: Waits → Holds; timers: + [Work]
   6  n2: timeout Think — state: Idle → Waits; sends Ask to n0
   7  n0: deliver Ask from n2 — queue: + [n2]

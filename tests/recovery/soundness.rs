@@ -237,7 +237,7 @@ fn chatter(trap: Trap) -> Scenario<Trap> {
 #[test]
 fn a_simulation_with_a_starved_timer_is_inconclusive() {
     let scenario = recovers(chatter(Trap::Chatters), |_, nodes| when(nodes[0].state == 1, "no"));
-    assert_verdict(&simulated(&scenario, 1), "inconclusive", "whether it recovers is not known");
+    assert_verdict(&simulated(&scenario, 1), "inconclusive", "recovery is undecided");
 }
 
 #[test]

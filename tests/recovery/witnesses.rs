@@ -258,7 +258,7 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     let check = || assert_fixed_with(folder.path(), &[endless(false)], effort);
     let failure = catch_unwind(AssertUnwindSafe(check)).expect_err("the livelock is still there");
     let message = failure.downcast_ref::<String>().expect("a message");
-    assert!(message.contains("whether it recovers is not known"), "{message}");
+    assert!(message.contains("recovery is undecided"), "{message}");
 }
 
 /// At its timeout, node 0 gives work to two workers, which finish it at theirs. The worker with

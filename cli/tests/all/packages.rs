@@ -49,7 +49,7 @@ fn every_published_package_has_a_self_contained_readme() {
         }
         pages += 1;
     }
-    assert_eq!(pages, 10);
+    assert_eq!(pages, 11);
 }
 
 /// Collects the Markdown and Rust files. The adapters are a separate workspace.

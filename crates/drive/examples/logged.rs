@@ -1,7 +1,7 @@
 //! Runs Raft on three nodes that write logs for trace validation.
 //!
 //! Run `cargo run -p splitbrain-drive --example logged -- FOLDER COMMANDS`, then `splitbrain
-//! check-log raft FOLDER/*.jsonl --always all`.
+//! check-log raft FOLDER/*.jsonl --always-logged all`.
 
 use std::error::Error;
 use std::net::TcpListener;

@@ -178,7 +178,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
     }
 
     /// Appends a line of JSON to `path` for each stimulus and action of the node.
-    /// `splitbrain check-log MODEL FILES --always all` checks the logs of all nodes against the
+    /// `splitbrain check-log MODEL FILES --always-logged all` checks the logs of all nodes against the
     /// model ([`splitbrain::conformance`]).
     ///
     /// Each step is logged before the state is saved. The log is not synced, so it survives a

@@ -147,7 +147,7 @@ fn read_and_search(
         return Ok(strict);
     }
     if strict.evidence.violation.is_some() && strict.report.explained >= found.report.explained {
-        let sure = "--always receive,timeout,input, if those are all logged: then the log does not \
+        let sure = "--always-logged receive,timeout,input, if those are all logged: then the log does not \
              conform";
         found.report.advice.insert(0, sure.to_string());
         found.report.mismatch = strict.report.mismatch;
@@ -296,7 +296,8 @@ impl Follower<'_> {
         let why = format!("the run that was found breaks {invariant} ({reason}), but {others}");
         evidence.omitted.push(Omission::Pruned(why));
         if !has_all_runs || !self.lines.kinds.include_causes() {
-            advice.push("--always receive,timeout,input, if those are all logged".to_string());
+            advice
+                .push("--always-logged receive,timeout,input, if those are all logged".to_string());
         }
         Ok(judged)
     }

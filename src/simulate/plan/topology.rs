@@ -46,7 +46,7 @@ pub enum Topology {
     /// in order.
     Tree(u8),
     /// A full mesh of nodes that are grouped, in order, into racks and datacentres. Links within a
-    /// rack use [`Network::link`].
+    /// rack use [`Network::link`](field@Network::link).
     Racks {
         /// Nodes per rack, at least 1.
         nodes: u8,

@@ -7,7 +7,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::coverage::{Arm, KindCount, Never, Sort, reading};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
+use crate::explore::packed::coverage::snapshot::{NodeCoverageData, TableSnapshot};
 use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
@@ -69,7 +69,7 @@ impl Happened {
         &mut self,
         snapshot: &TableSnapshot,
         me: NodeId,
-        place: &NodeSnapshot,
+        place: &NodeCoverageData,
         known: &mut PossibleKinds,
     ) {
         let number = |kind: &(Sort, String)| known.get_index_of(kind).expect("a kind");
@@ -96,7 +96,7 @@ impl Happened {
         &self,
         snapshot: &TableSnapshot,
         me: NodeId,
-        place: &NodeSnapshot,
+        place: &NodeCoverageData,
         known: &mut PossibleKinds,
     ) {
         let Faults { drops, duplicates, .. } = snapshot.faults;

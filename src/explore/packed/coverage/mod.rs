@@ -9,7 +9,7 @@ use crate::explore::coverage::{Coverage, reading};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::shape::Shape;
-use snapshot::{NodeSnapshot, TableSnapshot};
+use snapshot::{NodeCoverageData, TableSnapshot};
 
 /// By node and analysed local state: its parts.
 type PartsByNode = Vec<Vec<Vec<(String, String)>>>;
@@ -25,7 +25,7 @@ pub(super) fn covered(
 }
 
 fn read(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Coverage {
-    let parts = |place: &NodeSnapshot| {
+    let parts = |place: &NodeCoverageData| {
         place.locals.iter().map(|local| reading::parts(&Shape::clear(&local.state))).collect()
     };
     let parts: PartsByNode = snapshot.places.iter().map(parts).collect();

@@ -19,7 +19,7 @@ use crate::system::untyped::{AnyAct, Value};
 
 /// A snapshot of a search's tables.
 pub(super) struct TableSnapshot {
-    pub(super) places: Vec<NodeSnapshot>,
+    pub(super) places: Vec<NodeCoverageData>,
     /// The kinds of action, sorted by content.
     pub(super) acts: Vec<(Sort, String)>,
     /// The kinds of event, sorted by content.
@@ -49,7 +49,7 @@ pub(super) struct TableSnapshot {
 }
 
 /// A snapshot of one node's tables.
-pub(super) struct NodeSnapshot {
+pub(super) struct NodeCoverageData {
     pub(super) slots: usize,
     /// The analysed local states.
     pub(super) locals: Vec<LocalSnapshot>,
@@ -246,7 +246,7 @@ fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
 }
 
 /// Takes the snapshot of one node.
-fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeSnapshot {
+fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeCoverageData {
     let (place, calls) = (&values.places[at], &values.calls[at]);
     let locals = place.locals.iter().take(MOST).map(|node| LocalSnapshot {
         state: debug(&node.state),
@@ -261,7 +261,7 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeSnapsho
         Cause::Input(input) => (Sort::Input, kind_of(&values.inputs[*input as usize].2)),
         Cause::Other(act) => (Sort::Fault, fault(act).to_string()),
     });
-    NodeSnapshot {
+    NodeCoverageData {
         slots: place.slots.len(),
         locals: locals.collect(),
         local_count: place.locals.len(),

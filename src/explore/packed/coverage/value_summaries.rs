@@ -4,7 +4,7 @@
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Forms, MOST, NodeForms, Part, reading};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeSnapshot, TableSnapshot};
+use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeCoverageData, TableSnapshot};
 use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
 use crate::shape::Shape;
@@ -26,7 +26,7 @@ pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<Node
         .collect()
 }
 
-fn of_locals(place: &NodeSnapshot, parts: Vec<Vec<(String, String)>>) -> Forms {
+fn of_locals(place: &NodeCoverageData, parts: Vec<Vec<(String, String)>>) -> Forms {
     let mut table = Table::default();
     for (local, mut parts) in place.locals.iter().zip(parts) {
         let LocalSnapshot { state: _, timers, up, clock } = local;
@@ -77,7 +77,7 @@ fn forms(count: usize, table: &Table) -> Forms {
 }
 
 /// Summarises a node's mailboxes by kind of message. Also returns the size of the largest.
-fn of_mails(place: &NodeSnapshot) -> (Forms, usize) {
+fn of_mails(place: &NodeCoverageData) -> (Forms, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
     let (count, different) = (place.mailbox_count, distinct(mails).len());

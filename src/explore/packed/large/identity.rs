@@ -47,9 +47,9 @@ impl Identity {
             format!("--depth: {}", or_none(scenario.depth.map(|depth| depth.to_string()))),
             format!("--only: {}", or_none(limits.only.clone())),
             format!("--all-invariants: {}", limits.all_invariants),
-            format!("--full: {}", limits.full),
-            format!("--by-name, --states or --coverage: {}", by_name || limits.coverage),
-            format!("--alike: {:?}", limits.alike),
+            format!("--keep-obsolete: {}", limits.full),
+            format!("--no-symmetry, --states or --coverage: {}", by_name || limits.coverage),
+            format!("--symmetric: {:?}", limits.alike),
             format!("build of the program: {:016x}", program()?),
             format!("settings of the scenario: {:016x}", settings(scenario)),
         ]);
