@@ -237,6 +237,8 @@ impl CampaignFile {
         let mut there = file.campaign.clone();
         // Changed invariants and goals are handled by `System::since`.
         there["system"] = self.campaign["system"].clone();
+        // Files outlive releases. The engine detects changed runs by repeating some of them.
+        there["splitbrain"] = self.campaign["splitbrain"].clone();
         // A parameter that the model gained later has its default value.
         if let Some(parameters) = there["parameters"].as_object_mut() {
             for (name, value) in &self.defaults {
