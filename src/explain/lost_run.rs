@@ -1,6 +1,7 @@
 //! Counterexamples to liveness: a trace with a fault-free continuation that does not recover, or a
 //! lasso of a transition system.
 
+use crate::lists::SharedSort;
 use crate::scenario::invariant::Violation;
 use crate::system::behaviour::LivenessViolation;
 use crate::system::situation::Situation;
@@ -51,7 +52,7 @@ impl Unrecovered {
         if let Some(behind) = hopeless.filter(|behind| *behind < known) {
             remarks.push((behind, "from here on there is no way out".to_string()));
         }
-        remarks.sort_by_key(|(behind, _)| *behind);
+        remarks.shared_sort_by_key(|(behind, _)| *behind);
         let end = match lost.again {
             Some(again) => back_to(calm + again, trace),
             None => "and nothing happens any more".to_string(),
