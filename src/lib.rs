@@ -88,8 +88,8 @@
 //! [vacuous](Verdict::Vacuous). Neither is a pass.
 //!
 //! Exploration lets a pending timer fire at any moment, so safety may depend on a clock
-//! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`] and
-//! [`simulate::Storm::progress`].
+//! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`],
+//! [`simulate::Storm::progress`] and, for transition systems, [`Scenario::temporal`].
 //!
 //! # Coming from TLA+ or Stateright
 //!
@@ -102,7 +102,9 @@
 //! | | `Actor`, `Out` | [`Protocol`], [`Outbox`] |
 //! | `INVARIANT` | `Property::always` | [`Invariant`], [`Scenario::always`] |
 //! | | `Property::sometimes` | [`Goal`], [`Scenario::sometimes`] |
-//! | liveness under fairness | `Property::eventually` | [`Invariant::recovers`] |
+//! | `PROPERTY` | `Property::eventually` | [`Scenario::temporal`], [`Invariant::recovers`] |
+//! | `WF`, `SF` | | [`Fairness`] |
+//! | `INSTANCE` | | [`Scenario::refines`] |
 //! | `CONSTRAINT` | `within_boundary` | [`Scenario::constraint`] |
 //! | `CHECK_DEADLOCK` | | [`Scenario::never_deadlocks`] |
 //!
