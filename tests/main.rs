@@ -39,6 +39,7 @@ mod random_protocols;
 mod readme;
 #[cfg(thorough)]
 mod recovery;
+mod refinement;
 #[cfg(thorough)]
 mod symmetry;
 #[cfg(thorough)]

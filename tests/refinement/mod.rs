@@ -2,6 +2,7 @@
 
 mod basics;
 mod models;
+#[cfg(thorough)]
 mod random;
 
 use splitbrain::engine::Undisturbed;

@@ -72,7 +72,7 @@ pub fn refining_log(scenario: Scenario<Raft<Total>>, spec: CommandLog) -> Scenar
 }
 
 fn action_of(observed: &Observed<'_, Raft<Total>>) -> Option<LogAction> {
-    match observed {
+    match *observed {
         Observed::Event { event: Event::Applied { index, entry }, .. } => {
             let command = entry.payload.request().cloned();
             Some(LogAction::Apply { index: index.0 as usize, command })
