@@ -42,6 +42,7 @@ mod recovery;
 mod refinement;
 #[cfg(thorough)]
 mod symmetry;
+mod temporal;
 #[cfg(thorough)]
 mod transitions;
 
