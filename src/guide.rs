@@ -1,4 +1,4 @@
-//! A tutorial in seven chapters, a cheat sheet and a glossary. This module contains no code.
+//! A tutorial in eight chapters, a cheat sheet and a glossary. This module contains no code.
 //!
 //! Start with [chapter 1](chapter_1). The chapters model Raft's leader election and find three
 //! planted bugs.
@@ -39,6 +39,7 @@ macro_rules! links {
             "[chapter 5]: crate::guide::chapter_5\n",
             "[chapter 6]: crate::guide::chapter_6\n",
             "[chapter 7]: crate::guide::chapter_7\n",
+            "[chapter 8]: crate::guide::chapter_8\n",
             "[cheat sheet]: crate::guide::cheat_sheet\n",
             "[glossary]: crate::guide::glossary\n",
             links_to_files! {
@@ -54,6 +55,7 @@ macro_rules! links {
                 "logs" => "logs.md",
                 "plans" => "plans.md",
                 "play" => "play.md",
+                "refinement" => "refinement.md",
                 "regression tests" => "regression-tests.md",
                 "simulation" => "simulation.md",
                 "transactions" => "serialize.md",
@@ -92,6 +94,10 @@ pub mod chapter_6 {}
 #[doc = links!()]
 #[doc = include_str!("../docs/guide/7-real-code.md")]
 pub mod chapter_7 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/8-refinement.md")]
+pub mod chapter_8 {}
 
 #[doc = links!()]
 #[doc = include_str!("../docs/cheat-sheet.md")]

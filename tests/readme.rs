@@ -17,6 +17,8 @@ const CHAPTERS: [&str; 7] = [
     "docs/guide/6-liveness.md",
     "docs/guide/7-real-code.md",
 ];
+/// The last chapter, whose code is independent of the others.
+const REFINEMENT: &str = "docs/guide/8-refinement.md";
 const CHEAT_SHEET: &str = "docs/cheat-sheet.md";
 const CODE: &str = "docs/guide/code";
 
@@ -73,6 +75,17 @@ mod election {
     }
 }
 
+mod refinement {
+    include!("../docs/guide/code/refinement.rs");
+
+    #[test]
+    fn chapter_8_quotes_the_reason() {
+        let faults = Faults { duplicates: 1, crashes: 1, restarts: 1, ..Faults::NONE };
+        let verdict = stream(faults).may_crash([NodeId(1)]).explore().verdict.to_string();
+        assert!(verdict.contains(super::blocks(super::REFINEMENT, "text")[0].trim()), "{verdict}");
+    }
+}
+
 fn path(file: &str) -> PathBuf {
     Path::new(REPOSITORY).join(file)
 }
@@ -107,8 +120,12 @@ fn link_definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
 
 #[test]
 fn the_code_of_the_pages_is_the_code_that_is_tested() {
-    let files: [(&[&str], &str); 3] =
-        [(&["README.md"], "lock.rs"), (&CHAPTERS, "election.rs"), (&[CHEAT_SHEET], "jobs.rs")];
+    let files: [(&[&str], &str); 4] = [
+        (&["README.md"], "lock.rs"),
+        (&CHAPTERS, "election.rs"),
+        (&[CHEAT_SHEET], "jobs.rs"),
+        (&[REFINEMENT], "refinement.rs"),
+    ];
     for (pages, file) in files {
         let shown: Vec<String> = pages.iter().flat_map(|page| blocks(page, "rust")).collect();
         let (shown, tested) = (shown.join("\n"), read(&format!("{CODE}/{file}")));
@@ -177,7 +194,7 @@ fn the_index_lists_every_page() {
 #[test]
 fn every_link_of_the_guide_has_a_target_in_rustdoc() {
     let module = read("src/guide.rs");
-    for page in CHAPTERS.into_iter().chain([CHEAT_SHEET, "docs/glossary.md"]) {
+    for page in CHAPTERS.into_iter().chain([REFINEMENT, CHEAT_SHEET, "docs/glossary.md"]) {
         assert!(module.contains(&format!("\"../{page}\"")), "src/guide.rs lacks {page}");
         let text = read(page);
         assert_eq!(inline_links(&text).next(), None, "{page}: define the link at the end instead");

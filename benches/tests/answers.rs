@@ -12,8 +12,10 @@ use exercises::lesson_5::Raft;
 use exercises::lesson_6::{Changes, Members};
 use exercises::lesson_7::{Counter, Known};
 use exercises::lesson_8::Rules;
+use exercises::lesson_9::View;
 use exercises::{
-    grade, lesson_1, lesson_2, lesson_3, lesson_4, lesson_5, lesson_6, lesson_7, lesson_8, table,
+    grade, lesson_1, lesson_2, lesson_3, lesson_4, lesson_5, lesson_6, lesson_7, lesson_8,
+    lesson_9, table,
 };
 use serde_json::Value as Json;
 use splitbrain::catalog::AnyModel;
@@ -488,6 +490,33 @@ fn rules() {
     assert_feedback(lesson_8::exercise::<OnlyAtRest>(), "bug: A coin leaves its account only when");
     assert_feedback(lesson_8::exercise::<OnlyNoneMade>(), "bug: A coin that was overtaken");
     assert_feedback(lesson_8::exercise::<NothingIsWell>(), "Anna has 5 coins, and Ben 5");
+}
+
+answers! { View:
+    OwnedUntilReceived {
+        fn balances(anna: u8, in_flight: u8, ben: u8) -> (u8, u8) { (anna + in_flight, ben) }
+    }
+    OwnedOnceSent {
+        fn balances(anna: u8, in_flight: u8, ben: u8) -> (u8, u8) { (anna, in_flight + ben) }
+    }
+    OwnedByNobody {
+        fn balances(anna: u8, _: u8, ben: u8) -> (u8, u8) { (anna, ben) }
+    }
+    NothingMoves {
+        fn balances(_: u8, _: u8, _: u8) -> (u8, u8) { (3, 0) }
+    }
+    StartsWrong {
+        fn balances(_: u8, _: u8, _: u8) -> (u8, u8) { (0, 3) }
+    }
+}
+
+#[test]
+fn views() {
+    assert_feedback(lesson_9::exercise::<OwnedUntilReceived>(), "Correct");
+    assert_feedback(lesson_9::exercise::<OwnedOnceSent>(), "bug: A coin may stay in flight");
+    assert_feedback(lesson_9::exercise::<OwnedByNobody>(), "from (3, 0) to (2, 0)");
+    assert_feedback(lesson_9::exercise::<StartsWrong>(), "not an initial state");
+    assert!(!grade(&lesson_9::exercise::<NothingMoves>()).is_right());
 }
 
 #[test]

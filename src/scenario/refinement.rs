@@ -80,7 +80,13 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         map: impl Fn(&P, &World<P>, &H) -> S::State + Send + Sync + 'static,
     ) -> Self {
         Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
-            Box::new(StateMapping { kind, spec: Arc::new(spec), history, record, map: Arc::new(map) })
+            Box::new(StateMapping {
+                kind,
+                spec: Arc::new(spec),
+                history,
+                record,
+                map: Arc::new(map),
+            })
         })))
     }
 

@@ -168,7 +168,11 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
     /// Checks a step whose handler has returned, and whose events the monitors have seen.
     pub(crate) fn stepped(&mut self, me: NodeId, out: &Outbox<P>, run: RunParts<'_, P>) {
         if let Some((from, message)) = self.delivered.take() {
-            Arc::make_mut(&mut self.shadow.mail[me.index()]).take(self.scenario.links, from, &message);
+            Arc::make_mut(&mut self.shadow.mail[me.index()]).take(
+                self.scenario.links,
+                from,
+                &message,
+            );
         }
         self.post(me, out);
         if let Some(node) = self.shadow.nodes.get_mut(me.index()) {

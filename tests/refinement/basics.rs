@@ -94,7 +94,10 @@ fn a_pass_says_what_it_covers_and_which_reductions_are_off() {
     let limits = Limits { by_name: Some(0), ..Limits::default() };
     let explored = explored(&scenario, &limits);
     let verdict = explored.verdict.to_string();
-    assert!(verdict.starts_with("holds") && verdict.contains("`refinement`: safety only"), "{verdict}");
+    assert!(
+        verdict.starts_with("holds") && verdict.contains("`refinement`: safety only"),
+        "{verdict}"
+    );
     assert!(verdict.ends_with("turns off symmetry reduction and sleep sets"), "{verdict}");
     assert!(matches!(explored.searched.symmetry, Symmetry::None { .. }));
     assert_eq!((explored.states, &explored.untested[..]), (125, &[][..]));
@@ -137,7 +140,10 @@ fn a_failure_shows_both_states_and_the_closest_steps() {
          initial states: 0"
     );
     assert_eq!(
-        reason(&scenario.refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true))),
+        reason(
+            &scenario
+                .refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true))
+        ),
         "the last step stands for Add(7), which the specification does not allow in the abstract \
          state 0; closest allowed steps: Add(1); Add(2); Add(3) (and 1 more)"
     );
@@ -171,12 +177,18 @@ fn a_step_into_a_known_state_is_found_shrunk_and_replayed() {
 #[test]
 fn two_refinements_are_checked_separately() {
     let second = || total().named("at-most-five", "At most five greetings arrive.");
-    let scenario = |limit| greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], limit), second());
+    let scenario = |limit| {
+        greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], limit), second())
+    };
     scenario(6).explore().assert_holds();
     scenario(5).explore().assert_violates("at-most-five");
     scenario(5).simulate(5, 1).assert_violates("at-most-five");
-    let same_name = greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], 6), total());
-    assert_eq!(same_name.validate().unwrap_err(), "two invariants are called `refinement`: rename one");
+    let same_name =
+        greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], 6), total());
+    assert_eq!(
+        same_name.validate().unwrap_err(),
+        "two invariants are called `refinement`: rename one"
+    );
 }
 
 #[test]
@@ -192,7 +204,8 @@ fn a_panic_in_the_mapping_is_a_violation() {
 fn a_log_that_violates_a_mapping_does_not_pass() {
     let text = r#"{"node":"n0","timeout":"hello"}
 {"node":"n1","receive":"hello","from":"n0"}"#;
-    let verdict = |spec, mapping| greeters().refines(spec, mapping).follow(&Log::new("log", text)).verdict;
+    let verdict =
+        |spec, mapping| greeters().refines(spec, mapping).follow(&Log::new("log", text)).verdict;
     assert!(verdict(counter(&[1], 6), total()).holds());
     assert!(!verdict(counter(&[2], 6), total()).holds());
     assert!(!verdict(counter(&[1], 6), Mapping::nodes(|_, _| 1)).holds());
@@ -202,7 +215,8 @@ fn a_log_that_violates_a_mapping_does_not_pass() {
 fn a_checkpoint_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() };
-    let refused = explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut Undisturbed);
+    let refused =
+        explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut Undisturbed);
     assert!(refused.unwrap_err().contains("refinement mapping"));
 }
 
@@ -215,7 +229,8 @@ fn unbounded_hidden_actions_are_an_error() {
 #[test]
 #[should_panic(expected = "returns the action 1, which its `is_visible` calls hidden")]
 fn an_event_for_a_hidden_action_is_an_error() {
-    let crash = |observed: &Observed<'_, Greeters>| matches!(observed, Observed::Crash { .. }).then_some(1);
+    let crash =
+        |observed: &Observed<'_, Greeters>| matches!(observed, Observed::Crash { .. }).then_some(1);
     let scenario = greeters().faults(Faults { crashes: 1, ..Faults::NONE });
     let _ = scenario.refines(counter(&[1], 6), Mapping::events(crash, |_| false)).explore();
 }

@@ -55,9 +55,8 @@ fn two_phase_commit_refines_transaction_commit() {
 
 #[test]
 fn paxos_refines_consensus() {
-    let refining = |at, bug, values| {
-        refining_consensus(scenario(&PaxosModel, at, bug), Consensus { values })
-    };
+    let refining =
+        |at, bug, values| refining_consensus(scenario(&PaxosModel, at, bug), Consensus { values });
     assert_refines(&refining(("race", &[]), None, 2));
     assert_runs_refine(&refining(("storm", &[]), None, 150), 2);
     let bugs = PaxosModel.bugs().iter().filter(|bug| bug.invariant != "learned-in-the-end");
@@ -84,22 +83,41 @@ fn raft(at: (&str, Settings<'_>), bug: Option<&str>) -> Scenario<Raft<Total>> {
 
 #[test]
 fn raft_refines_a_log() {
-    assert_refines(&raft(("replication", &[("commands", 1)]), None));
+    assert_refines(&raft(("rivals", &[]), None));
+    assert_refines(&raft(("retry", &[]), None));
     assert_runs_refine(&raft(("storm", &[]), None), 3);
     assert_does_not_refine(&raft(("retry", &[]), Some("duplicate-apply")));
 }
 
+/// Most bugs need more commands here than in the catalog, where an internal invariant fails first.
+#[cfg(thorough)]
 #[test]
-#[ignore]
-fn probe() {
-    let asked = std::env::var("PROBE").unwrap();
-    for line in asked.split(';') {
-        let mut words = line.split_whitespace();
-        let (bug, name) = (words.next().unwrap(), words.next().unwrap());
-        let settings: Vec<(&str, u64)> = words.map(|it| it.split_once('=').map(|(a, b)| (a, b.parse().unwrap())).unwrap()).collect();
-        let states = std::env::var("STATES").map_or(300_000, |it| it.parse().unwrap());
-        let explored = explored(&raft((name, &settings), Some(bug).filter(|it| *it != "none")), &Limits { states: Some(states), ..Limits::default() });
-        let found = explored.found.iter().find(|it| it.invariant == NAME);
-        println!("{line}: {} {:?} {:.150}", explored.states, found.map(|it| it.trace.len()), explored.verdict.to_string());
+fn every_safety_bug_of_raft_breaks_the_refinement() {
+    let two_leaders =
+        |turns, crashes| [("turns", turns), ("crashes", crashes), ("commands", 2), ("at", 12)];
+    let three = |turns, at| [("turns", turns), ("commands", 3), ("at", at)];
+    let table: &[(&str, &str, Settings<'_>)] = &[
+        ("forgot-vote", "election", &two_leaders(12, 1)),
+        ("step-down-same-term", "election", &two_leaders(12, 0)),
+        ("double-vote", "election", &two_leaders(12, 0)),
+        ("stale-vote-count", "election", &two_leaders(112, 0)),
+        ("minority-quorum", "election", &two_leaders(12, 0)),
+        ("no-election-restriction", "takeover", &two_leaders(12, 0)),
+        ("length-only", "rivals", &three(121, 121)),
+        ("commit-old-term", "figure-8", &three(1212, 122)),
+        ("no-prev-check", "rivals", &three(12, 122)),
+        ("truncate-on-any-append", "takeover", &[("turns", 13), ("commands", 2), ("at", 13)]),
+        ("commit-beyond-match", "rivals", &[("heartbeats", 1)]),
+        ("match-is-last-index", "rivals", &three(121, 121)),
+        ("ack-before-durable", "takeover", &two_leaders(12, 1)),
+        ("duplicate-apply", "retry", &[]),
+    ];
+    let bugs = RaftModel.bugs().iter().filter(|bug| bug.invariant != "leader-in-the-end");
+    assert!(bugs.map(|bug| bug.name).eq(table.iter().map(|(bug, ..)| *bug)));
+    for &(bug, name, settings) in table {
+        assert_does_not_refine(&raft((name, settings), Some(bug)));
+        let correct = raft((name, settings), None);
+        let explored = explored(&correct, &Limits { states: Some(70_000), ..Limits::default() });
+        assert!(explored.found.is_empty(), "{name} with {settings:?}: {}", explored.verdict);
     }
 }

@@ -126,7 +126,8 @@ fn brute_force(
         let longer = |way| starts.iter().map(move |it| [&it[..], &[start(way)]].concat());
         starts = (0..ways).flat_map(longer).collect();
     }
-    let with_state = |trace: Vec<_>| (follow_all(scenario, &trace).expect("a start"), history, trace);
+    let with_state =
+        |trace: Vec<_>| (follow_all(scenario, &trace).expect("a start"), history, trace);
     let mut queue: VecDeque<_> = starts.into_iter().map(with_state).collect();
     let initial = queue.iter().map(|(here, ..)| map(&here.world, history)).collect();
     if queue.iter().any(|(here, ..)| is_within(&here.world)) {
@@ -187,13 +188,18 @@ fn implementations() -> impl Strategy<Value = Scenario<Table>> {
             scenario.protocol = with_a_sink(scenario.protocol);
             scenario.protocol.ignored = (0..9).map(|at| at >= 6).collect();
         }
-        let within = |_: &Table, me, node: &splitbrain::Node<Table>| me != NodeId(0) || node.state != 1;
+        let within =
+            |_: &Table, me, node: &splitbrain::Node<Table>| me != NodeId(0) || node.state != 1;
         scenario.depth(4).node_constraint("n0 is not in state 1", within)
     })
 }
 
 /// Asserts that each search finds a shortest violation of this length, or none.
-fn searches_agree(scenario: &Scenario<Table>, length: Option<usize>, moves: bool) -> TestCaseResult {
+fn searches_agree(
+    scenario: &Scenario<Table>,
+    length: Option<usize>,
+    moves: bool,
+) -> TestCaseResult {
     let folder = tempfile::tempdir().expect("a folder");
     let spill = Some(folder.path().to_path_buf());
     for limits in [
@@ -207,7 +213,8 @@ fn searches_agree(scenario: &Scenario<Table>, length: Option<usize>, moves: bool
         let steps = found.map(|found| found.trace.len() - starts_in(&found.trace));
         prop_assert_eq!(steps, length, "{:?}: {}", limits, explored.verdict);
         if let Some(found) = found {
-            let Replay::Breaks { steps, violation } = replay(scenario, &found.trace, Some(NAME)) else {
+            let Replay::Breaks { steps, violation } = replay(scenario, &found.trace, Some(NAME))
+            else {
                 return Err(TestCaseError::fail("the trace does not replay"));
             };
             prop_assert_eq!((steps, &violation.reason), (found.trace.len(), &found.reason));

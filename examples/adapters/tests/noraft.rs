@@ -1,6 +1,10 @@
 //! noraft 0.4.0 elects leaders that lack committed entries, and 0.7.1 does not.
 
+use splitbrain::engine::Undisturbed;
+use splitbrain::explore::{Limits, explore};
+use splitbrain::foreign::{AppendOnlyLog, ReplicaEvent};
 use splitbrain::testing::{Recheck, assert_fixed_with, assert_reproduces};
+use splitbrain::{Protocol, Scenario};
 use splitbrain_adapters::Bounds;
 use splitbrain_adapters::noraft::{v0_4_0, v0_7_1};
 
@@ -40,4 +44,22 @@ fn the_keys_cover_all_relevant_state() {
     v0_4_0::adapter::explored(bounds).assert_keys(200, 1);
     let compared = v0_7_1::adapter::explored(bounds).assert_keys(200, 1);
     assert!(compared > 0, "states that differ only in metrics have the same key");
+}
+
+/// Replaces the invariants of a scenario with the refinement of an append-only log.
+fn refining<P: Protocol<Event = ReplicaEvent>>(mut scenario: Scenario<P>) -> Scenario<P> {
+    scenario.invariants.clear();
+    scenario.refines(AppendOnlyLog { largest: 200 }, AppendOnlyLog::mapping())
+}
+
+#[test]
+fn only_the_new_version_refines_an_append_only_log() {
+    let old = refining(v0_4_0::adapter::explored(Bounds::SMALL));
+    let limits = Limits { only: Some("append-only-log".to_string()), ..Limits::default() };
+    let found = explore(&old, &limits, &mut Undisturbed).expect("a valid scenario").found;
+    assert!(found.iter().any(|found| found.invariant == "append-only-log"), "{found:?}");
+
+    let bounds = Bounds { elections: 2, commands: 1, ..Bounds::SMALL };
+    refining(v0_7_1::adapter::explored(bounds)).explore().assert_holds();
+    refining(v0_7_1::adapter::simulated()).simulate(5, 1).assert_holds();
 }

@@ -12,6 +12,7 @@ pub mod lesson_5;
 pub mod lesson_6;
 pub mod lesson_7;
 pub mod lesson_8;
+pub mod lesson_9;
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -43,6 +44,7 @@ pub fn all() -> Catalog {
         .with(lesson_6::exercise::<lesson_6::Yours>())
         .with(lesson_7::exercise::<lesson_7::Yours>())
         .with(lesson_8::exercise::<lesson_8::Yours>())
+        .with(lesson_9::exercise::<lesson_9::Yours>())
 }
 
 /// An exercise together with an answer.
@@ -147,6 +149,9 @@ impl Grade {
                 let rule = system.invariants.iter().find(|(name, ..)| name == invariant);
                 let rule = rule.map_or("Your code must not panic.", |(_, sentence, _)| sentence);
                 format!("{rule} But {reason}.")
+            }
+            Verdict::Vacuous { missing } if goals.iter().all(|(_, at)| at.is_some()) => {
+                format!("No invariant is violated, but there is never {}.", missing.join(", or "))
             }
             Verdict::Vacuous { .. } => {
                 let is_missed =

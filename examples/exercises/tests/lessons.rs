@@ -44,3 +44,8 @@ fn lesson_7() {
 fn lesson_8() {
     solved("lesson_8");
 }
+
+#[test]
+fn lesson_9() {
+    solved("lesson_9");
+}

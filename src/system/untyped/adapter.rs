@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::protocol::{Protocol};
+use crate::protocol::Protocol;
 use crate::scenario::incremental::Begins;
 use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::{Scenario, TimerRule, Timers};

@@ -132,7 +132,10 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
 
     /// Calls `check` if the scenario has refinements that monitors alone cannot check.
     #[inline(always)]
-    fn refine(&mut self, check: impl FnOnce(&mut RunRefinement<'a, P>, &Outbox<P>, RunParts<'_, P>)) {
+    fn refine(
+        &mut self,
+        check: impl FnOnce(&mut RunRefinement<'a, P>, &Outbox<P>, RunParts<'_, P>),
+    ) {
         if let Some(refinement) = &mut self.refinement {
             let (world, watches, unmoved) = (&mut self.world, &mut self.watches, &mut self.unmoved);
             check(refinement, &self.out, RunParts { world, watches, unmoved });
@@ -538,7 +541,9 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         if self.keeps_mail {
             Arc::make_mut(&mut self.world.mail[to.index()]).take(links, from, &message);
         }
-        self.refine(|refinement, _, run| refinement.network_fault((to, from, &message), false, run));
+        self.refine(|refinement, _, run| {
+            refinement.network_fault((to, from, &message), false, run)
+        });
         if self.keeps != RecordLevel::Nothing && links != Links::Set {
             self.note(Step::new(to, Act::Drop { from, message }));
         }
