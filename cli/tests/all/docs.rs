@@ -249,7 +249,7 @@ fn the_page_on_logs_shows_its_example_file() {
 fn every_lesson_asks_for_a_prediction() {
     let lessons = pages(&Path::new(REPOSITORY).join("docs/lessons"));
     let pages = lessons.iter().map(|path| fs::read_to_string(path).expect("a page"));
-    assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 8);
+    assert_eq!(pages.filter(|page| page.contains("**Predict.**")).count(), 9);
 }
 
 #[test]
