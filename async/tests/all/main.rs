@@ -11,6 +11,7 @@ mod merging;
 mod order;
 mod real;
 mod recheck;
+mod refinement;
 mod saved;
 mod tasks;
 mod tickets;

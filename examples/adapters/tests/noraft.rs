@@ -54,7 +54,10 @@ fn refining<P: Protocol<Event = ReplicaEvent>>(mut scenario: Scenario<P>) -> Sce
 
 #[test]
 fn only_the_new_version_refines_an_append_only_log() {
-    let old = refining(v0_4_0::adapter::explored(Bounds::SMALL));
+    // Clients notice the missing entry a few steps after the election.
+    let old = v0_4_0::adapter::explored(Bounds::SMALL);
+    let elected = old.explore().assert_violates("leader-completeness").steps.clone();
+    let old = refining(old).after("a leader lacks a committed entry", elected);
     let limits = Limits { only: Some("append-only-log".to_string()), ..Limits::default() };
     let found = explore(&old, &limits, &mut Undisturbed).expect("a valid scenario").found;
     assert!(found.iter().any(|found| found.invariant == "append-only-log"), "{found:?}");
