@@ -14,6 +14,12 @@ impl<F: Failing> Shrinker<'_, F> {
     /// Finds the smallest cluster that still fails, by removing nodes from the counterexample or by
     /// simulating the smaller cluster.
     pub(super) fn fewer_nodes(&mut self) {
+        // A specification may describe exactly this many nodes, so a smaller cluster could violate it
+        // without any bug.
+        let violated = self.scenario.find_invariant(&self.violation.invariant);
+        if violated.is_some_and(|invariant| invariant.refinement().is_some()) {
+            return;
+        }
         for nodes in self.scenario.least_nodes..self.scenario.nodes {
             let smaller = self.scenario.with_nodes(nodes);
             if F::fails_without(self, &smaller) || !self.spent() && self.found_again(&smaller) {

@@ -175,6 +175,12 @@ fn a_step_into_a_known_state_is_found_shrunk_and_replayed() {
 }
 
 #[test]
+fn shrinking_keeps_the_nodes_that_the_specification_describes() {
+    let scenario = greeters().shrinks_to(2).refines(counter(&[1], 1), total());
+    assert_eq!(scenario.simulate(5, 1).assert_violates(NAME).nodes, 3);
+}
+
+#[test]
 fn two_refinements_are_checked_separately() {
     let second = || total().named("at-most-five", "At most five greetings arrive.");
     let scenario = |limit| {
