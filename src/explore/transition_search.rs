@@ -244,7 +244,10 @@ impl TransitionStates<'_> {
             let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
             self.space.read_state_of(successor, node);
             for violation in steps.check(self.scenario, &self.here, &mut self.findings.unmoved) {
-                self.note_violation(violation, Parent { state: at as u32, successor: successor as u32 })?;
+                self.note_violation(
+                    violation,
+                    Parent { state: at as u32, successor: successor as u32 },
+                )?;
             }
         }
         self.mapped_steps = Some(steps);

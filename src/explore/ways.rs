@@ -56,7 +56,7 @@ pub(crate) fn add_ways(
         // Checking single states finds neither liveness violations nor nondeterminism.
         let is_seen = name != DETERMINISTIC
             && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
- && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
+            && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
         if explored.begun_at > 0 || !is_seen {
             explored
                 .untested

@@ -473,7 +473,8 @@ impl Play {
 
     /// Whether the states of a run are not enough to check an invariant.
     fn needs_search(&self, invariant: &AnyInvariant) -> bool {
-        matches!(invariant.scope, Scope::Recovers(..)) || invariant.has_claims(&self.scenario.protocol)
+        matches!(invariant.scope, Scope::Recovers(..))
+            || invariant.has_claims(&self.scenario.protocol)
     }
 
     /// Returns the initial state.

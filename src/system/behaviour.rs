@@ -33,7 +33,8 @@ impl LivenessViolation {
         name: Option<&str>,
     ) -> Option<LivenessViolation> {
         let name = name?;
-        let invariant = scenario.find_invariant(name).filter(|it| it.has_claims(&scenario.protocol))?;
+        let invariant =
+            scenario.find_invariant(name).filter(|it| it.has_claims(&scenario.protocol))?;
         // A step that a specification does not allow is reported instead of its fairness.
         let is_safe = |end: Situation| end.violation(scenario, None, Some(name)).is_none();
         if invariant.refinement().is_some() && !follow_all(scenario, trace).is_ok_and(is_safe) {

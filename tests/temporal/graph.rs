@@ -105,7 +105,8 @@ impl Transitions for Graph {
         let mut conditions = Vec::new();
         for (at, fair) in self.fair.iter().enumerate() {
             let kind = if fair.is_strong { Fairness::strong } else { Fairness::weak };
-            let includes = |from: &u8, action: &u8| has(fair.states, *from) && has(fair.actions, *action);
+            let includes =
+                |from: &u8, action: &u8| has(fair.states, *from) && has(fair.actions, *action);
             conditions.push(kind(format!("f{at}"), includes));
         }
         conditions

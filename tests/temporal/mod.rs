@@ -4,6 +4,7 @@
 mod graph;
 mod random_graphs;
 
+use splitbrain::Undisturbed;
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explore::{Exploration, Limits, explore, ways};
@@ -12,7 +13,6 @@ use splitbrain::settings::Firing;
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::testing::{assert_fixed, assert_reproduces};
 use splitbrain::{Act, NodeId, Observer, Progress, Scenario, Step, Temporal, Transitions};
-use splitbrain::Undisturbed;
 
 use graph::{Edge, Fair, Form, Graph};
 
@@ -87,7 +87,8 @@ fn a_saved_lasso_reproduces_until_it_is_fixed() {
     // The saved loop is unfair here, but the behaviour can stutter in a new dead end.
     let mut moved = looping(Fair::strong(1));
     moved.protocol.edges.push((1, 2, 4));
-    for (scenario, message) in [(broken, "still violates `p`"), ([moved], "another run of 2 steps")] {
+    for (scenario, message) in [(broken, "still violates `p`"), ([moved], "another run of 2 steps")]
+    {
         let fixed = std::panic::AssertUnwindSafe(|| assert_fixed(folder.path(), &scenario));
         let panic = std::panic::catch_unwind(fixed).expect_err("it is not fixed");
         assert_says(panic.downcast_ref::<String>().expect("a message"), "", message);
@@ -166,11 +167,9 @@ fn a_check_that_cannot_decide_liveness_is_inconclusive() {
     let scenario = looping(Fair::strong(1));
     let undecided = "the liveness property `p` is undecided";
     assert_says(scenario.simulate(5, 1).verdict, "inconclusive", undecided);
-    let folder = tempfile::tempdir().expect("a folder");
     for limits in [
         Limits { plain: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
-        Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() },
     ] {
         assert_says(explored(&scenario, limits).verdict, "inconclusive", undecided);
     }
@@ -254,7 +253,7 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
         let graph = Graph { map, ..Graph::new(&LOOP, &[Fair::weak(0), exit], 0) };
         graph.scenario(&Form::Refines(Graph::new(spec, &[Fair::weak(0)], 0)))
     };
-    let (fair, unfair) = (refines(Fair::strong(1), &LINE), refines(Fair::weak(1), &LINE));
+    let (fair, unfair) = (refines(Fair::strong(1), &LINE[..1]), refines(Fair::weak(1), &LINE[..1]));
     let verdict = fair.explore().verdict;
     assert!(verdict.holds() && !verdict.to_string().contains("safety only"), "{verdict}");
     let checked = unfair.explore();

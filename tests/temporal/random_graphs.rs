@@ -59,9 +59,13 @@ pub fn random_case(seed: u64) -> (Graph, Form) {
             // The specification allows every step of the graph, and some more.
             let map = |state: u8| graph.map[usize::from(state)];
             let mut edges = random.edges(4, 2);
-            edges.extend(graph.edges.iter().map(|edge| (map(edge.0), random.below(4), map(edge.2))));
+            edges
+                .extend(graph.edges.iter().map(|edge| (map(edge.0), random.below(4), map(edge.2))));
             let conditions = 1 + random.below(2);
-            Form::Refines(Graph { initial: 15, ..Graph::new(&edges, &random.fairness(conditions), 0) })
+            Form::Refines(Graph {
+                initial: 15,
+                ..Graph::new(&edges, &random.fairness(conditions), 0)
+            })
         }
     };
     (graph, form)
@@ -73,8 +77,14 @@ fn members(states: States) -> impl Iterator<Item = u8> {
 
 /// Whether a behaviour satisfies a fairness condition of `system`. `is_enabled` and `is_taken` are
 /// about its loop.
-fn satisfies(system: &Graph, fair: &Fair, states: impl Iterator<Item = u8>, is_taken: bool) -> bool {
-    let is_enabled = |state| system.edges.iter().any(|edge| edge.0 == state && fair.includes(*edge));
+fn satisfies(
+    system: &Graph,
+    fair: &Fair,
+    states: impl Iterator<Item = u8>,
+    is_taken: bool,
+) -> bool {
+    let is_enabled =
+        |state| system.edges.iter().any(|edge| edge.0 == state && fair.includes(*edge));
     let enabled: Vec<bool> = states.map(is_enabled).collect();
     is_taken || if fair.is_strong { !enabled.contains(&true) } else { enabled.contains(&false) }
 }
@@ -145,7 +155,8 @@ fn fair_loops(graph: &Graph, form: &Form, reached: States) -> Vec<(States, Vec<E
 
 /// Returns the number of steps in the shortest prefix of a counterexample, if there is one.
 fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) -> Option<usize> {
-    let mut paths: Vec<Vec<u8>> = members(graph.initial & graph.within).map(|it| vec![it]).collect();
+    let mut paths: Vec<Vec<u8>> =
+        members(graph.initial & graph.within).map(|it| vec![it]).collect();
     // A shortest prefix visits a state at most twice: before and after the left side holds.
     for steps in 0..12 {
         let violates = |path: &Vec<u8>| {
@@ -158,7 +169,9 @@ fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) ->
         // Paths are equivalent if they end in the same state, and stopping there has the same result.
         let mut longer = BTreeMap::new();
         for path in &paths {
-            for edge in graph.edges.iter().filter(|it| it.0 == path[steps] && has(graph.within, it.2)) {
+            for edge in
+                graph.edges.iter().filter(|it| it.0 == path[steps] && has(graph.within, it.2))
+            {
                 let path = [&path[..], &[edge.2]].concat();
                 longer.insert((edge.2, holds(graph, form, &path, 0, &[])), path);
             }
@@ -183,7 +196,9 @@ fn evaluate(scenario: &Scenario<Graph>, form: &Form, found: &Found<Graph>) -> (u
     assert!(has(graph.initial, states[0]) && edges.iter().all(|edge| graph.edges.contains(edge)));
     assert!(states.iter().all(|state| has(graph.within, *state)));
     let prefix = match found.reason.split_once(": steps ") {
-        Some((_, rest)) => rest.split(' ').next().and_then(|it| it.parse().ok()).map_or(0, |it: usize| it - 1),
+        Some((_, rest)) => {
+            rest.split(' ').next().and_then(|it| it.parse().ok()).map_or(0, |it: usize| it - 1)
+        }
         None => edges.len(),
     };
     assert_eq!(states[prefix], states[edges.len()], "the loop closes");
@@ -196,7 +211,8 @@ fn evaluate(scenario: &Scenario<Graph>, form: &Form, found: &Found<Graph>) -> (u
 /// Checks one case, and returns the kind of its result.
 pub fn check(graph: &Graph, form: &Form) -> &'static str {
     let scenario = graph.scenario(form);
-    let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+    let explored =
+        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
     let mut edges = graph.edges.clone();
     edges.retain(|edge| has(graph.within, edge.2));
     let reached = reachable(graph.initial & graph.within, &edges);

@@ -39,11 +39,13 @@ pub(crate) fn explored(
 /// from an exact one with all reductions.
 pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
     let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict
-        && report.searched.fingerprint.is_some()
-    {
-        // The odds of a missed state come last.
-        notes.extend(covered.rsplit("; ").next().map(str::to_string));
+    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict {
+        // The odds of a missed state, and what was assumed or left out for a named property.
+        // Recovery has a row of its own.
+        let parts = covered.split("; ").take_while(|part| !part.starts_with("after faults stop"));
+        let parts =
+            parts.filter(|part| part.starts_with('`') || part.starts_with("states compared"));
+        notes.extend(parts.map(str::to_string));
     }
     if let DeadMail::Refuted { why } = &report.searched.dead_mail {
         notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));

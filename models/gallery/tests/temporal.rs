@@ -1,5 +1,6 @@
-//! Checks the liveness properties and refinements of the specifications. The expected verdicts and
-//! state counts are those of TLC 2.18 on the original modules.
+//! Checks the liveness properties and refinements of the specifications. For EWD 840,
+//! Chang-Roberts and the allocator, the verdicts and state counts are those of TLC 2.18 on the
+//! original modules.
 
 use splitbrain::catalog::Request;
 use splitbrain::explore::Limits;
@@ -98,6 +99,5 @@ fn paxos_commit_refines_transaction_commit() {
 fn ewd998_is_live_and_refines_termination_detection_within_its_constraint() {
     let ending = "; `liveness`, `refinement` under WF(System), only for the behaviours that never \
                   leave the bounds (some do)";
-    let states = explored("ewd998", "small", &[]).states;
-    assert_holds("ewd998", "temporal", states, ending);
+    assert_holds("ewd998", "temporal", 6_876, ending);
 }

@@ -209,7 +209,7 @@ impl LivenessFindings {
     /// answered is an omission.
     pub(super) fn add_to(&self, evidence: &mut Evidence, asked: &[&'static str]) {
         const OTHER_SEARCH: &str = "only the search for transition systems checks it, and that \
-            does not run with the reference search, coverage, checkpoints, workers, declared \
+            does not run with the reference search, coverage, declared \
             symmetry, waypoints, faults, clocks, timer bounds, convergence, or other \
             history invariants than `Mapping::state` and `always_step`";
         let skipped = asked.iter().filter(|name| !self.answered.contains(name));
