@@ -27,7 +27,8 @@ pub(crate) struct Unrecovered {
 
 impl Unrecovered {
     /// Returns the continuation of a trace that ends in `there`, if that state violates the
-    /// recovery invariant `invariant`. If that is a liveness property, returns the trace as a lasso.
+    /// recovery invariant `invariant`. If that is a liveness property, returns the trace as a
+    /// lasso.
     pub(crate) fn behind(
         scenario: &AnyScenario,
         trace: &[AnyStep],

@@ -31,8 +31,8 @@ impl MappedSteps {
         self.from = self.index_of(scenario, here);
     }
 
-    /// Returns the violations of the step to `there`, unless an equivalent step was checked. Removes
-    /// the monitors whose abstract state changes from `unmoved`.
+    /// Returns the violations of the step to `there`, unless an equivalent step was checked.
+    /// Removes the monitors whose abstract state changes from `unmoved`.
     pub(super) fn check(
         &mut self,
         scenario: &AnyScenario,

@@ -87,7 +87,8 @@ pub(super) struct StepMonitor<P: Protocol> {
 }
 
 impl<P: Protocol> StepMonitor<P> {
-    /// Creates the monitor of a refinement. `wrap` turns a mapped state into what the engines check.
+    /// Creates the monitor of a refinement. `wrap` turns a mapped state into what the engines
+    /// check.
     pub(super) fn of_refinement<S: Transitions>(
         spec: S,
         map: fn(&P, &P::State) -> S::State,

@@ -131,12 +131,12 @@ impl<T: Transitions> Scenario<T> {
     /// that `formulas` returns.
     ///
     /// A behaviour is an infinite sequence of states. As in TLA+, it may stutter, even forever,
-    /// unless [`Transitions::fairness`] forbids that. A counterexample is a lasso: a shortest prefix,
-    /// followed by a fair loop or by stuttering.
+    /// unless [`Transitions::fairness`] forbids that. A counterexample is a lasso: a shortest
+    /// prefix, followed by a fair loop or by stuttering.
     ///
     /// Only [exploration](Scenario::explore) checks liveness, so a simulation of the scenario is
-    /// inconclusive. With a state constraint or a depth limit, a pass covers the behaviours that stay
-    /// within those bounds, and says so.
+    /// inconclusive. With a state constraint or a depth limit, a pass covers the behaviours that
+    /// stay within those bounds, and says so.
     ///
     /// ```
     /// use splitbrain::{Enabled, Fairness, Scenario, Temporal, Transitions, data};
@@ -209,8 +209,8 @@ impl<T: Transitions> Scenario<T> {
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// Returns the names of the invariants that have [claims](Invariant::claims), or only of the one
-    /// called `only`.
+    /// Returns the names of the invariants that have [claims](Invariant::claims), or only of the
+    /// one called `only`.
     pub(crate) fn temporal_names(&self, only: Option<&str>) -> Vec<&'static str> {
         let mut names = Vec::new();
         for invariant in &self.invariants {
@@ -264,11 +264,11 @@ pub(crate) enum ClaimForm {
     AlwaysEventually,
     /// A state without the condition requests. Nothing responds.
     EventuallyAlways,
-    /// Weak fairness of a specification. Every state requests. The fair action responds, and so does
-    /// a state in which it is disabled.
+    /// Weak fairness of a specification. Every state requests. The fair action responds, and so
+    /// does a state in which it is disabled.
     WeaklyFair,
-    /// Strong fairness of a specification. A state in which the fair action is enabled requests. The
-    /// action responds.
+    /// Strong fairness of a specification. A state in which the fair action is enabled requests.
+    /// The action responds.
     StronglyFair,
 }
 
@@ -301,8 +301,8 @@ pub(crate) trait Claims {
     /// Calls `label` for each claim in order, with whether the state is a request and whether it is
     /// a response.
     fn label_state(&mut self, state: &dyn Any, label: &mut dyn FnMut(bool, bool));
-    /// Calls `responds` with the index of each claim for which the step from the last labelled state
-    /// to `next` is a response.
+    /// Calls `responds` with the index of each claim for which the step from the last labelled
+    /// state to `next` is a response.
     fn label_step(&mut self, _next: &dyn Any, _responds: &mut dyn FnMut(usize)) {}
 }
 

@@ -2,8 +2,8 @@
 //!
 //! Such a trace is a lasso: a prefix and one round of a loop. It does not mark where the loop
 //! starts. Any earlier occurrence of its last state can be the start, and so can the last state
-//! itself, in which the behaviour then stutters. The trace is a counterexample if one of these loops
-//! is fair and violates the property.
+//! itself, in which the behaviour then stutters. The trace is a counterexample if one of these
+//! loops is fair and violates the property.
 
 use crate::protocol::Protocol;
 use crate::protocol::node::{Panicked, asked};

@@ -1,7 +1,7 @@
 //! Labels the states and steps of a transition system with all that liveness depends on.
 //!
-//! Labels are rows of bits. Both kinds of row begin with one bit for each fair action: whether it is
-//! enabled in the state, or taken by the step. The bits of the [claims](Claim) follow.
+//! Labels are rows of bits. Both kinds of row begin with one bit for each fair action: whether it
+//! is enabled in the state, or taken by the step. The bits of the [claims](Claim) follow.
 
 use crate::protocol::transitions::fair_actions::FairAction;
 use crate::protocol::transitions::space::StateSpace;

@@ -166,7 +166,8 @@ fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) ->
         if paths.iter().any(violates) {
             return Some(steps);
         }
-        // Paths are equivalent if they end in the same state, and stopping there has the same result.
+        // Paths are equivalent if they end in the same state, and stopping there has the same
+        // result.
         let mut longer = BTreeMap::new();
         for path in &paths {
             for edge in
@@ -181,8 +182,8 @@ fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) ->
     None
 }
 
-/// Checks that a counterexample is a fair lasso that violates the property, and returns the number of
-/// steps in its prefix and in its loop.
+/// Checks that a counterexample is a fair lasso that violates the property, and returns the number
+/// of steps in its prefix and in its loop.
 fn evaluate(scenario: &Scenario<Graph>, form: &Form, found: &Found<Graph>) -> (usize, usize) {
     let (graph, trace) = (&scenario.protocol, &found.trace);
     let starts = trace.iter().take_while(|step| step.act == Act::Wiped).count();

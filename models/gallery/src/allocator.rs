@@ -1,9 +1,9 @@
 //! A resource allocator (Stephan Merz), after module SimpleAllocator in github.com/tlaplus/Examples
 //! at 32a32c7.
 //!
-//! A client requests a set of resources, receives them piece by piece, and returns them. It is served
-//! in the end only if allocation is strongly fair, because a resource is free only from time to time,
-//! and only if clients return what they hold even while they wait for more.
+//! A client requests a set of resources, receives them piece by piece, and returns them. It is
+//! served in the end only if allocation is strongly fair, because a resource is free only from time
+//! to time, and only if clients return what they hold even while they wait for more.
 
 use splitbrain::{Enabled, Fairness, Scenario, SmallSet, StateStorage, Temporal};
 use splitbrain::{Transitions, data};

@@ -4,8 +4,8 @@
 //! Each candidate sends its ID around the ring, and only the smallest returns. A node's ID is its
 //! position on the ring, as in MCChangRoberts.
 //!
-//! The scenario `temporal` checks `Liveness` under fairness. Every run terminates, so it can also be
-//! checked as an invariant on the states in which no action is enabled, as `small` does.
+//! The scenario `temporal` checks `Liveness` under fairness. Every run terminates, so it can also
+//! be checked as an invariant on the states in which no action is enabled, as `small` does.
 
 use splitbrain::{Enabled, Fairness, Scenario, SmallSet, StateStorage, Transitions, data};
 

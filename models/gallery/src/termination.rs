@@ -1,8 +1,8 @@
 //! What a termination detector may do, after the modules SyncTerminationDetection and
 //! AsyncTerminationDetection in github.com/tlaplus/Examples at 32a32c7.
 //!
-//! This is the specification that EWD 840 and EWD 998 refine. Active nodes wake others. Once all are
-//! passive and no message is in flight, termination must be detected, and not before.
+//! This is the specification that EWD 840 and EWD 998 refine. Active nodes wake others. Once all
+//! are passive and no message is in flight, termination must be detected, and not before.
 
 use splitbrain::{Enabled, Fairness, Transitions, data};
 

@@ -1,5 +1,5 @@
-//! The transaction commit problem (Gray and Lamport, "Consensus on Transaction Commit", 2006), after
-//! module TCommit in github.com/tlaplus/Examples at 32a32c7.
+//! The transaction commit problem (Gray and Lamport, "Consensus on Transaction Commit", 2006),
+//! after module TCommit in github.com/tlaplus/Examples at 32a32c7.
 //!
 //! This is the specification that Paxos Commit refines. It has only the resource managers.
 

@@ -1,9 +1,9 @@
 //! Finds the strongly connected components in which a behaviour can stay forever and be fair.
 //!
 //! A behaviour that visits all of a component is fair unless it neglects some fair action. If that
-//! action is weakly fair, it is enabled throughout, so no part of the component is fair either. If it
-//! is strongly fair, a fair behaviour must avoid the states that enable it, so those are removed and
-//! the rest is split again. A single state is a component too, because a behaviour may stutter.
+//! action is weakly fair, it is enabled throughout, so no part of the component is fair either. If
+//! it is strongly fair, a fair behaviour must avoid the states that enable it, so those are removed
+//! and the rest is split again. A single state is a component too, because a behaviour may stutter.
 
 use std::mem::take;
 

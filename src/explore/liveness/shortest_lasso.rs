@@ -128,8 +128,8 @@ impl LassoSearch<'_> {
         }
     }
 
-    /// Returns a shortest path within the component of `from` whose last step `is_wanted`. `reached`
-    /// is scratch space, which is all [`UNREACHED`] before and after.
+    /// Returns a shortest path within the component of `from` whose last step `is_wanted`.
+    /// `reached` is scratch space, which is all [`UNREACHED`] before and after.
     fn path_to(
         &self,
         from: usize,

@@ -34,7 +34,8 @@ pub trait StateSpace {
     fn successor(&mut self, successor: usize) -> &dyn Any;
     /// Asks the system for its fairness conditions.
     fn load_fairness(&mut self) -> Vec<FairAction>;
-    /// Calls `includes` with the index of each loaded condition that accepts the step to a successor.
+    /// Calls `includes` with the index of each loaded condition that accepts the step to a
+    /// successor.
     fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize));
     /// Puts a successor into a node, with the actions that are enabled there as its timers.
     fn read_successor(&mut self, successor: usize, node: &mut dyn Any);
@@ -239,8 +240,8 @@ impl<T: Transitions> StateSpace for TypedSpace<'_, T> {
     }
 }
 
-/// Finds the index of a state by its place. It is small enough to stay in the processor's cache, and
-/// is filled only on demand.
+/// Finds the index of a state by its place. It is small enough to stay in the processor's cache,
+/// and is filled only on demand.
 #[derive(Default)]
 struct PlaceNumbers {
     /// For each block of 32 places: the number of states before it, and a bit for each state in it.
