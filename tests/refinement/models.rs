@@ -105,7 +105,7 @@ fn every_safety_bug_of_raft_breaks_the_refinement() {
         ("no-election-restriction", "takeover", &two_leaders(12, 0)),
         ("length-only", "rivals", &three(121, 121)),
         ("commit-old-term", "figure-8", &three(1212, 122)),
-        ("no-prev-check", "rivals", &three(12, 122)),
+        ("no-prev-check", "rivals", &three(123, 122)),
         ("truncate-on-any-append", "takeover", &[("turns", 13), ("commands", 2), ("at", 13)]),
         ("commit-beyond-match", "rivals", &[("heartbeats", 1)]),
         ("match-is-last-index", "rivals", &three(121, 121)),
