@@ -38,8 +38,13 @@ struct Active {
 /// The payload with which [`poll`] unwinds.
 struct Unwinding;
 
+/// The payload with which [`abandon`] unwinds. It holds the reason.
+struct Abandoned(String);
+
 thread_local! {
     static ACTIVE: RefCell<Option<Active>> = const { RefCell::new(None) };
+    /// The number of calls of [`Interrupt::run`] that this thread is in.
+    static DEPTH: Cell<u32> = const { Cell::new(0) };
     static POLLS_LEFT: Cell<u32> = const { Cell::new(POLLS_PER_CHECK) };
 }
 
@@ -66,20 +71,46 @@ impl Interrupt {
     /// `panic = "abort"`, work that has started is never interrupted.
     ///
     /// # Errors
-    /// The reason, if the interrupt fired before or during the work.
+    /// The reason, if the interrupt fired before or during the work, or the work called
+    /// [`abandon`].
     pub fn run<T>(&self, work: impl FnOnce() -> T) -> Result<T, String> {
-        let Some(condition) = &self.0 else { return Ok(work()) };
+        let Some(condition) = &self.0 else { return finish(enter(work)) };
         if let Some(reason) = condition() {
             return Err(reason);
         }
         let outer = ACTIVE.replace(Some(Active { condition: Arc::clone(condition), fired: None }));
-        let result = catch_unwind(AssertUnwindSafe(work));
+        let result = enter(work);
         // The work may have caught the unwinding and carried on: its result is void all the same.
         match ACTIVE.replace(outer).and_then(|active| active.fired) {
             Some(reason) => Err(reason),
-            None => result.map_err(|panic| resume_unwind(panic)),
+            None => finish(result),
         }
     }
+}
+
+fn enter<T>(work: impl FnOnce() -> T) -> std::thread::Result<T> {
+    DEPTH.set(DEPTH.get() + 1);
+    let result = catch_unwind(AssertUnwindSafe(work));
+    DEPTH.set(DEPTH.get() - 1);
+    result
+}
+
+/// Returns the result of work, or the reason for which it was abandoned. A panic keeps unwinding.
+fn finish<T>(result: std::thread::Result<T>) -> Result<T, String> {
+    result.map_err(|payload| match payload.downcast::<Abandoned>() {
+        Ok(abandoned) => abandoned.0,
+        Err(panic) => resume_unwind(panic),
+    })
+}
+
+/// Ends a computation that cannot be carried out faithfully, such as a handler that needs something
+/// that is not modelled. The enclosing [`Interrupt::run`] returns `reason` as its error, so a check
+/// is inconclusive. Outside of one, this prints the reason and unwinds like a panic.
+pub fn abandon(reason: String) -> ! {
+    if DEPTH.get() == 0 {
+        eprintln!("inconclusive: {reason}");
+    }
+    resume_unwind(Box::new(Abandoned(reason)))
 }
 
 impl fmt::Debug for Interrupt {
@@ -116,10 +147,10 @@ fn check() {
     }
 }
 
-/// Returns whether a payload from `catch_unwind` comes from [`poll`]. Code that catches panics
-/// should pass such a payload on with `resume_unwind`.
+/// Returns whether a payload from `catch_unwind` comes from [`poll`] or [`abandon`]. Code that
+/// catches panics should pass such a payload on with `resume_unwind`.
 pub fn is_interrupt(payload: &(dyn Any + Send)) -> bool {
-    payload.is::<Unwinding>()
+    payload.is::<Unwinding>() || payload.is::<Abandoned>()
 }
 
 #[cfg(test)]
@@ -155,6 +186,14 @@ mod tests {
         let mut recognised = false;
         assert_eq!(soon("late").run(|| recognised = swallow()), Err("late".to_string()));
         assert!(recognised);
+    }
+
+    #[test]
+    fn abandoned_work_returns_its_reason_under_any_interrupt() {
+        for interrupt in [Interrupt::default(), Interrupt::when(|| None)] {
+            let result: Result<(), String> = interrupt.run(|| abandon("not modelled".to_string()));
+            assert_eq!(result, Err("not modelled".to_string()));
+        }
     }
 
     #[test]
