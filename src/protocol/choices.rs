@@ -104,6 +104,16 @@ impl Choices {
         known + Span::micros(passed)
     }
 
+    /// Returns whether this step is part of a simulated run. The trace records the answer, so a
+    /// replay gets the same one. Exploration always gets `false`.
+    pub fn is_simulated(&mut self) -> bool {
+        if let Chooser::Script(_) = self.chooser {
+            return self.sample(2) == 1;
+        }
+        self.made.push(Choice { taken: 1, of: 0 });
+        true
+    }
+
     /// Returns the virtual time of a simulated run. Traces do not record it, so only timer delays
     /// may depend on it.
     pub fn moment(&self) -> Option<Span> {

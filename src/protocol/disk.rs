@@ -1,6 +1,7 @@
 //! A node's disk: an append-only list of records, of which a prefix is synced.
 
-use crate::protocol::Data;
+use crate::protocol::choices::{Choice, Chooser};
+use crate::protocol::{Data, Outbox, Protocol};
 
 /// An append-only file, such as a write-ahead log, whose unsynced records a crash may lose.
 ///
@@ -134,6 +135,19 @@ impl<R: Data> Disk<R> {
             self.synced = self.records.len();
         }
         (self, LostWrites { records: lost as u64, torn: u64::from(torn) })
+    }
+}
+
+impl<P: Protocol> Outbox<P> {
+    /// Returns whether the last crash was a [power failure](crate::simulate::Fault::PowerCut), as
+    /// opposed to the death of the process. Call it in [`Protocol::restart`]. Exploration tries
+    /// both.
+    pub fn lost_power(&mut self) -> bool {
+        if let Chooser::Script(_) = self.choices.chooser {
+            return self.choose(2) == 1;
+        }
+        self.choices.made.push(Choice { taken: u32::from(!self.keeps_unsynced), of: 2 });
+        !self.keeps_unsynced
     }
 }
 
