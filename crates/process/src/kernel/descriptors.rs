@@ -1,0 +1,205 @@
+//! File descriptors, and the calls that work on all kinds of them.
+
+use libc::{EAGAIN, EBADF, EINVAL, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY};
+
+use super::fs::OpenFile;
+use super::poll::Interest;
+use super::sockets::Socket;
+use super::threads::Wait;
+use super::{Kernel, Result, Stop, errno, unsupported};
+
+/// The limit on descriptors.
+pub(crate) const OPEN_FILES: usize = 1 << 16;
+
+/// The index of an open file description. Duplicated descriptors share one.
+pub(super) type Id = usize;
+
+pub(super) enum Object {
+    /// stdout or stderr.
+    Log,
+    Null,
+    Random,
+    Epoll(Vec<Interest>),
+    /// An `eventfd`.
+    Counter(u64),
+    Socket(Box<Socket>),
+    File(OpenFile),
+}
+
+pub(super) struct Description {
+    pub object: Object,
+    pub flags: i32,
+    /// Grows whenever the object may have become ready, which is an edge for `epoll`.
+    pub version: u64,
+}
+
+pub(super) struct Table {
+    descriptors: Vec<Option<Id>>,
+    pub descriptions: Vec<Option<Description>>,
+}
+
+/// Puts `value` into the first free slot from `least` on, and returns its index.
+fn insert<T>(slots: &mut Vec<Option<T>>, least: usize, value: T) -> usize {
+    let free = (least..).find(|at| slots.get(*at).is_none_or(Option::is_none)).unwrap_or(least);
+    slots.resize_with(slots.len().max(free + 1), || None);
+    slots[free] = Some(value);
+    free
+}
+
+impl Table {
+    pub fn new() -> Table {
+        let mut table = Table { descriptors: Vec::new(), descriptions: Vec::new() };
+        table.open(Object::Null, O_RDONLY);
+        table.open(Object::Log, O_WRONLY);
+        table.open(Object::Log, O_WRONLY);
+        table
+    }
+
+    /// Adds a description that has no descriptor yet.
+    pub fn describe(&mut self, object: Object, flags: i32) -> Id {
+        insert(&mut self.descriptions, 0, Description { object, flags, version: 0 })
+    }
+
+    pub fn attach(&mut self, id: Id) -> usize {
+        insert(&mut self.descriptors, 0, id)
+    }
+
+    pub fn open(&mut self, object: Object, flags: i32) -> usize {
+        let id = self.describe(object, flags);
+        self.attach(id)
+    }
+
+    pub fn id(&self, fd: i32) -> Result<Id> {
+        self.descriptors.get(fd as usize).copied().flatten().ok_or(Stop::Errno(EBADF))
+    }
+
+    pub fn get(&self, id: Id) -> &Description {
+        self.descriptions[id].as_ref().expect("an open description")
+    }
+
+    pub fn edit(&mut self, id: Id) -> &mut Description {
+        self.descriptions[id].as_mut().expect("an open description")
+    }
+}
+
+impl Kernel {
+    /// Notes that a description may have become ready.
+    pub(super) fn changed(&mut self, id: Id) {
+        self.table.edit(id).version += 1;
+        self.threads.notify();
+    }
+
+    /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking.
+    pub(super) fn or_block<T>(
+        &mut self,
+        id: Id,
+        (may_wait, timeout): (bool, Option<u64>),
+        result: Result<T>,
+    ) -> Result<T> {
+        let blocks = may_wait && self.table.get(id).flags & O_NONBLOCK == 0;
+        if blocks && matches!(result, Err(Stop::Errno(EAGAIN))) {
+            self.wait(Wait::Io, timeout)?;
+        }
+        result
+    }
+
+    /// Returns the description of `fd`, unless its access mode is `forbidden`.
+    pub(super) fn accessible(&self, fd: i32, forbidden: i32) -> Result<Id> {
+        let id = self.table.id(fd)?;
+        if self.table.get(id).flags & O_ACCMODE == forbidden { errno(EBADF) } else { Ok(id) }
+    }
+
+    pub fn read(&mut self, fd: i32, buffer: &mut [u8]) -> Result {
+        let id = self.accessible(fd, O_WRONLY)?;
+        match &mut self.table.edit(id).object {
+            Object::Log | Object::Null => Ok(0),
+            Object::Random => Ok(self.fill_random(buffer)),
+            Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.0.min(buffer.len())),
+            Object::File(_) => self.read_file(fd, buffer, None),
+            Object::Counter(0) if buffer.len() >= 8 => self.or_block(id, (true, None), errno(EAGAIN)),
+            Object::Counter(count) if buffer.len() >= 8 => {
+                buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
+                Ok(8)
+            }
+            Object::Counter(_) | Object::Epoll(_) => errno(EINVAL),
+        }
+    }
+
+    pub fn write(&mut self, fd: i32, bytes: &[u8]) -> Result {
+        let id = self.accessible(fd, O_RDONLY)?;
+        match (&mut self.table.edit(id).object, bytes.first_chunk()) {
+            (Object::Log, _) => self.log(bytes),
+            (Object::Null | Object::Random, _) => {}
+            (Object::Socket(_), _) => return self.send(fd, bytes, None, 0),
+            (Object::File(_), _) => return self.write_file(fd, bytes, None),
+            (Object::Counter(count), Some(amount)) => {
+                *count = count.saturating_add(u64::from_ne_bytes(*amount));
+                self.changed(id);
+                return Ok(8);
+            }
+            (Object::Counter(_) | Object::Epoll(_), _) => return errno(EINVAL),
+        }
+        Ok(bytes.len())
+    }
+
+    pub fn close(&mut self, fd: i32) -> Result {
+        let id = self.table.id(fd)?;
+        self.table.descriptors[fd as usize] = None;
+        if !self.table.descriptors.contains(&Some(id)) {
+            self.release(id);
+        }
+        Ok(0)
+    }
+
+    /// Frees a description that has no descriptor.
+    pub(super) fn release(&mut self, id: Id) {
+        if let Object::Socket(_) = self.table.get(id).object {
+            self.close_socket(id);
+        }
+        self.table.descriptions[id] = None;
+        for description in self.table.descriptions.iter_mut().flatten() {
+            if let Object::Epoll(interests) = &mut description.object {
+                interests.retain(|interest| interest.id != id);
+            }
+        }
+        // A lock may have become free.
+        self.threads.notify();
+    }
+
+    /// Returns the lowest free descriptor from `least` on as a copy of `fd`.
+    pub fn duplicate(&mut self, fd: i32, least: i32) -> Result {
+        let id = self.table.id(fd)?;
+        if least as usize >= OPEN_FILES {
+            return errno(EINVAL);
+        }
+        Ok(insert(&mut self.table.descriptors, least as usize, id))
+    }
+
+    pub fn duplicate_onto(&mut self, fd: i32, target: i32) -> Result {
+        self.table.id(fd)?;
+        if fd == target {
+            return Ok(fd as usize);
+        }
+        // The target need not be open.
+        let _ = self.close(target);
+        self.duplicate(fd, target)
+    }
+
+    pub fn flags(&self, fd: i32) -> Result<i32> {
+        Ok(self.table.get(self.table.id(fd)?).flags)
+    }
+
+    pub fn set_flags(&mut self, fd: i32, flags: i32) -> Result {
+        const SETTABLE: i32 = O_NONBLOCK | O_APPEND;
+        let description = self.table.edit(self.table.id(fd)?);
+        description.flags = description.flags & !SETTABLE | flags & SETTABLE;
+        Ok(0)
+    }
+
+    pub fn open_counter(&mut self, count: u64, flags: i32) -> Result {
+        if flags & libc::EFD_SEMAPHORE != 0 {
+            return unsupported("an `eventfd` as a semaphore");
+        }
+        Ok(self.table.open(Object::Counter(count), O_RDWR | flags & O_NONBLOCK))
+    }
+}

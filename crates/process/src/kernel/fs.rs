@@ -1,0 +1,379 @@
+//! Paths and open files. There are no symbolic links, owners, permissions or timestamps.
+
+use libc::*;
+
+use super::descriptors::Object;
+use super::{Kernel, Result, Stop, errno, unsupported};
+use crate::files::{Change, Image, Inode, Name, ROOT};
+use crate::packet::Bytes;
+use crate::wire::Effect;
+
+/// Files are held in memory, and are not sparse.
+const LARGEST_FILE: usize = 1 << 30;
+
+/// A path, and the directory descriptor that it is relative to.
+pub(crate) type Path<'a> = (i32, &'a str);
+
+pub(super) struct FileSystem {
+    image: Image,
+    directory: u32,
+    syncs_started: u64,
+    syncs_finished: u64,
+}
+
+impl FileSystem {
+    pub fn new(image: Image) -> FileSystem {
+        FileSystem { image, directory: ROOT, syncs_started: 0, syncs_finished: 0 }
+    }
+
+    pub fn finish_sync(&mut self) {
+        self.syncs_finished += 1;
+    }
+}
+
+pub(super) struct OpenFile {
+    inode: u32,
+    offset: usize,
+    /// In a directory, the last name that was listed. Unlike an index, it survives removals.
+    listed: Option<String>,
+    /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
+    lock: i32,
+}
+
+pub(crate) struct Status {
+    pub inode: u32,
+    pub mode: u32,
+    pub links: usize,
+    pub size: usize,
+}
+
+/// Where a path leads.
+struct Place {
+    /// `None` if the path ends in `.` or `..`, or is the root.
+    name: Option<Name>,
+    inode: Option<u32>,
+}
+
+impl Place {
+    fn existing(&self) -> Result<u32> {
+        self.inode.ok_or(Stop::Errno(ENOENT))
+    }
+}
+
+impl Kernel {
+    fn change(&mut self, change: Change) {
+        self.fs.image.apply(&change);
+        self.report(Effect::Change(change));
+    }
+
+    fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
+        match &mut self.table.edit(self.table.id(fd)?).object {
+            Object::File(file) => Ok(file),
+            _ => errno(ESPIPE),
+        }
+    }
+
+    fn is_directory(&self, inode: u32) -> bool {
+        self.fs.image.entries(inode).is_some()
+    }
+
+    fn is_read_only(&self, inode: u32) -> bool {
+        matches!(self.fs.image.inode(inode), Inode::File { read_only: true, .. })
+    }
+
+    fn size(&self, inode: u32) -> usize {
+        self.fs.image.bytes(inode).map_or(0, <[u8]>::len)
+    }
+
+    fn locate(&mut self, (base, path): Path<'_>) -> Result<Place> {
+        let start = match base {
+            _ if path.is_empty() => return errno(ENOENT),
+            _ if path.starts_with('/') => ROOT,
+            AT_FDCWD => self.fs.directory,
+            _ => self.file(base).map_err(|_| Stop::Errno(ENOTDIR))?.inode,
+        };
+        let (image, mut place) = (&self.fs.image, Place { name: None, inode: Some(start) });
+        for name in path.split('/').filter(|name| !name.is_empty()) {
+            let directory = place.existing()?;
+            if !self.is_directory(directory) {
+                return errno(ENOTDIR);
+            }
+            place = match name {
+                "." => Place { name: None, inode: Some(directory) },
+                ".." => Place { name: None, inode: image.parents(directory).next().or(Some(ROOT)) },
+                _ if name.len() > 255 => return errno(ENAMETOOLONG),
+                _ => Place { name: Some((directory, name.into())), inode: image.child(directory, name) },
+            };
+        }
+        match place.inode {
+            Some(inode) if path.ends_with('/') && !self.is_directory(inode) => errno(ENOTDIR),
+            _ => Ok(place),
+        }
+    }
+
+    fn create(&mut self, place: Place, is_directory: bool) -> Result<u32> {
+        let Place { name: Some(name), inode: None } = place else { return errno(EEXIST) };
+        let inode = self.fs.image.unused();
+        self.change(Change::Create { inode, is_directory });
+        self.change(Change::Relink { remove: None, add: Some((name, inode)) });
+        Ok(inode)
+    }
+
+    pub fn open(&mut self, path: Path<'_>, flags: i32) -> Result {
+        let kept = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
+        match path.1 {
+            "/dev/null" => return Ok(self.table.open(Object::Null, kept)),
+            "/dev/random" | "/dev/urandom" => return Ok(self.table.open(Object::Random, kept)),
+            "/dev/stdout" | "/dev/stderr" => return Ok(self.table.open(Object::Log, kept)),
+            // A file system may refuse this, so callers have a fallback.
+            _ if flags & O_TMPFILE == O_TMPFILE => return errno(EOPNOTSUPP),
+            _ => {}
+        }
+        let (place, creates) = (self.locate(path)?, flags & O_CREAT != 0);
+        let inode = match place.inode {
+            Some(inode) if !creates || flags & O_EXCL == 0 => inode,
+            None if !creates => return errno(ENOENT),
+            None if path.1.ends_with('/') => return errno(EISDIR),
+            _ => self.create(place, false)?,
+        };
+        let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
+        match self.is_directory(inode) {
+            true if writes || creates => return errno(EISDIR),
+            false if flags & O_DIRECTORY != 0 => return errno(ENOTDIR),
+            false if writes && self.is_read_only(inode) => return errno(EACCES),
+            false if flags & O_TRUNC != 0 => self.resize(inode, 0)?,
+            _ => {}
+        }
+        let file = OpenFile { inode, offset: 0, listed: None, lock: LOCK_UN };
+        Ok(self.table.open(Object::File(file), kept))
+    }
+
+    pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], at: Option<usize>) -> Result {
+        self.accessible(fd, O_WRONLY)?;
+        let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        let bytes = self.fs.image.bytes(inode).ok_or(Stop::Errno(EISDIR))?;
+        let bytes = bytes.get(at.unwrap_or(offset)..).unwrap_or_default();
+        let length = bytes.len().min(buffer.len());
+        buffer[..length].copy_from_slice(&bytes[..length]);
+        self.file(fd)?.offset += if at.is_none() { length } else { 0 };
+        Ok(length)
+    }
+
+    pub fn write_file(&mut self, fd: i32, bytes: &[u8], at: Option<usize>) -> Result {
+        let flags = self.table.get(self.accessible(fd, O_RDONLY)?).flags;
+        let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
+            // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
+            let offset = if flags & O_APPEND != 0 { self.size(inode) } else { at.unwrap_or(offset) };
+            check_size(offset.saturating_add(bytes.len()))?;
+            self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
+            if at.is_none() {
+                self.file(fd)?.offset = offset + bytes.len();
+            }
+        }
+        if flags & O_DSYNC != 0 { self.sync(fd, bytes.len()) } else { Ok(bytes.len()) }
+    }
+
+    /// Blocks until the harness has made the file durable, and then returns `result`. A crash can
+    /// come in between.
+    pub fn sync(&mut self, fd: i32, result: usize) -> Result {
+        if self.threads.current().call.sync.is_none() {
+            self.table.id(fd)?;
+            let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
+            self.fs.syncs_started += 1;
+            self.threads.current().call.sync = Some((self.fs.syncs_started, result));
+            self.report(Effect::Sync(inode));
+        }
+        match self.threads.current().call.sync {
+            Some((number, result)) if number <= self.fs.syncs_finished => Ok(result),
+            _ => self.wait_for_io(),
+        }
+    }
+
+    pub fn seek(&mut self, fd: i32, distance: isize, whence: i32) -> Result {
+        let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        let base = match whence {
+            SEEK_SET => 0,
+            SEEK_CUR => offset,
+            SEEK_END => self.size(inode),
+            _ => return unsupported("`lseek` to data or a hole"),
+        };
+        let offset = base.checked_add_signed(distance).ok_or(Stop::Errno(EINVAL))?;
+        if self.is_directory(inode) && (distance, whence) != (0, SEEK_SET) {
+            return unsupported("`lseek` within a directory");
+        }
+        let file = self.file(fd)?;
+        (file.offset, file.listed) = (offset, None);
+        Ok(offset)
+    }
+
+    fn resize(&mut self, inode: u32, length: usize) -> Result<()> {
+        check_size(length)?;
+        if length != self.size(inode) {
+            self.change(Change::Resize { inode, length });
+        }
+        Ok(())
+    }
+
+    pub fn truncate(&mut self, fd: i32, length: isize) -> Result {
+        let (inode, flags) = (self.file(fd)?.inode, self.flags(fd)?);
+        if length < 0 || flags & O_ACCMODE == O_RDONLY {
+            return errno(EINVAL);
+        }
+        self.resize(inode, length as usize).map(|()| 0)
+    }
+
+    pub fn allocate(&mut self, fd: i32, mode: i32, end: usize) -> Result {
+        self.accessible(fd, O_RDONLY)?;
+        let inode = self.file(fd)?.inode;
+        match mode {
+            0 => self.resize(inode, end.max(self.size(inode))).map(|()| 0),
+            FALLOC_FL_KEEP_SIZE => Ok(0),
+            _ => errno(EOPNOTSUPP),
+        }
+    }
+
+    pub fn lock(&mut self, fd: i32, operation: i32) -> Result {
+        let (wanted, file) = (operation & !LOCK_NB, self.file(fd)?);
+        let inode = file.inode;
+        if std::mem::replace(&mut file.lock, LOCK_UN) != LOCK_UN {
+            self.threads.notify();
+        }
+        let conflicts = self.table.descriptions.iter().flatten().any(|other| {
+            matches!(&other.object, Object::File(it) if it.inode == inode
+                && it.lock != LOCK_UN && [it.lock, wanted].contains(&LOCK_EX))
+        });
+        match wanted {
+            LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => return errno(EWOULDBLOCK),
+            LOCK_SH | LOCK_EX if conflicts => return self.wait_for_io(),
+            LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = wanted,
+            _ => return errno(EINVAL),
+        }
+        Ok(0)
+    }
+
+    /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow it.
+    pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
+        let special = |kind| Ok(Status { inode: 0, mode: kind | 0o666, links: 1, size: 0 });
+        let inode = match path {
+            (fd @ 0.., "") if flags & AT_EMPTY_PATH != 0 => {
+                match &self.table.get(self.table.id(fd)?).object {
+                    Object::File(file) => file.inode,
+                    Object::Socket(socket) if socket.local_address().is_err() => {
+                        return special(if self.flags(fd)? & O_RDWR == 0 { S_IFIFO } else { S_IFSOCK });
+                    }
+                    Object::Socket(_) => return special(S_IFSOCK),
+                    _ => return special(S_IFCHR),
+                }
+            }
+            _ => self.locate(path)?.existing()?,
+        };
+        let (mode, links) = match self.is_directory(inode) {
+            true => (S_IFDIR | 0o755, 1),
+            false => {
+                let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
+                (S_IFREG | permissions, self.fs.image.parents(inode).count())
+            }
+        };
+        Ok(Status { inode, mode, links, size: self.size(inode) })
+    }
+
+    /// Passes the next entries of a directory to `add`, until it returns `false`.
+    pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, bool) -> bool) -> Result<()> {
+        let file = self.file(fd)?;
+        let (inode, mut dots, mut listed) = (file.inode, file.offset, file.listed.clone());
+        let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
+        while dots < 2 && add([".", ".."][dots], inode, true) {
+            dots += 1;
+        }
+        for (name, child) in entries {
+            if dots == 2 && listed.as_ref().is_none_or(|last| name > last) {
+                if !add(name, *child, self.is_directory(*child)) {
+                    break;
+                }
+                listed = Some(name.clone());
+            }
+        }
+        let file = self.file(fd)?;
+        (file.offset, file.listed) = (dots, listed);
+        Ok(())
+    }
+
+    pub fn make_directory(&mut self, path: Path<'_>) -> Result {
+        let place = self.locate(path)?;
+        self.create(place, true).map(|_| 0)
+    }
+
+    /// Checks that `inode` may give way to a directory or to a file.
+    fn check_removal(&self, inode: u32, as_directory: bool) -> Result<()> {
+        match self.fs.image.entries(inode) {
+            Some(_) if !as_directory => errno(EISDIR),
+            Some(entries) if !entries.is_empty() => errno(ENOTEMPTY),
+            None if as_directory => errno(ENOTDIR),
+            None if self.is_read_only(inode) => errno(EACCES),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn remove(&mut self, path: Path<'_>, as_directory: bool) -> Result {
+        let place = self.locate(path)?;
+        self.check_removal(place.existing()?, as_directory)?;
+        let name = place.name.ok_or(Stop::Errno(EINVAL))?;
+        self.change(Change::Relink { remove: Some(name), add: None });
+        Ok(0)
+    }
+
+    pub fn link(&mut self, from: Path<'_>, to: Path<'_>) -> Result {
+        let inode = self.locate(from)?.existing()?;
+        let Place { name: Some(name), inode: None } = self.locate(to)? else { return errno(EEXIST) };
+        if self.is_directory(inode) {
+            return errno(EPERM);
+        }
+        self.change(Change::Relink { remove: None, add: Some((name, inode)) });
+        Ok(0)
+    }
+
+    fn is_within(&self, directory: u32, ancestor: u32) -> bool {
+        std::iter::successors(Some(directory), |it| self.fs.image.parents(*it).next())
+            .any(|it| it == ancestor)
+    }
+
+    pub fn rename(&mut self, from: Path<'_>, to: Path<'_>, flags: u32) -> Result {
+        if flags & !RENAME_NOREPLACE != 0 {
+            return unsupported("`renameat2` with `RENAME_EXCHANGE` or `RENAME_WHITEOUT`");
+        }
+        let (from, to) = (self.locate(from)?, self.locate(to)?);
+        let inode = from.existing()?;
+        let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
+        match to.inode {
+            Some(_) if flags != 0 => return errno(EEXIST),
+            _ if self.is_within(new.0, inode) => return errno(EINVAL),
+            _ if self.is_read_only(inode) => return errno(EACCES),
+            Some(target) if self.is_within(old.0, target) => return errno(ENOTEMPTY),
+            Some(target) if target == inode => return Ok(0),
+            Some(target) => self.check_removal(target, self.is_directory(inode))?,
+            None => {}
+        }
+        self.change(Change::Relink { remove: Some(old), add: Some((new, inode)) });
+        Ok(0)
+    }
+
+    pub fn change_directory(&mut self, path: &str) -> Result {
+        let inode = self.locate((AT_FDCWD, path))?.existing()?;
+        if !self.is_directory(inode) {
+            return errno(ENOTDIR);
+        }
+        self.fs.directory = inode;
+        Ok(0)
+    }
+
+    pub fn working_directory(&self) -> Result<String> {
+        let mut paths = self.fs.image.walk().into_iter().chain([("/".to_string(), ROOT)]);
+        let found = paths.find(|(_, inode)| *inode == self.fs.directory);
+        found.map(|(path, _)| path).ok_or(Stop::Errno(ENOENT))
+    }
+}
+
+fn check_size(length: usize) -> Result<()> {
+    if length > LARGEST_FILE { unsupported("a file of more than 1 GiB") } else { Ok(()) }
+}

@@ -1,0 +1,206 @@
+//! The simulated kernel, which lives inside a node's process. It is safe code on plain data;
+//! `sys::calls` translates system calls into its methods.
+//!
+//! A step applies one [`Request`], runs threads until all of them wait, and ends with a [`Reply`].
+
+pub(crate) mod descriptors;
+pub(crate) mod fs;
+mod http2;
+mod poll;
+pub(crate) mod sockets;
+mod tcp;
+pub(crate) mod threads;
+
+use std::collections::VecDeque;
+
+use splitbrain::NodeId;
+
+use crate::wire::{Boot, Effect, End, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
+
+/// Why a system call has no result.
+#[derive(Debug)]
+pub(crate) enum Stop {
+    Errno(i32),
+    /// The thread waits, and then repeats the call.
+    Blocked,
+    /// The call is not simulated. Holds a noun phrase for the verdict.
+    Unsupported(String),
+}
+
+pub(crate) type Result<T = usize> = std::result::Result<T, Stop>;
+
+pub(crate) fn errno<T>(number: i32) -> Result<T> {
+    Err(Stop::Errno(number))
+}
+
+pub(crate) fn unsupported<T>(what: impl Into<String>) -> Result<T> {
+    Err(Stop::Unsupported(what.into()))
+}
+
+/// The SplitMix64 generator. Saved traces depend on its output, so it must never change.
+#[derive(Default)]
+struct Random(u64);
+
+impl Random {
+    fn of(parts: [u64; 3]) -> Random {
+        parts.into_iter().fold(Random(0), |mut random, part| Random(random.next() ^ part))
+    }
+
+    fn next(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        mixed ^ mixed >> 31
+    }
+
+    fn below(&mut self, n: usize) -> usize {
+        (self.next() % n as u64) as usize
+    }
+}
+
+/// What a step still does when all threads wait.
+enum Remainder {
+    Nothing,
+    /// Goes from deadline to deadline until there is an effect.
+    UntilEffect,
+    /// Applies the stimulus just before the wake-up of this number.
+    Late(u8, Stimulus),
+}
+
+pub(crate) struct Kernel {
+    pub me: NodeId,
+    pub names: Vec<String>,
+    /// Microseconds since the start of the run.
+    pub now: u64,
+    pub threads: threads::Threads,
+    incarnation: u64,
+    seed: u32,
+    buffer: usize,
+    /// What `getrandom` returns.
+    entropy: Random,
+    /// The kernel's own decisions in this step.
+    decisions: Random,
+    table: descriptors::Table,
+    net: tcp::Network,
+    fs: fs::FileSystem,
+    inputs: VecDeque<Vec<u8>>,
+    /// The unfinished line of stdout and stderr.
+    line: Vec<u8>,
+    effects: Vec<Effect>,
+    remainder: Remainder,
+    wakeups: u8,
+}
+
+impl Kernel {
+    pub fn new(boot: Boot, now: u64) -> Kernel {
+        let identity = [boot.seed.into(), boot.me.0.into(), boot.incarnation];
+        Kernel {
+            me: boot.me,
+            names: boot.names,
+            now,
+            threads: threads::Threads::new(),
+            incarnation: boot.incarnation,
+            seed: boot.seed,
+            buffer: boot.buffer as usize,
+            entropy: Random::of(identity),
+            decisions: Random::of([boot.seed.into(), now, 0]),
+            table: descriptors::Table::new(),
+            net: tcp::Network::default(),
+            fs: fs::FileSystem::new(boot.files),
+            inputs: VecDeque::new(),
+            line: Vec::new(),
+            effects: Vec::new(),
+            remainder: Remainder::Nothing,
+            wakeups: 0,
+        }
+    }
+
+    pub fn begin_step(&mut self, Request { at, late, stimulus }: Request) {
+        self.now = self.now.max(at);
+        // Seeded by the time, so that removing a step from a trace does not change the others.
+        self.decisions = Random::of([self.seed.into(), at, 0]);
+        self.threads.begin_step();
+        self.wakeups = 0;
+        match late {
+            0 => self.apply(stimulus),
+            _ => self.remainder = Remainder::Late(late, stimulus),
+        }
+    }
+
+    fn apply(&mut self, stimulus: Stimulus) {
+        match stimulus {
+            Stimulus::Boot(_) => unreachable!("a process boots once"),
+            Stimulus::Segment(from, connection, it) => self.receive_segment(from, connection, it),
+            Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
+            Stimulus::Input(input) => self.inputs.push_back(input),
+            Stimulus::Synced => self.fs.finish_sync(),
+            Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
+                self.remainder = Remainder::UntilEffect;
+            }
+            Stimulus::Timer => return,
+        }
+        self.threads.notify();
+    }
+
+    /// Continues a step in which all threads wait. Returns `false` if it is over.
+    pub fn continue_step(&mut self) -> bool {
+        let remainder = std::mem::replace(&mut self.remainder, Remainder::Nothing);
+        let may_skip = self.effects.is_empty() && self.wakeups < WAKEUPS_PER_STEP;
+        match (remainder, self.threads.deadline()) {
+            (Remainder::Late(late, stimulus), Some(at)) if self.wakeups + 1 < late => {
+                (self.now, self.remainder) = (at, Remainder::Late(late, stimulus));
+            }
+            (Remainder::Late(_, stimulus), deadline) => {
+                self.now = self.now.max(deadline.unwrap_or(0).saturating_sub(1000));
+                self.apply(stimulus);
+            }
+            (Remainder::UntilEffect, Some(at)) if may_skip => {
+                (self.now, self.remainder) = (at, Remainder::UntilEffect);
+            }
+            (Remainder::UntilEffect | Remainder::Nothing, _) => return false,
+        }
+        self.wakeups += 1;
+        true
+    }
+
+    pub fn finish_step(&mut self, end: Option<End>) -> Reply {
+        if !self.line.is_empty() {
+            self.log(b"\n");
+        }
+        let deadline = self.threads.deadline().filter(|_| end.is_none());
+        Reply { effects: self.take_effects(), now: self.now, deadline, wakeups: self.wakeups, end }
+    }
+
+    pub fn report(&mut self, effect: Effect) {
+        self.effects.push(effect);
+    }
+
+    pub fn next_input(&mut self) -> Result<Vec<u8>> {
+        self.inputs.pop_front().map_or_else(|| self.wait_for_io(), Ok)
+    }
+
+    pub fn fill_random(&mut self, bytes: &mut [u8]) -> usize {
+        for chunk in bytes.chunks_mut(8) {
+            chunk.copy_from_slice(&self.entropy.next().to_le_bytes()[..chunk.len()]);
+        }
+        bytes.len()
+    }
+
+    fn log(&mut self, bytes: &[u8]) {
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.line.extend(part);
+            if part.ends_with(b"\n") {
+                let line = String::from_utf8_lossy(&self.line).trim_end().to_string();
+                self.effects.push(Effect::Log(line));
+                self.line.clear();
+            }
+        }
+    }
+
+    /// Returns where to split `length` bytes, if at all. A quarter of the seeds split, so that most
+    /// counterexamples have whole messages.
+    fn split_point(&mut self, length: usize) -> Option<usize> {
+        let splits = self.seed % 4 == 3 && length > 1 && self.decisions.below(3) == 0;
+        splits.then(|| 1 + self.decisions.below(length - 1))
+    }
+}

@@ -1,0 +1,107 @@
+//! Readiness, for `epoll` and `poll`.
+
+use libc::*;
+
+use super::descriptors::{Id, Object};
+use super::{Kernel, Result, errno, unsupported};
+
+/// A descriptor in an `epoll` set.
+#[derive(Clone, Copy)]
+pub(super) struct Interest {
+    pub id: Id,
+    fd: i32,
+    events: i32,
+    token: u64,
+    /// The version of the description when it was last reported.
+    reported: Option<u64>,
+}
+
+impl Kernel {
+    fn readiness(&self, id: Id) -> i32 {
+        match &self.table.get(id).object {
+            Object::Socket(socket) => socket.readiness(),
+            Object::Counter(0) | Object::Log => EPOLLOUT,
+            Object::Epoll(interests) => {
+                if interests.iter().any(|it| self.pending(it) != 0) { EPOLLIN } else { 0 }
+            }
+            Object::Counter(_) | Object::Null | Object::Random | Object::File(_) => {
+                EPOLLIN | EPOLLOUT
+            }
+        }
+    }
+
+    /// Returns the events that `epoll_wait` would report for an interest.
+    fn pending(&self, interest: &Interest) -> i32 {
+        let is_spent = match interest.reported {
+            Some(_) if interest.events & EPOLLONESHOT != 0 => true,
+            Some(version) if interest.events & EPOLLET != 0 => {
+                version == self.table.get(interest.id).version
+            }
+            _ => false,
+        };
+        if is_spent { 0 } else { self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP) }
+    }
+
+    /// Returns the result of `poll` for one descriptor. Its event bits equal those of `epoll`.
+    pub fn poll(&self, fd: i32, events: i16) -> i16 {
+        match self.table.id(fd) {
+            Ok(id) => self.readiness(id) as i16 & (events | POLLERR | POLLHUP),
+            Err(_) if fd < 0 => 0,
+            Err(_) => POLLNVAL,
+        }
+    }
+
+    pub fn open_epoll(&mut self) -> usize {
+        self.table.open(Object::Epoll(Vec::new()), O_RDWR)
+    }
+
+    fn interests(&mut self, id: Id) -> Result<&mut Vec<Interest>> {
+        match &mut self.table.edit(id).object {
+            Object::Epoll(interests) => Ok(interests),
+            _ => errno(EINVAL),
+        }
+    }
+
+    pub fn control_epoll(&mut self, epoll: i32, op: i32, fd: i32, event: (i32, u64)) -> Result {
+        let id = self.table.id(fd)?;
+        match self.table.get(id).object {
+            Object::Epoll(_) => return unsupported("an `epoll` set inside another"),
+            Object::File(_) | Object::Null => return errno(EPERM),
+            _ => {}
+        }
+        let interests = self.interests(self.table.id(epoll)?)?;
+        let interest = Interest { id, fd, events: event.0, token: event.1, reported: None };
+        match (op, interests.iter().position(|it| (it.id, it.fd) == (id, fd))) {
+            (EPOLL_CTL_ADD, None) => interests.push(interest),
+            (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
+            (EPOLL_CTL_MOD, Some(at)) => interests[at] = interest,
+            (EPOLL_CTL_DEL, Some(at)) => drop(interests.remove(at)),
+            (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return errno(ENOENT),
+            _ => return errno(EINVAL),
+        }
+        self.threads.notify();
+        Ok(0)
+    }
+
+    pub fn wait_epoll(&mut self, fd: i32, ready: &mut [epoll_event], timeout: Option<u64>) -> Result {
+        let epoll = self.table.id(fd)?;
+        let mut interests = std::mem::take(self.interests(epoll)?);
+        let (mut count, mut visited) = (0, 0);
+        while count < ready.len() && visited < interests.len() {
+            let interest = &mut interests[visited];
+            visited += 1;
+            if let events @ 1.. = self.pending(interest) {
+                interest.reported = Some(self.table.get(interest.id).version);
+                ready[count] = epoll_event { events: events as u32, u64: interest.token };
+                count += 1;
+            }
+        }
+        // Those that did not fit come first next time.
+        interests.rotate_left(visited);
+        *self.interests(epoll)? = interests;
+        if count == 0 {
+            self.wait_in_poll(timeout)?;
+        }
+        Ok(count)
+    }
+}

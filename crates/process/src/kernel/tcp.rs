@@ -1,0 +1,356 @@
+//! Byte streams as applications see them: TCP connections, socket pairs and pipes.
+//!
+//! The harness delivers segments in order and once. Within a node they arrive immediately.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddrV4;
+
+use libc::*;
+use splitbrain::NodeId;
+
+use super::descriptors::Id;
+use super::http2::Http2;
+use super::sockets::{Socket, State, overlap, with_source};
+use super::threads::Wait;
+use super::{Kernel, Result, errno};
+use crate::packet::{Bytes, Connection, Segment, address};
+use crate::wire::Effect;
+
+/// One end of a connection.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct End {
+    connection: Connection,
+    is_client: bool,
+    peer: NodeId,
+}
+
+#[derive(Default)]
+pub(super) struct Network {
+    ends: BTreeMap<End, Id>,
+    connections: u32,
+    /// The number of ephemeral ports tried so far.
+    pub ports: usize,
+    /// For each connection that has sent data, its decoder if it speaks HTTP/2.
+    decoders: BTreeMap<Connection, Option<Http2>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Connecting,
+    Open,
+    /// Refused or reset.
+    Broken,
+}
+
+pub(super) struct Stream {
+    end: End,
+    phase: Phase,
+    /// Whether it is a pipe or a socket pair.
+    pub is_pair: bool,
+    pub inbox: VecDeque<u8>,
+    /// The number of bytes that the peer has room for.
+    window: usize,
+    /// The number of bytes read that the peer has not heard of.
+    consumed: usize,
+    has_sent_fin: bool,
+    has_received_fin: bool,
+    is_read_shut: bool,
+}
+
+impl Stream {
+    pub fn is_connected(&self) -> bool {
+        self.phase == Phase::Open && !(self.has_sent_fin && self.has_received_fin)
+    }
+
+    pub fn readiness(&self) -> i32 {
+        let when = |condition: bool, events| if condition { events } else { 0 };
+        let is_at_end = self.has_received_fin || self.is_read_shut;
+        match self.phase {
+            Phase::Connecting => 0,
+            Phase::Broken => EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP,
+            Phase::Open => {
+                when(!self.inbox.is_empty(), EPOLLIN)
+                    | when(is_at_end, EPOLLIN | EPOLLRDHUP)
+                    | when(self.window > 0 || self.has_sent_fin, EPOLLOUT)
+                    | when(is_at_end && self.has_sent_fin, EPOLLHUP)
+            }
+        }
+    }
+}
+
+impl Kernel {
+    fn new_stream(&self, end: End, phase: Phase, is_pair: bool) -> State {
+        State::Stream(Stream {
+            end,
+            phase,
+            is_pair,
+            inbox: VecDeque::new(),
+            window: self.buffer,
+            consumed: 0,
+            has_sent_fin: false,
+            has_received_fin: false,
+            is_read_shut: false,
+        })
+    }
+
+    fn new_connection(&mut self, port: u16) -> Connection {
+        self.net.connections += 1;
+        let (client, incarnation, number) = (self.me, self.incarnation, self.net.connections);
+        Connection { client, incarnation, number, port }
+    }
+
+    /// Opens the two ends of a socket pair or a pipe, with these flags.
+    pub fn open_pair(&mut self, flags: [i32; 2]) -> [i32; 2] {
+        self.net.ports += 1;
+        // Pairs have numbers of their own, so that traces count only connections.
+        let (client, number) = (self.me, self.net.ports as u32);
+        let connection = Connection { client, incarnation: u64::MAX, number, port: 0 };
+        [0, 1].map(|side| {
+            let end = End { connection, is_client: side == 0, peer: self.me };
+            let object = Socket::object(self.new_stream(end, Phase::Open, true), None);
+            let id = self.table.describe(object, flags[side]);
+            self.net.ends.insert(end, id);
+            self.table.attach(id) as i32
+        })
+    }
+
+    pub fn listen(&mut self, fd: i32) -> Result {
+        match self.socket(fd)?.state {
+            State::Fresh => {
+                self.bound(fd)?;
+                self.socket(fd)?.state = State::Listening(VecDeque::new());
+                Ok(0)
+            }
+            State::Listening(_) => Ok(0),
+            State::Stream(_) => errno(EINVAL),
+            State::Udp { .. } => errno(EOPNOTSUPP),
+        }
+    }
+
+    pub fn accept(&mut self, fd: i32, flags: i32) -> Result<(usize, Option<SocketAddrV4>)> {
+        let (listener, socket) = (self.table.id(fd)?, self.socket(fd)?);
+        let State::Listening(queue) = &mut socket.state else { return errno(EINVAL) };
+        let (next, timeout) = (queue.pop_front(), socket.receive_timeout);
+        let Some(id) = next else { return self.or_block(listener, (true, timeout), errno(EAGAIN)) };
+        self.table.edit(id).flags |= flags & O_NONBLOCK;
+        Ok((self.table.attach(id), self.socket_at(id).peer))
+    }
+
+    pub(super) fn connect_stream(&mut self, fd: i32, to: SocketAddrV4) -> Result {
+        let (id, has_waited) = (self.table.id(fd)?, self.threads.current().call.has_waited);
+        let is_new = matches!(self.socket(fd)?.state, State::Fresh);
+        if is_new {
+            let (peer, source, ip) = self.route(id, *to.ip())?;
+            let (from, to) = (with_source(self.bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
+            let end = End { connection: self.new_connection(to.port()), is_client: true, peer };
+            let state = self.new_stream(end, Phase::Connecting, false);
+            let socket = self.socket_at(id);
+            (socket.state, socket.local, socket.peer) = (state, Some(from), Some(to));
+            self.net.ends.insert(end, id);
+            match peer == self.me {
+                true => self.answer_connect(End { is_client: false, ..end }, from, to),
+                false => self.transmit(end, Segment::Connect { from_port: from.port() }),
+            }
+        }
+        let blocks = self.table.get(id).flags & O_NONBLOCK == 0;
+        let socket = self.socket_at(id);
+        let State::Stream(Stream { phase, .. }) = socket.state else { return errno(EISCONN) };
+        match phase {
+            _ if is_new && !blocks => errno(EINPROGRESS),
+            Phase::Connecting if blocks => {
+                let timeout = socket.send_timeout;
+                self.wait(Wait::Io, timeout).and(errno(EINPROGRESS))
+            }
+            Phase::Connecting => errno(EALREADY),
+            Phase::Open if is_new || has_waited => Ok(0),
+            Phase::Open => errno(EISCONN),
+            Phase::Broken => socket.take_error().and(errno(ECONNABORTED)),
+        }
+    }
+
+    fn answer_connect(&mut self, end: End, from: SocketAddrV4, to: SocketAddrV4) {
+        let listener = self.find_socket(|it| {
+            matches!(it.state, State::Listening(_)) && it.local.is_some_and(|it| overlap(it, to))
+        });
+        let Some(listener) = listener else { return self.transmit(end, Segment::Abort) };
+        let object = Socket::object(self.new_stream(end, Phase::Open, false), Some([to, from]));
+        let id = self.table.describe(object, O_RDWR);
+        self.net.ends.insert(end, id);
+        if let State::Listening(queue) = &mut self.socket_at(listener).state {
+            queue.push_back(id);
+        }
+        self.changed(listener);
+        self.transmit(end, Segment::Accept);
+    }
+
+    fn transmit(&mut self, end: End, segment: Segment) {
+        if end.peer == self.me {
+            return self.arrive(End { is_client: !end.is_client, ..end }, segment);
+        }
+        // The writes of one step travel together.
+        let last = self.effects.iter_mut().rev().find_map(|effect| match effect {
+            Effect::Segment(_, connection, last) if *connection == end.connection => Some(last),
+            _ => None,
+        });
+        match (last, segment) {
+            (Some(Segment::Data { bytes, .. }), Segment::Data { bytes: more, .. }) => {
+                bytes.0.extend(more.0);
+            }
+            (_, segment) => self.report(Effect::Segment(end.peer, end.connection, segment)),
+        }
+    }
+
+    pub(super) fn receive_segment(&mut self, peer: NodeId, connection: Connection, it: Segment) {
+        self.arrive(End { connection, is_client: connection.client == self.me, peer }, it);
+    }
+
+    fn arrive(&mut self, end: End, segment: Segment) {
+        let Some(&id) = self.net.ends.get(&end) else {
+            return match segment {
+                Segment::Connect { from_port } => {
+                    let to = SocketAddrV4::new(address(self.me), end.connection.port);
+                    self.answer_connect(end, SocketAddrV4::new(address(end.peer), from_port), to);
+                }
+                Segment::Accept | Segment::Data { .. } => self.transmit(end, Segment::Abort),
+                Segment::Window(_) | Segment::Finish | Segment::Abort => {}
+            };
+        };
+        let Socket { state: State::Stream(stream), error, .. } = self.socket_at(id) else {
+            unreachable!("only streams have ends")
+        };
+        match segment {
+            Segment::Connect { .. } => unreachable!("a connection opens once"),
+            Segment::Accept => stream.phase = Phase::Open,
+            Segment::Data { .. } if stream.is_read_shut && stream.has_sent_fin => {
+                self.arrive(end, Segment::Abort);
+                return self.transmit(end, Segment::Abort);
+            }
+            Segment::Data { bytes, .. } => stream.inbox.extend(bytes.0),
+            Segment::Window(bytes) => stream.window += bytes as usize,
+            Segment::Finish => stream.has_received_fin = true,
+            Segment::Abort => {
+                *error = match stream.phase {
+                    Phase::Connecting => ECONNREFUSED,
+                    _ if stream.is_pair || !stream.is_connected() => 0,
+                    _ if stream.has_received_fin => EPIPE,
+                    _ => ECONNRESET,
+                };
+                stream.phase = Phase::Broken;
+                self.net.ends.remove(&end);
+            }
+        }
+        self.changed(id);
+    }
+
+    pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peeks: bool) -> Result {
+        let (capacity, socket) = (self.buffer, self.socket_at(id));
+        let State::Stream(stream) = &mut socket.state else { return errno(ENOTCONN) };
+        if stream.inbox.is_empty() {
+            let is_over = stream.phase == Phase::Broken || stream.is_read_shut;
+            if stream.has_received_fin {
+                return Ok(0);
+            }
+            socket.take_error()?;
+            return if is_over { Ok(0) } else { errno(EAGAIN) };
+        }
+        let length = buffer.len().min(stream.inbox.len());
+        let (front, back) = stream.inbox.as_slices();
+        let first = length.min(front.len());
+        buffer[..first].copy_from_slice(&front[..first]);
+        buffer[first..length].copy_from_slice(&back[..length - first]);
+        if !peeks {
+            stream.inbox.drain(..length);
+            stream.consumed += length;
+            if stream.consumed >= capacity.div_ceil(2) && stream.phase == Phase::Open {
+                let (end, bytes) = (stream.end, std::mem::take(&mut stream.consumed));
+                self.transmit(end, Segment::Window(bytes as u32));
+            }
+        }
+        Ok(length)
+    }
+
+    pub(super) fn write_stream(&mut self, id: Id, bytes: &[u8]) -> Result {
+        let may_split = self.table.get(id).flags & O_NONBLOCK != 0;
+        let split = self.split_point(bytes.len()).filter(|_| may_split);
+        let socket = self.socket_at(id);
+        socket.take_error()?;
+        let State::Stream(stream) = &mut socket.state else { return errno(EPIPE) };
+        if stream.phase == Phase::Broken || stream.has_sent_fin {
+            return errno(EPIPE);
+        }
+        if bytes.is_empty() {
+            return Ok(0);
+        }
+        if stream.phase == Phase::Connecting || stream.window == 0 {
+            return errno(EAGAIN);
+        }
+        let split = split.filter(|_| !stream.is_pair);
+        let (end, length) = (stream.end, split.unwrap_or(bytes.len()).min(stream.window));
+        stream.window -= length;
+        self.transmit(end, Segment::Data { bytes: Bytes(bytes[..length].to_vec()), note: None });
+        if split.is_some() {
+            // A short write means a full buffer, so the caller waits for a new edge.
+            self.changed(id);
+        }
+        Ok(length)
+    }
+
+    pub fn shut_down(&mut self, fd: i32, how: i32) -> Result {
+        let id = self.table.id(fd)?;
+        let stream = match &mut self.socket(fd)?.state {
+            State::Stream(stream) if stream.is_connected() || stream.is_pair => stream,
+            State::Listening(_) => return super::unsupported("`shutdown` of a listener"),
+            _ => return errno(ENOTCONN),
+        };
+        stream.is_read_shut |= how != SHUT_WR;
+        let end = stream.end;
+        if how != SHUT_RD && !std::mem::replace(&mut stream.has_sent_fin, true) {
+            self.transmit(end, Segment::Finish);
+        }
+        self.changed(id);
+        Ok(0)
+    }
+
+    pub(super) fn close_socket(&mut self, id: Id) {
+        let socket = self.socket_at(id);
+        let resets = socket.resets_on_close;
+        match std::mem::replace(&mut socket.state, State::Fresh) {
+            State::Listening(queue) => {
+                for waiting in queue {
+                    self.socket_at(waiting).resets_on_close = true;
+                    self.release(waiting);
+                }
+            }
+            State::Stream(stream) => {
+                self.net.ends.remove(&stream.end);
+                let resets = resets || stream.is_pair || !stream.inbox.is_empty();
+                if stream.is_connected() && resets {
+                    self.transmit(stream.end, Segment::Abort);
+                } else if stream.is_connected() && !stream.has_sent_fin {
+                    self.transmit(stream.end, Segment::Finish);
+                }
+            }
+            State::Fresh | State::Udp { .. } => {}
+        }
+    }
+
+    /// Returns the effects of the step, with data split into segments and HTTP/2 decoded.
+    pub(super) fn take_effects(&mut self) -> Vec<Effect> {
+        let mut effects = Vec::with_capacity(self.effects.len());
+        for effect in std::mem::take(&mut self.effects) {
+            let Effect::Segment(to, connection, Segment::Data { mut bytes, .. }) = effect else {
+                effects.push(effect);
+                continue;
+            };
+            let rest = self.split_point(bytes.0.len());
+            let decoder = self.net.decoders.entry(connection);
+            let decoder = decoder.or_insert_with(|| Http2::detect(&bytes.0));
+            let rest = rest.map(|at| Bytes(bytes.0.split_off(at)));
+            for bytes in std::iter::once(bytes).chain(rest) {
+                let note = decoder.as_mut().map(|decoder| decoder.describe(&bytes.0));
+                effects.push(Effect::Segment(to, connection, Segment::Data { bytes, note }));
+            }
+        }
+        effects
+    }
+}

@@ -1,0 +1,166 @@
+//! Decides which thread runs. Exactly one does, until it waits or is preempted at a system call.
+
+use super::{Kernel, Result, Stop, errno};
+
+/// The id of the process and of its first thread.
+pub(crate) const PID: usize = 1000;
+/// After this many polls or yields in one step, each further one waits for a millisecond. Otherwise
+/// a busy loop would never see time pass or a packet arrive.
+const BUSY_POLLS: u32 = 1000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Wait {
+    /// For any change to a descriptor, an input or an `fsync`. The repeated call checks which.
+    Io,
+    Futex(usize),
+    Time,
+}
+
+/// What `sys` needs to resume and to end a thread.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Registers {
+    pub stack: usize,
+    pub tls: usize,
+    /// The address to clear when the thread exits.
+    pub clear_tid: usize,
+}
+
+/// The progress of a system call that has blocked.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Call {
+    pub has_waited: bool,
+    until: Option<u64>,
+    is_woken: bool,
+    /// The number of the `fsync` that it waits for, and its result afterwards.
+    pub sync: Option<(u64, usize)>,
+}
+
+#[derive(Default)]
+pub(crate) struct Thread {
+    pub id: usize,
+    pub registers: Registers,
+    pub call: Call,
+    wait: Option<Wait>,
+}
+
+pub(crate) struct Threads {
+    all: Vec<Thread>,
+    current: usize,
+    last_id: usize,
+    polls: u32,
+}
+
+impl Threads {
+    pub(super) fn new() -> Threads {
+        let all = vec![Thread { id: PID, ..Thread::default() }];
+        Threads { all, current: 0, last_id: PID, polls: 0 }
+    }
+
+    pub(super) fn begin_step(&mut self) {
+        self.polls = 0;
+    }
+
+    pub fn current(&mut self) -> &mut Thread {
+        &mut self.all[self.current]
+    }
+
+    pub fn find(&mut self, id: usize) -> Option<&mut Thread> {
+        self.all.iter_mut().find(|thread| thread.id == id)
+    }
+
+    /// Adds a runnable thread, and returns its id.
+    pub fn spawn(&mut self, registers: Registers) -> usize {
+        self.last_id += 1;
+        self.all.push(Thread { id: self.last_id, registers, ..Thread::default() });
+        self.last_id
+    }
+
+    /// Removes the current thread, and returns whether any is left.
+    pub fn exit(&mut self) -> bool {
+        self.all.remove(self.current);
+        self.current = self.current.saturating_sub(1);
+        !self.all.is_empty()
+    }
+
+    pub(super) fn deadline(&self) -> Option<u64> {
+        self.all.iter().filter_map(|thread| thread.call.until).min()
+    }
+
+    /// Lets the threads that wait for I/O repeat their calls.
+    pub(super) fn notify(&mut self) {
+        for thread in self.all.iter_mut().filter(|thread| thread.wait == Some(Wait::Io)) {
+            thread.wait = None;
+        }
+    }
+
+    pub fn wake_futex(&mut self, address: usize, most: usize) -> usize {
+        let waiting = self.all.iter_mut().filter(|it| it.wait == Some(Wait::Futex(address)));
+        waiting.take(most).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
+    }
+}
+
+impl Kernel {
+    /// Makes a runnable thread the current one. Returns `false` if all threads wait.
+    pub fn pick_thread(&mut self) -> bool {
+        let Threads { all, current, .. } = &mut self.threads;
+        let count = all.len();
+        let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };
+        let next = (0..count).map(|k| (*current + offset + k) % count).find(|at| {
+            all[*at].wait.is_none() || all[*at].call.until.is_some_and(|until| until <= self.now)
+        });
+        let Some(next) = next else { return false };
+        (*current, all[next].wait) = (next, None);
+        true
+    }
+
+    /// Returns whether the current thread should give way before a system call. Half of the seeds
+    /// preempt.
+    pub fn preempts(&mut self) -> bool {
+        self.seed & 4 != 0 && self.threads.all.len() > 1 && self.decisions.below(4) == 0
+    }
+
+    /// Blocks the current call. Returns `Ok` only once `timeout` has passed since it first blocked.
+    pub fn wait(&mut self, wait: Wait, timeout: Option<u64>) -> Result<()> {
+        let thread = self.threads.current();
+        if !std::mem::replace(&mut thread.call.has_waited, true) {
+            // Nothing that is centuries away ever happens.
+            thread.call.until = timeout.filter(|it| *it < 1 << 52).map(|it| self.now + it);
+        }
+        if thread.call.until.is_some_and(|until| until <= self.now) {
+            return Ok(());
+        }
+        thread.wait = Some(wait);
+        Err(Stop::Blocked)
+    }
+
+    pub(super) fn wait_for_io<T>(&mut self) -> Result<T> {
+        self.wait(Wait::Io, None).map(|()| unreachable!("there is no timeout"))
+    }
+
+    /// Handles a poll that found nothing ready.
+    pub fn wait_in_poll(&mut self, timeout: Option<u64>) -> Result<()> {
+        self.threads.polls += u32::from(timeout == Some(0));
+        let is_busy = timeout == Some(0) && self.threads.polls > BUSY_POLLS;
+        self.wait(Wait::Io, if is_busy { Some(1000) } else { timeout })
+    }
+
+    pub fn yield_thread(&mut self) -> Result<()> {
+        let had_waited = self.threads.current().call.has_waited;
+        self.wait_in_poll(Some(0))?;
+        // The thread stays runnable, and lets the others go first.
+        if had_waited { Ok(()) } else { Err(Stop::Blocked) }
+    }
+
+    /// `is_unchanged` says whether the futex still has the expected value.
+    pub fn wait_futex(&mut self, address: usize, is_unchanged: bool, timeout: Option<u64>) -> Result {
+        let call = self.threads.current().call;
+        if call.is_woken {
+            return Ok(0);
+        }
+        if !call.has_waited && !is_unchanged {
+            return errno(libc::EAGAIN);
+        }
+        self.wait(Wait::Futex(address), timeout)?;
+        errno(libc::ETIMEDOUT)
+    }
+}

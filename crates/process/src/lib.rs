@@ -1,0 +1,87 @@
+//! Runs unmodified Rust services as nodes of [`splitbrain`]: real tokio, real sockets and real
+//! files, as far as the service can see.
+//!
+//! Each node is a process whose system calls are answered from memory. The network, the disk, time,
+//! random numbers and the order of threads are therefore deterministic, and a scenario can be
+//! simulated, shrunk, replayed and explored like any other.
+//!
+//! ```
+//! use std::io::{Read, Write};
+//! use std::net::{TcpListener, TcpStream};
+//!
+//! use splitbrain::{Goal, Invariant, Nothing, Observed, broken, data};
+//! use splitbrain_process::{Host, Output, Process, Program};
+//!
+//! #[data(Saved)]
+//! struct Greeter;
+//!
+//! impl Program for Greeter {
+//!     type Input = Nothing;
+//!     type Event = String;
+//!
+//!     fn run(self, host: Host<Self>) {
+//!         if host.name() == "server" {
+//!             for stream in TcpListener::bind("0.0.0.0:7").unwrap().incoming() {
+//!                 stream.unwrap().write_all(b"hello").unwrap();
+//!             }
+//!         }
+//!         let mut text = String::new();
+//!         TcpStream::connect("server:7").unwrap().read_to_string(&mut text).unwrap();
+//!         host.emit(text);
+//!     }
+//! }
+//!
+//! # if splitbrain_process::IS_SUPPORTED {
+//! Process::scenario("greeter", Greeter, &["server", "client"])
+//!     .invariant(Invariant::history("complete", "Greetings are complete.", (), |(), seen| {
+//!         match seen {
+//!             Observed::Event { event: Output::Event(text), .. } if text != "hello" => {
+//!                 broken(format!("the client read {text:?}"))
+//!             }
+//!             _ => Ok(()),
+//!         }
+//!     }))
+//!     .goal(Goal::event("greeted", "The client is greeted.", |_| true))
+//!     .explore()
+//!     .assert_holds();
+//! # }
+//! ```
+//!
+//! Nodes run only on Linux on x86-64 with glibc. Elsewhere the crate compiles, and every check is
+//! inconclusive. This is a test harness, not a security sandbox.
+
+#![warn(missing_docs)]
+#![cfg_attr(not(supported), allow(dead_code))]
+
+// In the test program.
+mod history;
+mod machine;
+mod protocol;
+mod transport;
+
+// On both sides.
+mod describe;
+mod files;
+mod packet;
+mod program;
+mod wire;
+
+// In a node.
+#[cfg(supported)]
+mod kernel;
+
+// The boundary between them.
+#[cfg(supported)]
+#[allow(unsafe_code)]
+mod sys;
+#[cfg(not(supported))]
+#[path = "unsupported.rs"]
+mod sys;
+
+pub use machine::Machine;
+pub use packet::Packet;
+pub use program::{Host, Output, Program};
+pub use protocol::{Process, Timer};
+
+/// Whether nodes can run on this target: Linux on x86-64, dynamically linked with glibc.
+pub const IS_SUPPORTED: bool = cfg!(supported);

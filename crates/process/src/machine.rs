@@ -1,0 +1,310 @@
+//! The state of a node: its process, disk and TCP connections. Nothing here is generic, so it is
+//! compiled with this crate's optimisation level and not with the test's.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use splitbrain::engine::Choices;
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain::settings::Delay;
+use splitbrain::{NodeId, Span};
+
+use crate::files::{Files, Image, PowerFailure, ROOT};
+use crate::history::{self, History};
+use crate::packet::{Body, Segment};
+use crate::protocol::{Settings, Timer};
+use crate::transport::Transport;
+use crate::wire::{Boot, Effect, End, Entry, Reply, Request, Stimulus};
+use crate::{describe, sys};
+
+/// The period of acknowledgements, and the unit of retransmission timeouts.
+const TCP_TICK: Span = Span::millis(100);
+/// The longest time for which a killed process stays away once its connections have closed.
+const LONGEST_BOOT: Span = Span::millis(500);
+/// The longest time that an `fsync` takes. Random crashes need a fair chance to interrupt one.
+const LONGEST_SYNC: Span = Span::millis(50);
+
+/// The state of a node, as invariants and goals see it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Machine {
+    /// `None` while no process runs.
+    history: Option<History>,
+    files: Arc<Files>,
+    transport: Transport,
+    /// Differs for each process of this node.
+    incarnation: u64,
+    /// Whether steps have times, as in a simulation and its replays.
+    is_timed: bool,
+    now: u64,
+    deadline: Option<u64>,
+    /// The number of late deliveries to this process.
+    late: u8,
+    /// Whether [`Timer::Tcp`] is set.
+    is_ticking: bool,
+}
+
+/// An effect of a step, for the outbox.
+pub(crate) enum Action {
+    Send(NodeId, Body),
+    Emit(Vec<u8>),
+    Log(String),
+    Set(Timer, Delay),
+    Cancel(Timer),
+}
+
+/// What one handler call works with.
+pub(crate) struct Context<'a> {
+    pub settings: &'a Settings,
+    pub entry: Entry,
+    pub me: NodeId,
+    pub choices: &'a mut Choices,
+    pub actions: Vec<Action>,
+}
+
+impl Machine {
+    /// Returns the contents of the file at the absolute `path`, including unsynced writes.
+    pub fn file(&self, path: &str) -> Option<&[u8]> {
+        let image = &self.files.current;
+        let mut names = path.split('/').filter(|name| !name.is_empty());
+        image.bytes(names.try_fold(ROOT, |directory, name| image.child(directory, name))?)
+    }
+
+    /// Returns all files by absolute path, including unsynced writes.
+    pub fn files(&self) -> BTreeMap<String, &[u8]> {
+        let image = &self.files.current;
+        let all = image.walk().into_iter();
+        all.filter_map(|(path, inode)| Some((path, image.bytes(inode)?))).collect()
+    }
+
+    /// Returns whether the process has started and not exited. A crash does not change the answer;
+    /// see [`Node::up`](splitbrain::Node::up).
+    pub fn is_running(&self) -> bool {
+        self.history.is_some()
+    }
+
+    /// Returns the node's clock: the time since the start of the run.
+    pub fn clock(&self) -> Span {
+        Span::micros(self.now)
+    }
+
+    /// Creates a machine with a new disk and no process.
+    pub(crate) fn new(image: Image, choices: &mut Choices) -> Machine {
+        let is_timed = choices.is_simulated();
+        let mut machine = Machine {
+            history: None,
+            files: Arc::new(Files::new(image)),
+            transport: Transport::new(is_timed),
+            incarnation: 0,
+            is_timed,
+            now: 0,
+            deadline: None,
+            late: 0,
+            is_ticking: false,
+        };
+        machine.read_time(choices);
+        // A wiped disk cannot count incarnations.
+        machine.incarnation = machine.now;
+        machine
+    }
+
+    /// Records the time of the step. It is absolute, so that the shrinker can remove a step without
+    /// moving the later ones.
+    pub(crate) fn read_time(&mut self, choices: &mut Choices) {
+        if self.is_timed {
+            self.now = self.now.max(choices.time(Span::ZERO).as_micros());
+        }
+    }
+
+    /// Starts the process.
+    pub(crate) fn boot(&mut self, program: Vec<u8>, context: &mut Context<'_>) {
+        let Settings { hosts, buffer, cpu_seconds, .. } = context.settings;
+        let boot = Boot {
+            program,
+            me: context.me,
+            names: hosts.clone(),
+            incarnation: self.incarnation,
+            seed: if self.is_timed { context.choices.sample(1 << 16) } else { 0 },
+            files: self.files.current.clone(),
+            buffer: *buffer,
+            cpu_seconds: *cpu_seconds,
+        };
+        self.run(Stimulus::Boot(Box::new(boot)), 0, context);
+    }
+
+    /// Returns the machine after a crash, without a process.
+    pub(crate) fn crashed(&self) -> Machine {
+        let incarnation = self.incarnation + 1;
+        Machine { history: None, incarnation, deadline: None, late: 0, is_ticking: false, ..self.clone() }
+    }
+
+    /// Finishes the crash as a power failure: connections vanish, and unsynced writes may be lost.
+    pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure) {
+        self.transport = Transport::new(self.is_timed);
+        Arc::make_mut(&mut self.files).lose_power(failure);
+    }
+
+    /// Finishes the crash as a kill: connections close, and new ones are refused until the boot.
+    pub(crate) fn kill(&mut self, context: &mut Context<'_>) {
+        self.end_process();
+        context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..LONGEST_BOOT).into()));
+    }
+
+    fn end_process(&mut self) {
+        self.history = None;
+        self.transport.close_all();
+        Arc::make_mut(&mut self.files).cancel_syncs();
+    }
+
+    /// Returns whether a packet has to wait for an earlier one. A simulation buffers it instead,
+    /// because the earlier one may be lost.
+    pub(crate) fn defers(&self, body: &Body) -> bool {
+        !self.is_timed && self.transport.is_early(body)
+    }
+
+    pub(crate) fn receive(&mut self, from: NodeId, body: Body, context: &mut Context<'_>) {
+        let (connection, server, tcp) = match body {
+            Body::Udp(datagram) => return self.deliver(Stimulus::Datagram(from, datagram), context),
+            Body::Tcp { connection, server, tcp } => (connection, server, tcp),
+        };
+        let arrived = self.transport.receive(self.incarnation, (from, connection, server), tcp);
+        for (connection, segment) in arrived {
+            if self.is_running() {
+                self.deliver(Stimulus::Segment(from, connection, segment), context);
+            } else if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment {
+                self.transport.send(from, connection, Segment::Abort);
+            }
+        }
+    }
+
+    /// Passes a stimulus to the process, if there is one. Without times, it may also come just
+    /// before any wake-up that the next timeout would skip to.
+    pub(crate) fn deliver(&mut self, stimulus: Stimulus, context: &mut Context<'_>) {
+        if !self.is_running() {
+            return;
+        }
+        let mut late = 0;
+        if !self.is_timed && self.deadline.is_some() && self.late < context.settings.late_deliveries
+        {
+            let (_, timeout) = self.ask(Stimulus::Timer, 0, context);
+            late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
+            self.late += u8::from(late > 0);
+        }
+        self.run(stimulus, late, context);
+    }
+
+    pub(crate) fn wake(&mut self, context: &mut Context<'_>) {
+        self.deadline = None;
+        self.run(Stimulus::Timer, 0, context);
+    }
+
+    pub(crate) fn finish_sync(&mut self, context: &mut Context<'_>) {
+        Arc::make_mut(&mut self.files).finish_sync();
+        if self.files.is_syncing() {
+            context.actions.push(sync_timer());
+        }
+        self.deliver(Stimulus::Synced, context);
+    }
+
+    pub(crate) fn tick(&mut self) {
+        self.is_ticking = false;
+        self.transport.tick();
+    }
+
+    /// Ends a step: sends its TCP packets.
+    pub(crate) fn flush(&mut self, actions: &mut Vec<Action>) {
+        actions.extend(self.transport.outgoing.drain(..).map(|(to, body)| Action::Send(to, body)));
+        if !self.is_ticking && self.transport.is_busy() {
+            self.is_ticking = true;
+            actions.push(Action::Set(Timer::Tcp, TCP_TICK.into()));
+        }
+    }
+
+    fn ask(&self, stimulus: Stimulus, late: u8, context: &Context<'_>) -> (History, Reply) {
+        let request = Request { at: self.now, late, stimulus };
+        let remembers = context.choices.moment().is_none();
+        history::step(context.entry, self.history.as_ref(), &request, remembers)
+    }
+
+    fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
+        let (history, reply) = self.ask(stimulus, late, context);
+        (self.history, self.now) = (Some(history), reply.now);
+        if let Some(end) = &reply.end {
+            check_end(end, &reply.effects, &context.settings.hosts[context.me.index()]);
+        }
+        let actions = &mut context.actions;
+        for effect in reply.effects {
+            match effect {
+                Effect::Segment(to, connection, it) => self.transport.send(to, connection, it),
+                Effect::Datagram(to, it) => actions.push(Action::Send(to, Body::Udp(it))),
+                Effect::Event(json) => actions.push(Action::Emit(json)),
+                Effect::Log(line) => actions.push(Action::Log(line)),
+                Effect::Change(change) => Arc::make_mut(&mut self.files).change(change),
+                Effect::Sync(inode) => {
+                    actions.extend((!self.files.is_syncing()).then(sync_timer));
+                    Arc::make_mut(&mut self.files).start_sync(inode);
+                }
+            }
+        }
+        if reply.end.is_some() {
+            self.end_process();
+            actions.push(Action::Cancel(Timer::Fsync));
+        }
+        if std::mem::replace(&mut self.deadline, reply.deadline) != reply.deadline {
+            actions.push(match reply.deadline {
+                Some(at) => Action::Set(Timer::Wake, Span::micros(at - self.now).into()),
+                None => Action::Cancel(Timer::Wake),
+            });
+        }
+    }
+}
+
+fn sync_timer() -> Action {
+    Action::Set(Timer::Fsync, (Span::micros(100)..LONGEST_SYNC).into())
+}
+
+/// Returns only if the process exited normally. A bug is a panic of the handler, and anything that
+/// the harness cannot do abandons the check.
+fn check_end(end: &End, effects: &[Effect], host: &str) {
+    match end {
+        End::Exited => {}
+        End::Failed(why) => {
+            // A step that panics has no events, so its last log lines go into the reason.
+            let lines = effects.iter().filter_map(|effect| match effect {
+                Effect::Log(line) => Some(format!("; after log {line:?}")),
+                _ => None,
+            });
+            panic!("{why}{}", lines.rev().take(3).collect::<String>())
+        }
+        End::Signal(11) => panic!("the process has a stack overflow or a segmentation fault"),
+        End::Signal(signal) => panic!("the process was killed by signal {signal}"),
+        End::Spun(seconds) => panic!(
+            "the process computed for {seconds} s without waiting, so a task may never yield \
+             (the limit is `Process::cpu_seconds`)"
+        ),
+        End::Unsupported { what, stack } => {
+            let callers = match sys::callers(stack) {
+                callers if callers.is_empty() => "an unknown function".to_string(),
+                callers => callers.join(", from "),
+            };
+            abandon(format!("{host} needs {what}, which is not simulated; called from {callers}"))
+        }
+    }
+}
+
+impl fmt::Debug for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let files = self.files();
+        let files = fmt_map(files.iter().map(|(path, bytes)| (path, describe::raw(bytes))));
+        f.debug_struct("Machine")
+            .field("running", &self.is_running())
+            .field("clock", &format_args!("{}", self.clock()))
+            .field("files", &format_args!("{files}"))
+            .finish()
+    }
+}
+
+fn fmt_map<'a>(entries: impl Iterator<Item = (&'a String, String)>) -> String {
+    let entries: Vec<String> = entries.map(|(key, value)| format!("{key:?}: {value}")).collect();
+    format!("{{{}}}", entries.join(", "))
+}

@@ -1,0 +1,180 @@
+//! The messages between nodes.
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::net::Ipv4Addr;
+
+use serde::de::{Error, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use splitbrain::{NodeId, data};
+
+use crate::describe;
+use crate::program::Program;
+
+/// Returns the address of a node, in a range that is reserved for documentation (RFC 5737).
+pub(crate) fn address(node: NodeId) -> Ipv4Addr {
+    Ipv4Addr::new(192, 0, 2, node.0.wrapping_add(1))
+}
+
+/// A payload. In JSON it is a string with one character per byte, so text stays readable.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub(crate) struct Bytes(pub Vec<u8>);
+
+impl fmt::Debug for Bytes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&describe::raw(&self.0))
+    }
+}
+
+impl Serialize for Bytes {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match to.is_human_readable() {
+            true => to.serialize_str(&self.0.iter().copied().map(char::from).collect::<String>()),
+            false => to.serialize_bytes(&self.0),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Bytes {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Bytes, D::Error> {
+        struct Payload;
+        impl Visitor<'_> for Payload {
+            type Value = Bytes;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a string with one character per byte")
+            }
+
+            fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Bytes, E> {
+                Ok(Bytes(bytes.to_vec()))
+            }
+
+            fn visit_str<E: Error>(self, text: &str) -> Result<Bytes, E> {
+                let bytes: Result<_, _> = text.chars().map(u8::try_from).collect();
+                bytes.map(Bytes).map_err(|_| E::custom("a payload has a character above U+00FF"))
+            }
+        }
+        match from.is_human_readable() {
+            true => from.deserialize_str(Payload),
+            false => from.deserialize_bytes(Payload),
+        }
+    }
+}
+
+/// Identifies a TCP connection for the whole run, whatever ports it reuses.
+#[data(Copy, Saved)]
+pub(crate) struct Connection {
+    pub client: NodeId,
+    /// The incarnation of the client that opened it.
+    pub incarnation: u64,
+    /// Counts the connections of that incarnation.
+    pub number: u32,
+    /// The server's port.
+    pub port: u16,
+}
+
+/// What one end of a connection says to the other. Segments arrive in order, each once.
+#[data(Saved)]
+pub(crate) enum Segment {
+    Connect {
+        from_port: u16,
+    },
+    Accept,
+    Data {
+        bytes: Bytes,
+        /// A description that only the sender could make, because it depends on earlier segments.
+        #[serde(default)]
+        note: Option<String>,
+    },
+    /// The application has read this many more bytes, so the peer may send as many.
+    Window(u32),
+    Finish,
+    Abort,
+}
+
+#[data(Saved)]
+pub(crate) struct Datagram {
+    pub from_port: u16,
+    pub to_port: u16,
+    pub bytes: Bytes,
+}
+
+/// What a TCP packet carries besides its connection.
+#[data(Saved)]
+pub(crate) enum Tcp {
+    /// A segment and its position in the stream, from 0.
+    Segment(u32, Segment),
+    /// This many segments have arrived.
+    Ack(u32),
+    /// The sender does not know the connection.
+    Reset,
+}
+
+#[data(Saved)]
+pub(crate) enum Body {
+    Udp(Datagram),
+    Tcp {
+        connection: Connection,
+        /// The incarnation of the server that answered, once the sender knows it. This stands in
+        /// for initial sequence numbers: a restarted server cannot continue an old stream.
+        server: Option<u64>,
+        tcp: Tcp,
+    },
+}
+
+/// A TCP segment or a UDP datagram in flight. Its `Debug` output is what traces show.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent, bound = "")]
+pub struct Packet<P> {
+    pub(crate) body: Body,
+    #[serde(skip)]
+    program: PhantomData<fn() -> P>,
+}
+
+impl<P> Packet<P> {
+    pub(crate) fn new(body: Body) -> Packet<P> {
+        Packet { body, program: PhantomData }
+    }
+
+    /// Returns the application's bytes, which are empty for a control segment.
+    pub fn payload(&self) -> &[u8] {
+        match &self.body {
+            Body::Udp(Datagram { bytes, .. })
+            | Body::Tcp { tcp: Tcp::Segment(_, Segment::Data { bytes, .. }), .. } => &bytes.0,
+            Body::Tcp { .. } => &[],
+        }
+    }
+}
+
+impl<P: Program> fmt::Debug for Packet<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        show(&self.body, P::describe, f)
+    }
+}
+
+fn show(
+    body: &Body,
+    custom: fn(u16, &[u8]) -> Option<String>,
+    f: &mut fmt::Formatter<'_>,
+) -> fmt::Result {
+    let (Connection { number, port, .. }, tcp) = match body {
+        Body::Udp(Datagram { to_port, bytes: Bytes(bytes), .. }) => {
+            let text = custom(*to_port, bytes).unwrap_or_else(|| describe::raw(bytes));
+            return write!(f, "udp {text}");
+        }
+        Body::Tcp { connection, tcp, .. } => (*connection, tcp),
+    };
+    write!(f, "#{number} ")?;
+    match tcp {
+        Tcp::Segment(_, Segment::Connect { .. }) => write!(f, "SYN to port {port}"),
+        Tcp::Segment(_, Segment::Accept) => f.write_str("SYN-ACK"),
+        Tcp::Segment(_, Segment::Data { bytes: Bytes(bytes), note }) => {
+            let text = custom(port, bytes).or_else(|| note.clone());
+            f.write_str(&text.unwrap_or_else(|| describe::stream(bytes)))
+        }
+        Tcp::Segment(_, Segment::Window(bytes)) => write!(f, "window +{bytes}"),
+        Tcp::Segment(_, Segment::Finish) => f.write_str("FIN"),
+        Tcp::Segment(_, Segment::Abort) | Tcp::Reset => f.write_str("RST"),
+        Tcp::Ack(segments) => write!(f, "ACK {segments}"),
+    }
+}

@@ -1,0 +1,250 @@
+//! A program as a protocol.
+
+use serde::{Deserialize, Serialize};
+use splitbrain::engine::Written;
+use splitbrain::invariants::interrupt::abandon;
+use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
+
+use crate::files::{Image, PowerFailure};
+use crate::machine::{Action, Context, Machine};
+use crate::packet::Packet;
+use crate::program::{Output, Program, enter, from_json, to_json};
+use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
+
+/// What searches and simulations both assume.
+const ASSUMPTIONS: &str = "that threads switch only at system calls, that computing takes no time, \
+    that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
+    never gives up, that peers notice a killed process only at its restart, and that directory \
+    changes, and the writes to each file, reach the disk in order";
+
+/// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(bound = "")]
+pub struct Process<P: Program> {
+    /// The program.
+    pub program: P,
+    settings: Settings,
+}
+
+#[data(Saved)]
+pub(crate) struct Settings {
+    pub hosts: Vec<String>,
+    pub late_deliveries: u8,
+    pub buffer: u32,
+    pub cpu_seconds: u32,
+}
+
+/// A timer of a node. [`Scenario::timer`] counts only [`Wake`](Timer::Wake).
+#[data(Copy, Saved)]
+pub enum Timer {
+    /// The earliest sleep or timeout of the process ends.
+    Wake,
+    /// The oldest pending `fsync` completes.
+    Fsync,
+    /// A killed process starts again.
+    Boot,
+    /// TCP acknowledges and retransmits. Only simulations set it.
+    Tcp,
+}
+
+impl<P: Program> Process<P> {
+    /// Creates a scenario with one node for each host name, without inputs, faults or invariants.
+    ///
+    /// # Panics
+    /// As [`Process::new`].
+    pub fn scenario(name: &str, program: P, hosts: &[&'static str]) -> Scenario<Process<P>> {
+        Scenario::new(name, Process::new(program, hosts), hosts.len()).names(hosts)
+    }
+
+    /// Creates the protocol for a cluster with these host names.
+    ///
+    /// # Panics
+    /// If there are no names or more than 254, if a name is repeated or is not a host name, or if
+    /// [`Program::files`] returns an invalid path.
+    pub fn new(program: P, hosts: &[&str]) -> Process<P> {
+        check_hosts(hosts);
+        for host in hosts {
+            Image::new(program.files(host)).unwrap_or_else(|why| panic!("{why}"));
+        }
+        let hosts = hosts.iter().map(ToString::to_string).collect();
+        let settings = Settings { hosts, late_deliveries: 1, buffer: 256 << 10, cpu_seconds: 10 };
+        Process { program, settings }
+    }
+
+    /// Sets how often, in a search, a packet, an input or the end of an `fsync` may reach each
+    /// process just before one of its wake-ups instead of at once. The default is 1.
+    ///
+    /// With 0 there are fewer states, but a short sleep that a packet starts always ends before a
+    /// longer one that is already running.
+    pub fn late_deliveries(&mut self, deliveries: u8) -> &mut Self {
+        self.settings.late_deliveries = deliveries;
+        self
+    }
+
+    /// Sets how many unread bytes a connection holds in each direction before writes block, and a
+    /// UDP socket before it drops datagrams. The default is 256 KiB.
+    ///
+    /// # Panics
+    /// If `bytes` is 0.
+    pub fn socket_buffer(&mut self, bytes: u32) -> &mut Self {
+        assert!(bytes > 0, "a socket buffer holds at least 1 byte");
+        self.settings.buffer = bytes;
+        self
+    }
+
+    /// Sets how much CPU time a node may use in one step before it is killed, which violates
+    /// `no-panic`. The default is 10 seconds.
+    ///
+    /// # Panics
+    /// If `seconds` is 0.
+    pub fn cpu_seconds(&mut self, seconds: u32) -> &mut Self {
+        assert!(seconds > 0, "a step needs at least 1 second of CPU time");
+        self.settings.cpu_seconds = seconds;
+        self
+    }
+
+    /// Runs `work` on the machine, and copies its effects to the outbox.
+    fn handle(
+        &self,
+        machine: &mut Machine,
+        out: &mut Outbox<Self>,
+        work: impl FnOnce(&mut Machine, &mut Context<'_>),
+    ) {
+        let (settings, me, actions) = (&self.settings, out.me(), Vec::new());
+        let mut context = Context { settings, entry: enter::<P>, me, choices: out.choices(), actions };
+        work(machine, &mut context);
+        let mut actions = context.actions;
+        machine.flush(&mut actions);
+        for action in actions {
+            match action {
+                Action::Send(to, body) => out.send(to, Packet::new(body)),
+                Action::Emit(json) => out.emit(Output::Event(from_json(&json))),
+                Action::Log(line) => out.emit(Output::Log(line)),
+                Action::Set(timer, delay) => out.set_timer(timer, delay),
+                Action::Cancel(timer) => out.cancel_timer(timer),
+            }
+        }
+    }
+
+    fn boot(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
+        self.handle(machine, out, |it, context| it.boot(to_json(&self.program), context));
+    }
+}
+
+fn check_hosts(hosts: &[&str]) {
+    assert!((1..=254).contains(&hosts.len()), "a cluster has 1 to 254 hosts, not {}", hosts.len());
+    for (at, host) in hosts.iter().enumerate() {
+        let is_letter = |it: char| it.is_ascii_lowercase();
+        let is_valid = host.starts_with(is_letter)
+            && host.chars().all(|it| is_letter(it) || it.is_ascii_digit() || "-.".contains(it));
+        assert!(
+            is_valid && *host != "localhost",
+            "`{host}` cannot be a host name: start with a letter, use only a-z, 0-9, `-` and `.`, \
+             and avoid `localhost`"
+        );
+        assert!(!hosts[..at].contains(host), "two hosts are called `{host}`");
+    }
+}
+
+impl<P: Program> PowerFailure for Outbox<Process<P>> {
+    fn survivors(&mut self, changes: usize) -> (usize, bool) {
+        let mut disk = Disk::new();
+        (0..changes).for_each(|_| self.persist(&mut disk, ()));
+        let disk = self.recover(&disk);
+        (disk.readable().count(), disk.records().last() == Some(&Written::Torn))
+    }
+
+    fn tear(&mut self, bytes: usize) -> usize {
+        // Exploration samples only 0, which is the middle.
+        (bytes / 2 + self.choices().sample(bytes as u32) as usize) % bytes
+    }
+}
+
+impl<P: Program> Protocol for Process<P> {
+    type State = Machine;
+    type Message = Packet<P>;
+    type Timer = Timer;
+    type Input = P::Input;
+    type Event = Output<P::Event>;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Machine {
+        let (hosts, nodes) = (&self.settings.hosts, out.cluster());
+        if hosts.len() != nodes {
+            abandon(format!("the cluster has {nodes} nodes, but {} host names", hosts.len()));
+        }
+        let image = Image::new(self.program.files(&hosts[out.me().index()]));
+        let mut machine = Machine::new(image.unwrap_or_else(|why| abandon(why)), out.choices());
+        self.boot(&mut machine, out);
+        machine
+    }
+
+    fn restart(&self, crashed: &Machine, out: &mut Outbox<Self>) -> Machine {
+        let mut machine = crashed.crashed();
+        machine.read_time(out.choices());
+        if out.lost_power() {
+            machine.lose_power(out);
+            self.boot(&mut machine, out);
+        } else {
+            self.handle(&mut machine, out, Machine::kill);
+        }
+        machine
+    }
+
+    fn on_message(&self, it: &mut Machine, from: NodeId, packet: Packet<P>, out: &mut Outbox<Self>) {
+        it.read_time(out.choices());
+        self.handle(it, out, |it, context| it.receive(from, packet.body, context));
+    }
+
+    fn on_timeout(&self, machine: &mut Machine, timer: Timer, out: &mut Outbox<Self>) {
+        machine.read_time(out.choices());
+        match timer {
+            Timer::Wake => self.handle(machine, out, Machine::wake),
+            Timer::Fsync => self.handle(machine, out, Machine::finish_sync),
+            Timer::Boot => self.boot(machine, out),
+            Timer::Tcp => self.handle(machine, out, |it, _| it.tick()),
+        }
+    }
+
+    fn on_input(&self, machine: &mut Machine, input: P::Input, out: &mut Outbox<Self>) {
+        machine.read_time(out.choices());
+        let input = Stimulus::Input(to_json(&input));
+        self.handle(machine, out, |it, context| it.deliver(input, context));
+    }
+
+    fn accepts(&self, _: NodeId, machine: &Machine, _: &P::Input) -> bool {
+        machine.is_running()
+    }
+
+    fn defers(&self, _: NodeId, machine: &Machine, _: NodeId, packet: &Packet<P>) -> bool {
+        machine.defers(&packet.body)
+    }
+
+    fn is_work(&self, timer: &Timer) -> bool {
+        *timer != Timer::Wake
+    }
+
+    fn action(&self, timer: &Timer) -> Option<String> {
+        let action = match timer {
+            Timer::Wake => "a timer fires",
+            Timer::Fsync => "fsync completes",
+            Timer::Boot => "the process starts",
+            Timer::Tcp => "TCP acknowledges and retransmits",
+        };
+        Some(action.to_string())
+    }
+
+    fn leaves_out(&self) -> Option<String> {
+        Some(format!(
+            "one order of threads, tasks and `select!` branches; one sequence of random numbers; \
+             no split reads or writes; no retransmission of a dropped segment; writes torn only in \
+             the middle; crashes only while all threads wait; a timeout covers up to \
+             {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances only by its \
+             own timers; late deliveries per process: at most {}, each 1 ms before a wake-up",
+            self.settings.late_deliveries
+        ))
+    }
+
+    fn assumes(&self) -> Option<String> {
+        Some(ASSUMPTIONS.to_string())
+    }
+}

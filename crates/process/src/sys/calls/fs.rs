@@ -1,0 +1,136 @@
+//! Decodes the system calls for files.
+
+use libc::*;
+
+use super::{Pointer, REALTIME_START, gather, scatter, unknown};
+use crate::kernel::fs::{Path, Status};
+use crate::kernel::{Kernel, Result, errno, unsupported};
+
+const BLOCK: usize = 4096;
+/// The time that every file reports for everything, in seconds.
+const TIMESTAMP: i64 = (REALTIME_START / 1_000_000) as i64;
+
+pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
+    let ([a, b, c, d, e, _], fd) = (arguments, arguments[0] as i32);
+    let here = |path| at(AT_FDCWD as usize, path);
+    match number {
+        SYS_open => kernel.open(here(a)?, b as i32),
+        SYS_openat => kernel.open(at(a, b)?, c as i32),
+        SYS_pread64 => kernel.read_file(fd, Pointer(b).slice_mut(c), Some(d)),
+        SYS_pwrite64 => kernel.write_file(fd, Pointer(b).slice(c), Some(d)),
+        SYS_preadv => scatter(b, c, |buffer| kernel.read_file(fd, buffer, Some(d))),
+        SYS_pwritev => kernel.write_file(fd, &gather(b, c), Some(d)),
+        SYS_lseek => kernel.seek(fd, b as isize, c as i32),
+        SYS_fsync | SYS_fdatasync => kernel.sync(fd, 0),
+        SYS_ftruncate => kernel.truncate(fd, b as isize),
+        SYS_fallocate => kernel.allocate(fd, b as i32, c.saturating_add(d)),
+        SYS_flock => kernel.lock(fd, b as i32),
+        SYS_mmap => map(kernel, arguments),
+        // Hints, and permissions, which are not stored. `sync_file_range` guarantees nothing.
+        SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => kernel.flags(fd).map(|_| 0),
+        SYS_chmod => kernel.status(here(a)?, 0).map(|_| 0),
+        SYS_umask => Ok(0o022),
+
+        SYS_stat | SYS_lstat => Ok(write_stat(&kernel.status(here(a)?, 0)?, b)),
+        SYS_fstat => Ok(write_stat(&kernel.status((fd, ""), AT_EMPTY_PATH)?, b)),
+        SYS_newfstatat => Ok(write_stat(&kernel.status(at(a, b)?, d as i32)?, c)),
+        // The standard library probes for the call with null pointers.
+        SYS_statx if e == 0 => errno(EFAULT),
+        SYS_statx => Ok(write_statx(&kernel.status(at(a, b)?, c as i32)?, e)),
+        SYS_access => access(&kernel.status(here(a)?, 0)?, b),
+        SYS_faccessat => access(&kernel.status(at(a, b)?, 0)?, c),
+        SYS_readlink => kernel.status(here(a)?, 0).and(errno(EINVAL)),
+        SYS_readlinkat => kernel.status(at(a, b)?, 0).and(errno(EINVAL)),
+
+        SYS_getdents64 => list(kernel, fd, Pointer(b).slice_mut(c as u32 as usize)),
+        SYS_mkdir => kernel.make_directory(here(a)?),
+        SYS_mkdirat => kernel.make_directory(at(a, b)?),
+        SYS_rmdir => kernel.remove(here(a)?, true),
+        SYS_unlink => kernel.remove(here(a)?, false),
+        SYS_unlinkat => kernel.remove(at(a, b)?, c as i32 & AT_REMOVEDIR != 0),
+        SYS_link => kernel.link(here(a)?, here(b)?),
+        SYS_linkat => kernel.link(at(a, b)?, at(c, d)?),
+        SYS_rename => kernel.rename(here(a)?, here(b)?, 0),
+        SYS_renameat => kernel.rename(at(a, b)?, at(c, d)?, 0),
+        SYS_renameat2 => kernel.rename(at(a, b)?, at(c, d)?, e as u32),
+        SYS_chdir => kernel.change_directory(here(a)?.1),
+        SYS_getcwd => {
+            let path = kernel.working_directory()? + "\0";
+            let Some(to) = Pointer(a).slice_mut(b).get_mut(..path.len()) else { return errno(ERANGE) };
+            to.copy_from_slice(path.as_bytes());
+            Ok(path.len())
+        }
+        _ => unknown(number),
+    }
+}
+
+fn at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
+    let path = Pointer(path).text().to_str();
+    path.map_or_else(|_| unsupported("a path that is not UTF-8"), |it| Ok((directory as i32, it)))
+}
+
+fn access(status: &Status, wanted: usize) -> Result {
+    if (wanted as u32) << 6 & !status.mode == 0 { Ok(0) } else { errno(EACCES) }
+}
+
+fn write_stat(status: &Status, to: usize) -> usize {
+    Pointer(to).fill(|it: &mut stat| {
+        (it.st_dev, it.st_ino, it.st_mode) = (1, status.inode.into(), status.mode);
+        (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, 1000, 1000);
+        (it.st_size, it.st_blksize) = (status.size as _, BLOCK as _);
+        it.st_blocks = status.size.div_ceil(512) as _;
+        [it.st_atime, it.st_mtime, it.st_ctime] = [TIMESTAMP; 3];
+    });
+    0
+}
+
+fn write_statx(status: &Status, to: usize) -> usize {
+    Pointer(to).fill(|it: &mut statx| {
+        (it.stx_mask, it.stx_dev_minor) = (STATX_BASIC_STATS, 1);
+        (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode as _);
+        (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, 1000, 1000);
+        (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK as _);
+        it.stx_blocks = status.size.div_ceil(512) as _;
+        [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] = [TIMESTAMP; 3];
+    });
+    0
+}
+
+/// Fills `buffer` with `linux_dirent64` records.
+fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
+    const NAME: usize = 19;
+    let (mut used, mut is_full) = (0, false);
+    kernel.list(fd, |name, inode, is_directory| {
+        let length = (NAME + name.len() + 1).next_multiple_of(8);
+        let Some(record) = buffer.get_mut(used..used + length) else {
+            is_full = true;
+            return false;
+        };
+        record.fill(0);
+        record[..4].copy_from_slice(&inode.to_le_bytes());
+        record[16..18].copy_from_slice(&(length as u16).to_le_bytes());
+        record[18] = if is_directory { DT_DIR } else { DT_REG };
+        record[NAME..NAME + name.len()].copy_from_slice(name.as_bytes());
+        used += length;
+        true
+    })?;
+    if used == 0 && is_full { errno(EINVAL) } else { Ok(used) }
+}
+
+/// Maps a private copy of a file. POSIX leaves open whether such a mapping sees later writes.
+fn map(kernel: &mut Kernel, [address, length, protection, flags, fd, offset]: [usize; 6]) -> Result {
+    if flags as i32 & MAP_SHARED != 0 {
+        return unsupported("a shared `mmap` of a file");
+    }
+    kernel.read_file(fd as i32, &mut [], Some(0))?;
+    let (flags, writable) = (flags as i32 | MAP_ANONYMOUS, PROT_READ | PROT_WRITE);
+    // SAFETY: the program asked for a mapping at this address (invariant 3).
+    let mapped = unsafe { mmap(address as _, length, writable, flags, -1, 0) };
+    if mapped == MAP_FAILED {
+        return errno(std::io::Error::last_os_error().raw_os_error().unwrap_or(ENOMEM));
+    }
+    kernel.read_file(fd as i32, Pointer(mapped as usize).slice_mut(length), Some(offset))?;
+    // SAFETY: this is the new mapping, which nothing refers to yet.
+    unsafe { mprotect(mapped, length, protection as i32) };
+    Ok(mapped as usize)
+}

@@ -1,0 +1,166 @@
+//! Decodes system calls. This file has those for time, threads and the process; `net` and `fs`
+//! have the rest. A call that no table knows is unsupported.
+
+#![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
+
+mod fs;
+mod net;
+
+use libc::*;
+
+use super::memory::Pointer;
+use super::node;
+use crate::kernel::descriptors::OPEN_FILES;
+use crate::kernel::threads::{PID, Wait};
+use crate::kernel::{Kernel, Result, errno, unsupported};
+use crate::wire::End;
+
+pub(super) use net::encode_address;
+
+/// The wall clock at the start of a run, in microseconds: 2024-01-01.
+const REALTIME_START: u64 = 1_704_067_200_000_000;
+/// The monotonic clock then. It is large so that programs can subtract from it.
+const MONOTONIC_START: u64 = 1_000_000_000_000;
+
+/// Returns the result of a system call, or the negative error number.
+pub(super) fn answer(number: c_long, arguments: [usize; 6]) -> isize {
+    let [a, b, c, ..] = arguments;
+    // These do not borrow the kernel.
+    match number {
+        SYS_clock_gettime => Pointer(b).write(split(clock(a as i32), 1000)),
+        SYS_gettimeofday => Pointer(a).write(split(clock(CLOCK_REALTIME), 1)),
+        SYS_time => {
+            let seconds = clock(CLOCK_REALTIME) / 1_000_000;
+            Pointer(a).write(seconds);
+            return seconds as isize;
+        }
+        SYS_exit => node::exit_thread(),
+        SYS_exit_group if a as u8 == 0 => node::end(End::Exited),
+        SYS_exit_group => node::end(End::Failed(format!("the process exited with code {}", a as u8))),
+        SYS_tgkill if c as i32 == SIGABRT => node::end(End::Failed("the process aborted".into())),
+        _ => {
+            let result = node::call(|kernel| dispatch(kernel, number, arguments));
+            return result.map_or_else(|error| -error as isize, |value| value as isize);
+        }
+    }
+    0
+}
+
+/// Reads a clock, in microseconds.
+fn clock(id: clockid_t) -> u64 {
+    match id {
+        CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_TAI => REALTIME_START + node::now(),
+        // Computing takes no time.
+        CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID => 0,
+        _ => MONOTONIC_START + node::now(),
+    }
+}
+
+/// Returns a `timespec` or a `timeval`, whose fraction has `units` per microsecond.
+fn split(micros: u64, units: u64) -> [u64; 2] {
+    [micros / 1_000_000, micros % 1_000_000 * units]
+}
+
+/// Reads a `timespec` or a `timeval` as microseconds, rounded up.
+fn duration(at: usize, units: u64) -> Option<u64> {
+    let [seconds, fraction]: [u64; 2] = Pointer(at).read()?;
+    Some(seconds.saturating_mul(1_000_000).saturating_add(fraction.div_ceil(units)))
+}
+
+/// Reads a timeout in milliseconds. A negative one never ends.
+fn milliseconds(argument: usize) -> Option<u64> {
+    u64::try_from(argument as i32).ok().map(|it| it * 1000)
+}
+
+fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
+    let [a, b, c, d, ..] = arguments;
+    match number {
+        SYS_futex => return futex(kernel, arguments),
+        SYS_getrandom => return Ok(kernel.fill_random(Pointer(a).slice_mut(b))),
+        SYS_sched_yield => kernel.yield_thread()?,
+        SYS_nanosleep => kernel.wait(Wait::Time, duration(a, 1000))?,
+        SYS_clock_nanosleep => {
+            let start = if b as i32 == TIMER_ABSTIME { clock(a as i32) } else { 0 };
+            kernel.wait(Wait::Time, duration(c, 1000).map(|it| it.saturating_sub(start)))?;
+        }
+        SYS_clock_getres => Pointer(b).write(split(1, 1000)),
+        SYS_pause => kernel.wait(Wait::Time, None)?,
+        SYS_getpid => return Ok(PID),
+        SYS_gettid => return Ok(kernel.threads.current().id),
+        SYS_getppid => return Ok(1),
+        SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid => return Ok(1000),
+        // Every node has two processors, whatever the real machine has.
+        SYS_sched_getaffinity => {
+            Pointer(c).write(0b11u64);
+            return Ok(8);
+        }
+        SYS_uname => Pointer(a).fill(|it: &mut utsname| {
+            let fields = [&mut it.sysname, &mut it.nodename, &mut it.release, &mut it.machine];
+            let texts = ["Linux", &kernel.names[kernel.me.index()], "6.1.0", "x86_64"];
+            for (field, text) in fields.into_iter().zip(texts) {
+                field[..64].iter_mut().zip(text.bytes()).for_each(|(to, byte)| *to = byte as _);
+            }
+        }),
+        SYS_prlimit64 => Pointer(d).write(match b as u32 {
+            RLIMIT_NOFILE => [OPEN_FILES as u64; 2],
+            RLIMIT_STACK => [8 << 20, RLIM_INFINITY],
+            _ => [RLIM_INFINITY; 2],
+        }),
+        // No signal is ever delivered to the program, so its handlers and masks have no effect.
+        SYS_rt_sigaction => Pointer(c).write([0u64; 4]),
+        SYS_rt_sigprocmask => Pointer(c).write(0u64),
+        SYS_sigaltstack => Pointer(b).fill(|it: &mut stack_t| it.ss_flags = SS_DISABLE),
+        // Hints to a real scheduler, and names for debuggers.
+        SYS_set_robust_list | SYS_rseq | SYS_sched_setaffinity | SYS_setpriority => {}
+        SYS_prctl if matches!(a as i32, PR_SET_NAME | PR_SET_VMA) => {}
+        // An old kernel lacks these, so callers fall back to calls that are simulated.
+        SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_sendfile | SYS_splice
+        | SYS_faccessat2 | SYS_openat2 => return errno(ENOSYS),
+        SYS_clone | SYS_fork | SYS_vfork | SYS_execve => return unsupported("a child process"),
+        _ => return net::dispatch(kernel, number, arguments),
+    }
+    Ok(0)
+}
+
+fn futex(kernel: &mut Kernel, [address, operation, value, timeout, _, mask]: [usize; 6]) -> Result {
+    let (operation, value) = (operation as i32, value as u32);
+    let matches_all = mask as i32 == FUTEX_BITSET_MATCH_ANY;
+    let start = match operation & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
+        FUTEX_WAKE => return Ok(kernel.threads.wake_futex(address, value as usize)),
+        FUTEX_WAIT => 0,
+        FUTEX_WAIT_BITSET if matches_all && operation & FUTEX_CLOCK_REALTIME != 0 => {
+            clock(CLOCK_REALTIME)
+        }
+        FUTEX_WAIT_BITSET if matches_all => clock(CLOCK_MONOTONIC),
+        other => return unsupported(format!("the `futex` operation {other}")),
+    };
+    let timeout = duration(timeout, 1000).map(|it| it.saturating_sub(start));
+    kernel.wait_futex(address, Pointer(address).read() == Some(value), timeout)
+}
+
+fn unknown(number: c_long) -> Result {
+    match syscalls::Sysno::new(number as usize) {
+        Some(call) => unsupported(format!("the system call `{}`", call.name())),
+        None => unsupported(format!("the system call {number}")),
+    }
+}
+
+/// Joins the buffers of an `iovec` array.
+fn gather(parts: usize, count: usize) -> Vec<u8> {
+    let parts = Pointer(parts).slice::<iovec>(count).iter();
+    parts.map(|it| Pointer(it.iov_base as usize).slice(it.iov_len)).collect::<Vec<_>>().concat()
+}
+
+/// Lets `read` fill one buffer, and spreads it over an `iovec` array.
+fn scatter(parts: usize, count: usize, read: impl FnOnce(&mut [u8]) -> Result) -> Result {
+    let parts = Pointer(parts).slice::<iovec>(count);
+    let mut buffer = vec![0; parts.iter().map(|it| it.iov_len).sum()];
+    let length = read(&mut buffer)?.min(buffer.len());
+    let mut rest = &buffer[..length];
+    for part in parts {
+        let (first, after) = rest.split_at(part.iov_len.min(rest.len()));
+        Pointer(part.iov_base as usize).slice_mut(first.len()).copy_from_slice(first);
+        rest = after;
+    }
+    Ok(length)
+}

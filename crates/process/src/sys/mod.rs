@@ -1,0 +1,58 @@
+//! The boundary between the harness, a node's code and the real kernel. All `unsafe` code is here.
+//!
+//! - `origin`: starts processes. Each is a fork of the *origin*, a second execution of the test
+//!   program that stops before `main`.
+//! - `filter`: the seccomp filter, and the few real system calls that pass it.
+//! - `node`: the life of a node's process, and its threads.
+//! - `symbols`: functions of libc that this crate replaces.
+//! - `calls`: decodes system calls for the simulated kernel.
+//! - `memory`: the pointers that they pass.
+//!
+//! # Invariants
+//!
+//! 1. **One real thread.** The origin never starts a thread, and the filter traps `clone`. The
+//!    threads of a node are stacks that `node` switches between. So `fork` is safe in the origin,
+//!    and the statics of `node` have no concurrent access.
+//! 2. **One borrow of the kernel.** Only `node::with_kernel` lends it, never twice at once and never
+//!    across a switch of threads.
+//! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
+//!    the call does with it. A program that breaks this crashes its node instead of getting
+//!    `EFAULT`. Only `calls` dereferences arguments, and it keeps no reference after the call.
+//! 4. **One executable.** The harness and the origin run the same file, so a function is at the same
+//!    distance from [`anchor`] in both.
+//! 5. **Closed by default.** The origin installs the filter before its first fork, and runs no node
+//!    if that fails. Afterwards a system call reaches the real kernel only if it manages anonymous
+//!    memory or comes from `filter::real`.
+
+mod calls;
+mod filter;
+mod memory;
+mod node;
+mod origin;
+mod symbols;
+
+pub(crate) use node::{next_input, report};
+pub(crate) use origin::spawn;
+
+/// The address that code addresses are relative to when they cross between processes.
+fn anchor() -> usize {
+    origin::serve as *const () as usize
+}
+
+/// Names the innermost functions of a node's stack that are not part of `std` or of this crate.
+pub(crate) fn callers(stack: &[isize]) -> Vec<String> {
+    let mut names = Vec::new();
+    for offset in stack {
+        backtrace::resolve(anchor().wrapping_add_signed(*offset) as *mut _, |symbol| {
+            names.extend(symbol.name().map(|name| format!("{name:#}")));
+        });
+    }
+    let plumbing = ["std::", "core::", "alloc::", "backtrace::", "splitbrain_process::"];
+    names.retain(|name| {
+        let path = name.trim_start_matches(['<', '&']);
+        let is_impl_of_std = name.contains(" as core::") && !name.contains("Future");
+        path.contains("::") && !is_impl_of_std && !plumbing.iter().any(|it| path.starts_with(it))
+    });
+    names.dedup();
+    names.iter().take(3).map(|name| format!("`{name}`")).collect()
+}

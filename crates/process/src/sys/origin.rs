@@ -1,0 +1,137 @@
+//! Starts the processes of nodes.
+//!
+//! On first use, the test program executes itself again. That copy, the origin, stops before `main`,
+//! so no static has been touched. It forks a node for each pair of pipes that it receives. It exits
+//! when its socket closes, however the test program ends, and the kernel then kills its nodes.
+
+use std::ffi::CStr;
+use std::io::{self, PipeReader, PipeWriter, Write};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+
+use libc::*;
+
+use super::filter::{self, RealFd, real};
+use super::{anchor, node};
+use crate::wire::{self, End, Entry, Reply};
+
+/// The `argv[0]` that makes a program the origin.
+pub(super) const NAME: &CStr = c"splitbrain-node";
+
+static ORIGIN: LazyLock<io::Result<UnixStream>> = LazyLock::new(start);
+
+/// A control message with the node's ends of its two pipes.
+#[repr(C)]
+struct Rights {
+    header: cmsghdr,
+    pipes: [i32; 2],
+}
+
+fn start() -> io::Result<UnixStream> {
+    let (ours, theirs) = UnixStream::pair()?;
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");
+    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
+    command.stdin(OwnedFd::from(theirs)).stdout(Stdio::null());
+    // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
+    // to test run. Some containers forbid this, which only matters to such programs.
+    // SAFETY: `personality` is a plain system call, so it is safe between `fork` and `exec`.
+    unsafe {
+        command.pre_exec(|| {
+            personality(ADDR_NO_RANDOMIZE as c_ulong);
+            Ok(())
+        })
+    };
+    command.spawn().map(|_| ours)
+}
+
+/// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three results.
+fn with_message(
+    mut offset: isize,
+    pipes: [i32; 2],
+    transfer: impl FnOnce(*mut msghdr) -> isize,
+) -> (isize, isize, [i32; 2]) {
+    let header =
+        cmsghdr { cmsg_len: size_of::<Rights>(), cmsg_level: SOL_SOCKET, cmsg_type: SCM_RIGHTS };
+    let mut rights = Rights { header, pipes };
+    let mut data = iovec { iov_base: (&raw mut offset).cast(), iov_len: size_of::<isize>() };
+    // SAFETY: all zeros is a valid `msghdr`.
+    let mut message: msghdr = unsafe { std::mem::zeroed() };
+    (message.msg_iov, message.msg_iovlen) = (&raw mut data, 1);
+    (message.msg_control, message.msg_controllen) = ((&raw mut rights).cast(), size_of::<Rights>());
+    (transfer(&raw mut message), offset, rights.pipes)
+}
+
+/// Starts a process that runs `entry`, and returns its pipes for requests and replies.
+pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
+    let origin = ORIGIN.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
+    let ((its_requests, requests), (replies, its_replies)) = (io::pipe()?, io::pipe()?);
+    let offset = (entry as usize).wrapping_sub(anchor()) as isize;
+    let pipes = [its_requests.as_raw_fd(), its_replies.as_raw_fd()];
+    // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.
+    let send = |message| unsafe { sendmsg(origin.as_raw_fd(), message, MSG_NOSIGNAL) };
+    while with_message(offset, pipes, |message| send(message)).0 < 0 {
+        let error = io::Error::last_os_error();
+        if error.kind() != io::ErrorKind::Interrupted {
+            return Err(error);
+        }
+    }
+    Ok((requests, replies))
+}
+
+/// The `main` function of the origin. The socket to the harness is its stdin.
+pub(super) extern "C" fn serve() -> ! {
+    // SAFETY: there is one thread (invariant 1), and the calls get valid arguments.
+    let origin = unsafe {
+        clearenv();
+        std::env::set_var("NO_COLOR", "1");
+        // Threads are not real, so more arenas would only cost memory.
+        mallopt(M_ARENA_MAX, 1);
+        // Nobody waits for nodes.
+        signal(SIGCHLD, SIG_IGN);
+        prctl(PR_SET_NAME, NAME.as_ptr());
+        getpid() as isize
+    };
+    node::prepare();
+    let filtered = filter::install();
+    // The loop does not allocate, so every node starts with the same heap.
+    loop {
+        // SAFETY: `with_message` passes a valid message.
+        let receive = |message| unsafe { real(SYS_recvmsg, [0, message as usize, 0]) };
+        let (received, offset, pipes) = with_message(0, [-1; 2], receive);
+        let [requests, replies] = pipes.map(RealFd);
+        match (received, &filtered) {
+            (..=0, _) => filter::exit(),
+            (_, Err(error)) => refuse(requests, replies, &error.to_string()),
+            // SAFETY: there is one thread (invariant 1), and no call takes a pointer. The offset is
+            // that of an `Entry` in this executable (invariant 4).
+            (_, Ok(())) => unsafe {
+                if real(SYS_fork, [0; 3]) == 0 {
+                    real(SYS_prctl, [PR_SET_PDEATHSIG as usize, SIGKILL as usize, 0]);
+                    if real(SYS_getppid, [0; 3]) != origin {
+                        filter::exit();
+                    }
+                    let entry = anchor().wrapping_add_signed(offset);
+                    node::live(std::mem::transmute::<usize, Entry>(entry), requests, replies);
+                }
+            },
+        }
+        requests.close();
+        replies.close();
+    }
+}
+
+/// Answers the first request in place of a node that must not run.
+fn refuse(mut requests: RealFd, mut replies: RealFd, why: &str) {
+    let mut frame = Vec::new();
+    // If the harness is gone, nobody needs the answer.
+    let _ = wire::read_frame(&mut requests, &mut frame);
+    let what = format!("a machine without seccomp filters ({why})");
+    let end = Some(End::Unsupported { what, stack: Vec::new() });
+    frame.clear();
+    wire::encode(&Reply { end, ..Reply::default() }, &mut frame);
+    let _ = replies.write_all(&frame);
+}

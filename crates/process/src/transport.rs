@@ -1,0 +1,175 @@
+//! Makes the segments of a connection arrive in order and once, over links that reorder, lose and
+//! duplicate them.
+//!
+//! This is the part of TCP that outlives a killed process, so it is plain data in the harness.
+//! Only simulations acknowledge and retransmit. In exploration a segment may stay in flight for any
+//! time, which already covers every effect of a retransmission.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use splitbrain::{NodeId, data};
+
+use crate::packet::{Body, Connection, Segment, Tcp};
+
+/// The number of ticks between retransmissions, once they have backed off.
+const LONGEST_BACKOFF: u32 = 16;
+
+/// This node's end of a connection.
+#[data]
+struct Endpoint {
+    peer: NodeId,
+    server: Option<u64>,
+    sent: u32,
+    received: u32,
+    /// Whether this end has sent its FIN.
+    is_finished: bool,
+    is_reset: bool,
+}
+
+#[data]
+struct Unacknowledged {
+    connection: Connection,
+    position: u32,
+    segment: Segment,
+    ticks: u32,
+}
+
+/// The segments that are ready for the process, in order.
+pub(crate) type Arrived = Vec<(Connection, Segment)>;
+
+#[data(Default)]
+pub(crate) struct Transport {
+    retransmits: bool,
+    /// Closed connections stay, so that a late duplicate cannot open them again.
+    endpoints: BTreeMap<Connection, Endpoint>,
+    /// The segments that overtook an earlier one.
+    early: BTreeMap<(Connection, Option<u64>, u32), Segment>,
+    unacknowledged: Vec<Unacknowledged>,
+    /// The connections that need an acknowledgement at the next tick.
+    owed: BTreeSet<Connection>,
+    /// The packets to send.
+    pub outgoing: Vec<(NodeId, Body)>,
+}
+
+impl Transport {
+    pub fn new(retransmits: bool) -> Transport {
+        Transport { retransmits, ..Transport::default() }
+    }
+
+    pub fn send(&mut self, peer: NodeId, connection: Connection, segment: Segment) {
+        let end = self.endpoints.entry(connection).or_insert_with(|| Endpoint::new(peer, None));
+        if end.is_reset {
+            return;
+        }
+        let position = end.sent;
+        end.sent += 1;
+        end.is_finished |= matches!(segment, Segment::Finish | Segment::Abort);
+        if self.retransmits {
+            let segment = segment.clone();
+            self.unacknowledged.push(Unacknowledged { connection, position, segment, ticks: 0 });
+        }
+        self.outgoing.push(end.packet(connection, Tcp::Segment(position, segment)));
+    }
+
+    /// Returns whether a packet has overtaken an earlier one of its connection.
+    pub fn is_early(&self, body: &Body) -> bool {
+        let Body::Tcp { connection, server, tcp: Tcp::Segment(position, _) } = body else {
+            return false;
+        };
+        self.endpoints.get(connection).is_some_and(|end| {
+            !end.is_reset && end.accepts(*server) && *position > end.received
+        })
+    }
+
+    /// Handles a packet at a node whose incarnation is `incarnation`.
+    pub fn receive(
+        &mut self,
+        incarnation: u64,
+        (from, connection, server): (NodeId, Connection, Option<u64>),
+        tcp: Tcp,
+    ) -> Arrived {
+        if let Tcp::Segment(_, Segment::Connect { .. }) = tcp {
+            let new = || Endpoint::new(from, Some(incarnation));
+            self.endpoints.entry(connection).or_insert_with(new);
+        }
+        let end = self.endpoints.get_mut(&connection).filter(|end| !end.is_reset);
+        let mut arrived = Arrived::new();
+        match (tcp, end) {
+            (Tcp::Segment(position, segment), Some(end)) if end.accepts(server) => {
+                if position > end.received {
+                    self.early.insert((connection, server, position), segment);
+                } else if position == end.received {
+                    end.server = end.server.or(server);
+                    let mut next = Some(segment);
+                    while let Some(segment) = next {
+                        arrived.push((connection, segment));
+                        end.received += 1;
+                        next = self.early.remove(&(connection, end.server, end.received));
+                    }
+                }
+                if self.retransmits {
+                    self.owed.insert(connection);
+                }
+            }
+            (Tcp::Segment(..), _) => {
+                self.outgoing.push((from, Body::Tcp { connection, server, tcp: Tcp::Reset }));
+            }
+            (Tcp::Ack(count), Some(end)) if end.server == server => {
+                self.unacknowledged.retain(|it| it.connection != connection || it.position >= count);
+            }
+            (Tcp::Reset, Some(end)) if end.server == server => {
+                end.is_reset = true;
+                self.unacknowledged.retain(|it| it.connection != connection);
+                arrived.push((connection, Segment::Abort));
+            }
+            // These belong to another incarnation.
+            (Tcp::Ack(_) | Tcp::Reset, _) => {}
+        }
+        arrived
+    }
+
+    /// Returns whether [`tick`](Transport::tick) has anything to do.
+    pub fn is_busy(&self) -> bool {
+        !self.owed.is_empty() || !self.unacknowledged.is_empty()
+    }
+
+    /// Sends acknowledgements, and retransmits with exponential backoff. Doing both on a timer keeps
+    /// them out of shrunk traces.
+    pub fn tick(&mut self) {
+        for connection in std::mem::take(&mut self.owed) {
+            let end = &self.endpoints[&connection];
+            self.outgoing.push(end.packet(connection, Tcp::Ack(end.received)));
+        }
+        for it in &mut self.unacknowledged {
+            it.ticks += 1;
+            if [4, 8].contains(&it.ticks) || it.ticks % LONGEST_BACKOFF == 0 {
+                let tcp = Tcp::Segment(it.position, it.segment.clone());
+                self.outgoing.push(self.endpoints[&it.connection].packet(it.connection, tcp));
+            }
+        }
+    }
+
+    /// Closes all established connections, as the kernel does when a process ends.
+    pub fn close_all(&mut self) {
+        let open = self.endpoints.iter().filter(|(_, end)| end.server.is_some() && !end.is_finished);
+        let open: Vec<_> = open.map(|(connection, end)| (end.peer, *connection)).collect();
+        for (peer, connection) in open {
+            self.send(peer, connection, Segment::Finish);
+        }
+    }
+}
+
+impl Endpoint {
+    fn new(peer: NodeId, server: Option<u64>) -> Endpoint {
+        Endpoint { peer, server, sent: 0, received: 0, is_finished: false, is_reset: false }
+    }
+
+    /// Returns whether a segment that names this incarnation of the server may belong here.
+    fn accepts(&self, server: Option<u64>) -> bool {
+        self.server == server || self.server.is_none() || server.is_none()
+    }
+
+    fn packet(&self, connection: Connection, tcp: Tcp) -> (NodeId, Body) {
+        (self.peer, Body::Tcp { connection, server: self.server, tcp })
+    }
+}

@@ -1,0 +1,23 @@
+//! Replaces `sys` on targets where nodes cannot run.
+
+use std::io::{self, PipeReader, PipeWriter};
+
+use crate::wire::{Effect, Entry};
+
+pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader)> {
+    let why = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
+               splitbrain-async runs on every target";
+    Err(io::Error::new(io::ErrorKind::Unsupported, why))
+}
+
+pub(crate) fn callers(_: &[isize]) -> Vec<String> {
+    Vec::new()
+}
+
+pub(crate) fn report(_: Effect) {
+    unreachable!("no node runs on this target")
+}
+
+pub(crate) fn next_input() -> Vec<u8> {
+    unreachable!("no node runs on this target")
+}

@@ -1,0 +1,113 @@
+//! What the harness and a node say to each other: one [`Reply`] for each [`Request`], in frames
+//! that start with their length.
+
+use std::io::{self, Read};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use splitbrain::NodeId;
+
+use crate::files::{Change, Image};
+use crate::packet::{Connection, Datagram, Segment};
+
+/// The function that a node runs, given its program as JSON, its id, and the host names.
+pub(crate) type Entry = fn(&[u8], NodeId, &[String]);
+
+/// The maximum number of wake-ups in a [`Stimulus::Timer`] that skips silent ones.
+pub(crate) const WAKEUPS_PER_STEP: u8 = 32;
+
+/// Everything that a process starts with.
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) struct Boot {
+    pub program: Vec<u8>,
+    pub me: NodeId,
+    pub names: Vec<String>,
+    pub incarnation: u64,
+    /// The source of random numbers. If it is 0, threads keep one order and nothing is split.
+    pub seed: u32,
+    pub files: Image,
+    pub buffer: u32,
+    pub cpu_seconds: u32,
+}
+
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) enum Stimulus {
+    Boot(Box<Boot>),
+    Segment(NodeId, Connection, Segment),
+    Datagram(NodeId, Datagram),
+    Input(Vec<u8>),
+    /// The oldest pending `fsync` completes.
+    Synced,
+    /// The node's deadline has come. If the request is earlier than that, the clock goes from one
+    /// deadline to the next until the node has an effect: tokio wakes up several times on the way
+    /// to one timeout.
+    Timer,
+}
+
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) struct Request {
+    /// The time in microseconds, unless the node's clock is already past it.
+    pub at: u64,
+    /// If not 0, the stimulus comes just before the node's wake-up of this number.
+    pub late: u8,
+    pub stimulus: Stimulus,
+}
+
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) enum Effect {
+    Segment(NodeId, Connection, Segment),
+    Datagram(NodeId, Datagram),
+    Event(Vec<u8>),
+    Log(String),
+    Change(Change),
+    /// An `fsync` of this inode starts.
+    Sync(u32),
+}
+
+/// Why a process is gone.
+#[derive(Serialize, Deserialize, Debug)]
+pub(crate) enum End {
+    Exited,
+    /// The program has a bug.
+    Failed(String),
+    /// It got this fatal signal.
+    Signal(i32),
+    /// It used more than this many seconds of CPU time in one step.
+    Spun(u32),
+    /// The program needs something that is not simulated. `stack` holds its return addresses.
+    Unsupported { what: String, stack: Vec<isize> },
+}
+
+#[derive(Serialize, Deserialize, Debug, Default)]
+pub(crate) struct Reply {
+    pub effects: Vec<Effect>,
+    pub now: u64,
+    /// The earliest time for which a thread waits.
+    pub deadline: Option<u64>,
+    /// The number of deadlines that the step skipped to.
+    pub wakeups: u8,
+    pub end: Option<End>,
+}
+
+/// Appends the frame of `value` to `bytes`.
+pub(crate) fn encode(value: &impl Serialize, bytes: &mut Vec<u8>) {
+    let start = bytes.len();
+    bytes.extend([0; 4]);
+    *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("plain data");
+    let length = u32::try_from(bytes.len() - start - 4).expect("a step has less than 4 GiB of data");
+    bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(frame: &[u8]) -> T {
+    postcard::from_bytes(&frame[4..]).expect("both sides are the same executable")
+}
+
+/// Replaces `frame` with the next one.
+pub(crate) fn read_frame(from: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<()> {
+    let mut length = [0; 4];
+    from.read_exact(&mut length)?;
+    frame.clear();
+    frame.resize(4 + u32::from_le_bytes(length) as usize, 0);
+    frame[..4].copy_from_slice(&length);
+    from.read_exact(&mut frame[4..])
+}
