@@ -25,11 +25,24 @@ pub(crate) type Name = (u32, String);
 #[data(Saved)]
 pub(crate) enum Change {
     /// Allocates an empty inode without a name.
-    Create { inode: u32, is_directory: bool },
-    Write { inode: u32, offset: usize, bytes: Bytes },
-    Resize { inode: u32, length: usize },
+    Create {
+        inode: u32,
+        is_directory: bool,
+    },
+    Write {
+        inode: u32,
+        offset: usize,
+        bytes: Bytes,
+    },
+    Resize {
+        inode: u32,
+        length: usize,
+    },
     /// Atomically removes a name, points a name to an inode, or both.
-    Relink { remove: Option<Name>, add: Option<(Name, u32)> },
+    Relink {
+        remove: Option<Name>,
+        add: Option<(Name, u32)>,
+    },
 }
 
 /// The inodes of a file system, by number.
@@ -252,7 +265,8 @@ impl Files {
         for changes in std::mem::take(&mut self.unsynced).into_values() {
             let (kept, is_torn) = failure.survivors(changes.len());
             changes[..kept].iter().for_each(|change| self.durable.apply(change));
-            if is_torn && let Change::Write { inode, offset, bytes: Bytes(bytes) } = &changes[kept] {
+            if is_torn && let Change::Write { inode, offset, bytes: Bytes(bytes) } = &changes[kept]
+            {
                 let bytes = Bytes(bytes[..failure.tear(bytes.len())].to_vec());
                 self.durable.apply(&Change::Write { inode: *inode, offset: *offset, bytes });
             }

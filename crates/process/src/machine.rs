@@ -135,7 +135,14 @@ impl Machine {
     /// Returns the machine after a crash, without a process.
     pub(crate) fn crashed(&self) -> Machine {
         let incarnation = self.incarnation + 1;
-        Machine { history: None, incarnation, deadline: None, late: 0, is_ticking: false, ..self.clone() }
+        Machine {
+            history: None,
+            incarnation,
+            deadline: None,
+            late: 0,
+            is_ticking: false,
+            ..self.clone()
+        }
     }
 
     /// Finishes the crash as a power failure: connections vanish, and unsynced writes may be lost.
@@ -164,14 +171,17 @@ impl Machine {
 
     pub(crate) fn receive(&mut self, from: NodeId, body: Body, context: &mut Context<'_>) {
         let (connection, server, tcp) = match body {
-            Body::Udp(datagram) => return self.deliver(Stimulus::Datagram(from, datagram), context),
+            Body::Udp(datagram) => {
+                return self.deliver(Stimulus::Datagram(from, datagram), context);
+            }
             Body::Tcp { connection, server, tcp } => (connection, server, tcp),
         };
         let arrived = self.transport.receive(self.incarnation, (from, connection, server), tcp);
         for (connection, segment) in arrived {
             if self.is_running() {
                 self.deliver(Stimulus::Segment(from, connection, segment), context);
-            } else if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment {
+            } else if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment
+            {
                 self.transport.send(from, connection, Segment::Abort);
             }
         }

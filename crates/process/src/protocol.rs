@@ -111,7 +111,8 @@ impl<P: Program> Process<P> {
         work: impl FnOnce(&mut Machine, &mut Context<'_>),
     ) {
         let (settings, me, actions) = (&self.settings, out.me(), Vec::new());
-        let mut context = Context { settings, entry: enter::<P>, me, choices: out.choices(), actions };
+        let mut context =
+            Context { settings, entry: enter::<P>, me, choices: out.choices(), actions };
         work(machine, &mut context);
         let mut actions = context.actions;
         machine.flush(&mut actions);
@@ -190,7 +191,13 @@ impl<P: Program> Protocol for Process<P> {
         machine
     }
 
-    fn on_message(&self, it: &mut Machine, from: NodeId, packet: Packet<P>, out: &mut Outbox<Self>) {
+    fn on_message(
+        &self,
+        it: &mut Machine,
+        from: NodeId,
+        packet: Packet<P>,
+        out: &mut Outbox<Self>,
+    ) {
         it.read_time(out.choices());
         self.handle(it, out, |it, context| it.receive(from, packet.body, context));
     }

@@ -76,9 +76,9 @@ impl Transport {
         let Body::Tcp { connection, server, tcp: Tcp::Segment(position, _) } = body else {
             return false;
         };
-        self.endpoints.get(connection).is_some_and(|end| {
-            !end.is_reset && end.accepts(*server) && *position > end.received
-        })
+        self.endpoints
+            .get(connection)
+            .is_some_and(|end| !end.is_reset && end.accepts(*server) && *position > end.received)
     }
 
     /// Handles a packet at a node whose incarnation is `incarnation`.
@@ -115,7 +115,8 @@ impl Transport {
                 self.outgoing.push((from, Body::Tcp { connection, server, tcp: Tcp::Reset }));
             }
             (Tcp::Ack(count), Some(end)) if end.server == server => {
-                self.unacknowledged.retain(|it| it.connection != connection || it.position >= count);
+                self.unacknowledged
+                    .retain(|it| it.connection != connection || it.position >= count);
             }
             (Tcp::Reset, Some(end)) if end.server == server => {
                 end.is_reset = true;
@@ -151,7 +152,8 @@ impl Transport {
 
     /// Closes all established connections, as the kernel does when a process ends.
     pub fn close_all(&mut self) {
-        let open = self.endpoints.iter().filter(|(_, end)| end.server.is_some() && !end.is_finished);
+        let open =
+            self.endpoints.iter().filter(|(_, end)| end.server.is_some() && !end.is_finished);
         let open: Vec<_> = open.map(|(connection, end)| (end.peer, *connection)).collect();
         for (peer, connection) in open {
             self.send(peer, connection, Segment::Finish);

@@ -75,7 +75,10 @@ pub(crate) enum End {
     /// It used more than this many seconds of CPU time in one step.
     Spun(u32),
     /// The program needs something that is not simulated. `stack` holds its return addresses.
-    Unsupported { what: String, stack: Vec<isize> },
+    Unsupported {
+        what: String,
+        stack: Vec<isize>,
+    },
 }
 
 #[derive(Serialize, Deserialize, Debug, Default)]
@@ -94,7 +97,8 @@ pub(crate) fn encode(value: &impl Serialize, bytes: &mut Vec<u8>) {
     let start = bytes.len();
     bytes.extend([0; 4]);
     *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("plain data");
-    let length = u32::try_from(bytes.len() - start - 4).expect("a step has less than 4 GiB of data");
+    let length =
+        u32::try_from(bytes.len() - start - 4).expect("a step has less than 4 GiB of data");
     bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
 }
 

@@ -116,7 +116,9 @@ impl Kernel {
             Object::Random => Ok(self.fill_random(buffer)),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.0.min(buffer.len())),
             Object::File(_) => self.read_file(fd, buffer, None),
-            Object::Counter(0) if buffer.len() >= 8 => self.or_block(id, (true, None), errno(EAGAIN)),
+            Object::Counter(0) if buffer.len() >= 8 => {
+                self.or_block(id, (true, None), errno(EAGAIN))
+            }
             Object::Counter(count) if buffer.len() >= 8 => {
                 buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
                 Ok(8)

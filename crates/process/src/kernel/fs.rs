@@ -102,7 +102,10 @@ impl Kernel {
                 "." => Place { name: None, inode: Some(directory) },
                 ".." => Place { name: None, inode: image.parents(directory).next().or(Some(ROOT)) },
                 _ if name.len() > 255 => return errno(ENAMETOOLONG),
-                _ => Place { name: Some((directory, name.into())), inode: image.child(directory, name) },
+                _ => Place {
+                    name: Some((directory, name.into())),
+                    inode: image.child(directory, name),
+                },
             };
         }
         match place.inode {
@@ -164,7 +167,8 @@ impl Kernel {
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
             // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
-            let offset = if flags & O_APPEND != 0 { self.size(inode) } else { at.unwrap_or(offset) };
+            let offset =
+                if flags & O_APPEND != 0 { self.size(inode) } else { at.unwrap_or(offset) };
             check_size(offset.saturating_add(bytes.len()))?;
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
             if at.is_none() {
@@ -244,7 +248,9 @@ impl Kernel {
                 && it.lock != LOCK_UN && [it.lock, wanted].contains(&LOCK_EX))
         });
         match wanted {
-            LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => return errno(EWOULDBLOCK),
+            LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => {
+                return errno(EWOULDBLOCK);
+            }
             LOCK_SH | LOCK_EX if conflicts => return self.wait_for_io(),
             LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = wanted,
             _ => return errno(EINVAL),
@@ -260,7 +266,11 @@ impl Kernel {
                 match &self.table.get(self.table.id(fd)?).object {
                     Object::File(file) => file.inode,
                     Object::Socket(socket) if socket.local_address().is_err() => {
-                        return special(if self.flags(fd)? & O_RDWR == 0 { S_IFIFO } else { S_IFSOCK });
+                        return special(if self.flags(fd)? & O_RDWR == 0 {
+                            S_IFIFO
+                        } else {
+                            S_IFSOCK
+                        });
                     }
                     Object::Socket(_) => return special(S_IFSOCK),
                     _ => return special(S_IFCHR),
@@ -325,7 +335,9 @@ impl Kernel {
 
     pub fn link(&mut self, from: Path<'_>, to: Path<'_>) -> Result {
         let inode = self.locate(from)?.existing()?;
-        let Place { name: Some(name), inode: None } = self.locate(to)? else { return errno(EEXIST) };
+        let Place { name: Some(name), inode: None } = self.locate(to)? else {
+            return errno(EEXIST);
+        };
         if self.is_directory(inode) {
             return errno(EPERM);
         }

@@ -39,7 +39,8 @@ impl Http2 {
         let mut buffer = std::mem::take(&mut self.frame);
         buffer.extend(&bytes[skipped..]);
         let (mut rest, mut messages, mut control) = (&buffer[..], Vec::new(), Vec::new());
-        while let Some((&[a, b, c, kind, flags, ..], after)) = rest.split_first_chunk::<FRAME_HEADER>()
+        while let Some((&[a, b, c, kind, flags, ..], after)) =
+            rest.split_first_chunk::<FRAME_HEADER>()
             && let Some((payload, after)) =
                 after.split_at_checked(u32::from_be_bytes([0, a, b, c]) as usize)
         {
@@ -71,11 +72,12 @@ impl Http2 {
             return None;
         }
         let headers = self.decoder.decode(&std::mem::take(&mut self.block)).unwrap_or_default();
-        let shown = [":method", ":path", ":status", "grpc-status"].into_iter().filter_map(|wanted| {
-            let (_, value) = headers.iter().find(|(name, _)| name == wanted.as_bytes())?;
-            let label = if wanted.starts_with(':') { "" } else { "grpc-status " };
-            Some(format!("{label}{}", String::from_utf8_lossy(value)))
-        });
+        let shown =
+            [":method", ":path", ":status", "grpc-status"].into_iter().filter_map(|wanted| {
+                let (_, value) = headers.iter().find(|(name, _)| name == wanted.as_bytes())?;
+                let label = if wanted.starts_with(':') { "" } else { "grpc-status " };
+                Some(format!("{label}{}", String::from_utf8_lossy(value)))
+            });
         let shown: Vec<String> = shown.collect();
         Some(if shown.is_empty() { "HEADERS".to_string() } else { shown.join(" ") })
     }
@@ -99,6 +101,9 @@ mod tests {
         let mut http2 = Http2::detect(&[0, 0, 0, 4, 0, 0, 0, 0, 0]).expect("SETTINGS");
         assert_eq!(http2.describe(&[0, 0, 1, 1, END_HEADERS, 0, 0, 0, 1]), "h2 part of a frame");
         let trailers = [&[0, 0, 15, 1, END_HEADERS, 0, 0, 0, 1, 0, 11][..], b"grpc-status\x015"];
-        assert_eq!(http2.describe(&[&[0x88], &trailers.concat()[..]].concat()), "h2 200 grpc-status 5");
+        assert_eq!(
+            http2.describe(&[&[0x88], &trailers.concat()[..]].concat()),
+            "h2 200 grpc-status 5"
+        );
     }
 }

@@ -22,7 +22,11 @@ impl Kernel {
             Object::Socket(socket) => socket.readiness(),
             Object::Counter(0) | Object::Log => EPOLLOUT,
             Object::Epoll(interests) => {
-                if interests.iter().any(|it| self.pending(it) != 0) { EPOLLIN } else { 0 }
+                if interests.iter().any(|it| self.pending(it) != 0) {
+                    EPOLLIN
+                } else {
+                    0
+                }
             }
             Object::Counter(_) | Object::Null | Object::Random | Object::File(_) => {
                 EPOLLIN | EPOLLOUT
@@ -39,7 +43,11 @@ impl Kernel {
             }
             _ => false,
         };
-        if is_spent { 0 } else { self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP) }
+        if is_spent {
+            0
+        } else {
+            self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP)
+        }
     }
 
     /// Returns the result of `poll` for one descriptor. Its event bits equal those of `epoll`.
@@ -83,7 +91,12 @@ impl Kernel {
         Ok(0)
     }
 
-    pub fn wait_epoll(&mut self, fd: i32, ready: &mut [epoll_event], timeout: Option<u64>) -> Result {
+    pub fn wait_epoll(
+        &mut self,
+        fd: i32,
+        ready: &mut [epoll_event],
+        timeout: Option<u64>,
+    ) -> Result {
         let epoll = self.table.id(fd)?;
         let mut interests = std::mem::take(self.interests(epoll)?);
         let (mut count, mut visited) = (0, 0);

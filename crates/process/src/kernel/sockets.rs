@@ -37,7 +37,10 @@ pub(super) enum State {
     /// Holds the connections that wait for `accept`.
     Listening(VecDeque<Id>),
     Stream(Stream),
-    Udp { queue: VecDeque<(SocketAddrV4, Vec<u8>)>, bytes: usize },
+    Udp {
+        queue: VecDeque<(SocketAddrV4, Vec<u8>)>,
+        bytes: usize,
+    },
 }
 
 pub(crate) struct Socket {
@@ -122,7 +125,9 @@ impl Kernel {
     }
 
     pub(super) fn socket_at(&mut self, id: Id) -> &mut Socket {
-        let Object::Socket(socket) = &mut self.table.edit(id).object else { unreachable!("a socket") };
+        let Object::Socket(socket) = &mut self.table.edit(id).object else {
+            unreachable!("a socket")
+        };
         socket
     }
 
@@ -161,10 +166,14 @@ impl Kernel {
     pub fn open_socket(&mut self, domain: i32, kind: i32, protocol: i32) -> Result {
         let state = match (domain, kind & 0xf, protocol) {
             (AF_INET, SOCK_STREAM, 0 | IPPROTO_TCP) => State::Fresh,
-            (AF_INET, SOCK_DGRAM, 0 | IPPROTO_UDP) => State::Udp { queue: VecDeque::new(), bytes: 0 },
+            (AF_INET, SOCK_DGRAM, 0 | IPPROTO_UDP) => {
+                State::Udp { queue: VecDeque::new(), bytes: 0 }
+            }
             (AF_INET6, ..) => return unsupported("an IPv6 socket"),
             (AF_UNIX, ..) => return unsupported("a named Unix socket"),
-            _ => return unsupported(format!("a socket of domain {domain} and type {}", kind & 0xf)),
+            _ => {
+                return unsupported(format!("a socket of domain {domain} and type {}", kind & 0xf));
+            }
         };
         Ok(self.table.open(Socket::object(state, None), O_RDWR | kind & O_NONBLOCK))
     }
@@ -188,7 +197,9 @@ impl Kernel {
             // As with `SO_REUSEADDR`, a connection does not keep a listener from its port.
             let conflict = self.find_socket(|other| {
                 let counts = is_ephemeral || !matches!(other.state, State::Stream(_));
-                counts && other.is_udp() == is_udp && other.local.is_some_and(|it| overlap(it, wanted))
+                counts
+                    && other.is_udp() == is_udp
+                    && other.local.is_some_and(|it| overlap(it, wanted))
             });
             if conflict.is_none() {
                 self.socket(fd)?.local = Some(wanted);
@@ -312,7 +323,9 @@ impl Kernel {
             (SOL_SOCKET, SO_TYPE) => SOCK_STREAM,
             (SOL_SOCKET, SO_RCVBUF | SO_SNDBUF) => buffer,
             _ if INERT_OPTIONS.contains(&option) => *socket.options.get(&option).unwrap_or(&0),
-            (level, name) => return unsupported(format!("the socket option {name} of level {level}")),
+            (level, name) => {
+                return unsupported(format!("the socket option {name} of level {level}"));
+            }
         })
     }
 }

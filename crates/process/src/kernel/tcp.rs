@@ -141,7 +141,8 @@ impl Kernel {
         let is_new = matches!(self.socket(fd)?.state, State::Fresh);
         if is_new {
             let (peer, source, ip) = self.route(id, *to.ip())?;
-            let (from, to) = (with_source(self.bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
+            let (from, to) =
+                (with_source(self.bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
             let end = End { connection: self.new_connection(to.port()), is_client: true, peer };
             let state = self.new_stream(end, Phase::Connecting, false);
             let socket = self.socket_at(id);

@@ -152,7 +152,12 @@ impl Kernel {
     }
 
     /// `is_unchanged` says whether the futex still has the expected value.
-    pub fn wait_futex(&mut self, address: usize, is_unchanged: bool, timeout: Option<u64>) -> Result {
+    pub fn wait_futex(
+        &mut self,
+        address: usize,
+        is_unchanged: bool,
+        timeout: Option<u64>,
+    ) -> Result {
         let call = self.threads.current().call;
         if call.is_woken {
             return Ok(0);

@@ -24,6 +24,8 @@
 //!    if that fails. Afterwards a system call reaches the real kernel only if it manages anonymous
 //!    memory or comes from `filter::real`.
 
+#![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
+
 mod calls;
 mod filter;
 mod memory;

@@ -7,7 +7,9 @@
 use std::arch::{asm, naked_asm};
 use std::io::{BufReader, BufWriter, Write};
 use std::ptr::null_mut;
-use std::sync::atomic::{AtomicBool, AtomicI32, AtomicPtr, AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{
+    AtomicBool, AtomicI32, AtomicPtr, AtomicU32, AtomicU64, Ordering::Relaxed,
+};
 
 use libc::*;
 
@@ -214,7 +216,9 @@ extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_void) {
     let arguments = [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9];
     let arguments = arguments.map(|register| registers[register as usize] as usize);
     registers[REG_RAX as usize] = match registers[REG_RAX as usize] {
-        SYS_clone if arguments[0] & CLONE_THREAD as usize != 0 => start_thread(registers, arguments),
+        SYS_clone if arguments[0] & CLONE_THREAD as usize != 0 => {
+            start_thread(registers, arguments)
+        }
         number => calls::answer(number, arguments),
     } as i64;
 }
@@ -301,7 +305,10 @@ unsafe extern "C" fn enter_thread() {
 }
 
 /// Handles the `clone` of `pthread_create`.
-fn start_thread(registers: &[i64; 23], [flags, stack, parent_tid, tid, tls, _]: [usize; 6]) -> isize {
+fn start_thread(
+    registers: &[i64; 23],
+    [flags, stack, parent_tid, tid, tls, _]: [usize; 6],
+) -> isize {
     let needed = (CLONE_VM | CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID) as usize;
     if flags & needed != needed {
         let what = "a thread that `pthread_create` did not start".to_string();

@@ -27,7 +27,9 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_flock => kernel.lock(fd, b as i32),
         SYS_mmap => map(kernel, arguments),
         // Hints, and permissions, which are not stored. `sync_file_range` guarantees nothing.
-        SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => kernel.flags(fd).map(|_| 0),
+        SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => {
+            kernel.flags(fd).map(|_| 0)
+        }
         SYS_chmod => kernel.status(here(a)?, 0).map(|_| 0),
         SYS_umask => Ok(0o022),
 
@@ -56,7 +58,9 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_chdir => kernel.change_directory(here(a)?.1),
         SYS_getcwd => {
             let path = kernel.working_directory()? + "\0";
-            let Some(to) = Pointer(a).slice_mut(b).get_mut(..path.len()) else { return errno(ERANGE) };
+            let Some(to) = Pointer(a).slice_mut(b).get_mut(..path.len()) else {
+                return errno(ERANGE);
+            };
             to.copy_from_slice(path.as_bytes());
             Ok(path.len())
         }
@@ -118,7 +122,10 @@ fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
 }
 
 /// Maps a private copy of a file. POSIX leaves open whether such a mapping sees later writes.
-fn map(kernel: &mut Kernel, [address, length, protection, flags, fd, offset]: [usize; 6]) -> Result {
+fn map(
+    kernel: &mut Kernel,
+    [address, length, protection, flags, fd, offset]: [usize; 6],
+) -> Result {
     if flags as i32 & MAP_SHARED != 0 {
         return unsupported("a shared `mmap` of a file");
     }

@@ -1,8 +1,6 @@
 //! Decodes system calls. This file has those for time, threads and the process; `net` and `fs`
 //! have the rest. A call that no table knows is unsupported.
 
-#![allow(non_upper_case_globals, reason = "libc's names of system calls are matched on")]
-
 mod fs;
 mod net;
 
@@ -36,7 +34,9 @@ pub(super) fn answer(number: c_long, arguments: [usize; 6]) -> isize {
         }
         SYS_exit => node::exit_thread(),
         SYS_exit_group if a as u8 == 0 => node::end(End::Exited),
-        SYS_exit_group => node::end(End::Failed(format!("the process exited with code {}", a as u8))),
+        SYS_exit_group => {
+            node::end(End::Failed(format!("the process exited with code {}", a as u8)))
+        }
         SYS_tgkill if c as i32 == SIGABRT => node::end(End::Failed("the process aborted".into())),
         _ => {
             let result = node::call(|kernel| dispatch(kernel, number, arguments));

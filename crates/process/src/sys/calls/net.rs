@@ -28,7 +28,8 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
 
         SYS_epoll_create | SYS_epoll_create1 => Ok(kernel.open_epoll()),
         SYS_epoll_ctl => {
-            let event = Pointer(if b as i32 == EPOLL_CTL_DEL { 0 } else { d }).read::<epoll_event>();
+            let event =
+                Pointer(if b as i32 == EPOLL_CTL_DEL { 0 } else { d }).read::<epoll_event>();
             let event = event.map_or((0, 0), |it| (it.events as i32, it.u64));
             kernel.control_epoll(fd, b as i32, c as i32, event)
         }
@@ -121,7 +122,8 @@ fn send_message(kernel: &mut Kernel, fd: i32, header: Pointer, flags: i32) -> Re
     if header.msg_controllen != 0 {
         return unsupported("`sendmsg` with control messages");
     }
-    let to = (header.msg_namelen != 0).then(|| read_address(header.msg_name as usize)).transpose()?;
+    let to =
+        (header.msg_namelen != 0).then(|| read_address(header.msg_name as usize)).transpose()?;
     kernel.send(fd, &gather(header.msg_iov as usize, header.msg_iovlen), to, flags)
 }
 
@@ -152,7 +154,13 @@ fn set_option(kernel: &mut Kernel, fd: i32, option: (i32, i32), value: usize) ->
     Ok(0)
 }
 
-fn get_option(kernel: &mut Kernel, fd: i32, option: (i32, i32), to: Pointer, size: Pointer) -> Result {
+fn get_option(
+    kernel: &mut Kernel,
+    fd: i32,
+    option: (i32, i32),
+    to: Pointer,
+    size: Pointer,
+) -> Result {
     let socket = kernel.socket(fd)?;
     let timeout = match option {
         (SOL_SOCKET, SO_RCVTIMEO) => socket.receive_timeout,

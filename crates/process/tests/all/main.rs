@@ -1,0 +1,44 @@
+//! The tests of `splitbrain-process`, as one program.
+
+#![cfg(supported)]
+
+mod determinism;
+mod failures;
+mod isolation;
+mod planted;
+mod real_kernel;
+mod semantics;
+
+use splitbrain::{Goal, Invariant, Observed, Scenario, broken};
+use splitbrain_process::{Output, Process, Program};
+
+/// Returns `full` with `THOROUGH=1`, and otherwise `quick`.
+fn effort(quick: u64, full: u64) -> u64 {
+    if std::env::var_os("THOROUGH").is_some_and(|it| it == "1") { full } else { quick }
+}
+
+/// A scenario whose nodes emit `Ok` for progress, which must happen, and `Err` for a violation of
+/// `correct`.
+fn scenario<P: Program<Event = Result<String, String>>>(
+    program: P,
+    hosts: &[&'static str],
+) -> Scenario<Process<P>> {
+    let correct = |(): &mut (), seen: &Observed<'_, Process<P>>| match seen {
+        Observed::Event { event: Output::Event(Err(why)), .. } => broken(why.clone()),
+        _ => Ok(()),
+    };
+    Process::scenario("test", program, hosts)
+        .invariant(Invariant::history("correct", "No node reports an error.", (), correct))
+        .goal(progress())
+}
+
+fn progress<P: Program<Event = Result<String, String>>>() -> Goal<Process<P>> {
+    Goal::event("progress", "A node reports progress.", |it| matches!(it, Output::Event(Ok(_))))
+}
+
+/// Returns a command that runs one ignored test of this program in a new process.
+fn child(test: &str) -> std::process::Command {
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    command.args([test, "--exact", "--ignored", "--nocapture"]);
+    command
+}

@@ -1,0 +1,256 @@
+//! Runs the same random calls in a node and on the real kernel, and compares every result.
+
+use std::fmt::Debug;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::time::Duration;
+
+use splitbrain::{NodeId, RawNode, data};
+use splitbrain_process::{Host, Output, Process, Program, Timer};
+
+#[data(Copy, Saved)]
+enum Layer {
+    Files,
+    Tcp,
+    Udp,
+    Pair,
+}
+
+/// A source of calls, and the record of their results.
+struct Script {
+    state: u64,
+    results: Vec<String>,
+    /// How long the real kernel gets to deliver what a call has sent.
+    patience: Duration,
+}
+
+impl Script {
+    fn below(&mut self, n: u64) -> u64 {
+        self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (self.state >> 33) % n
+    }
+
+    fn bytes(&mut self) -> Vec<u8> {
+        (0..=self.below(9)).map(|_| self.below(256) as u8).collect()
+    }
+
+    fn note<T: Debug>(&mut self, call: impl Debug, result: io::Result<T>) {
+        self.results.push(format!("{call:?}: {:?}", result.map_err(|it| it.raw_os_error())));
+    }
+
+    fn read(&mut self, call: &str, read: impl FnOnce(&mut [u8]) -> io::Result<usize>) {
+        let mut buffer = vec![0; 1 + self.below(12) as usize];
+        let result = read(&mut buffer).map(|length| buffer[..length].to_vec());
+        self.note(call, result);
+    }
+
+    /// Records what `poll` reports for a socket.
+    #[allow(unsafe_code)]
+    fn poll(&mut self, socket: &impl AsRawFd) {
+        let events = libc::POLLIN | libc::POLLOUT | libc::POLLRDHUP;
+        let mut entry = libc::pollfd { fd: socket.as_raw_fd(), events, revents: 0 };
+        // SAFETY: the pointer is to one entry.
+        unsafe { libc::poll(&mut entry, 1, 0) };
+        self.note("poll", Ok(entry.revents));
+    }
+
+    fn files(&mut self, root: &Path) {
+        const NAMES: [&str; 8] = ["a", "b", "d", "e", "d/a", "d/e", "d/e/a", "d/../b"];
+        let mut open: [Option<File>; 3] = Default::default();
+        for _ in 0..150 {
+            let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
+            let [one, other] = names.map(|name| root.join(name));
+            let (slot, at, bytes) = (self.below(3) as usize, self.below(20), self.bytes());
+            match (self.below(22), &mut open[slot]) {
+                (0, _) => self.note(("mkdir", names), fs::create_dir(one)),
+                (1, _) => self.note(("rmdir", names), fs::remove_dir(one)),
+                (2, _) => self.note(("unlink", names), fs::remove_file(one)),
+                (3, _) => self.note(("rename", names), fs::rename(one, other)),
+                (4, _) => self.note(("link", names), fs::hard_link(one, other)),
+                (5, _) => self.note(("read", names), fs::read(one)),
+                (6, _) => {
+                    let names = fs::read_dir(one).map(|it| it.map(|it| it.unwrap().file_name()));
+                    self.note("list", names.map(Iterator::collect::<std::collections::BTreeSet<_>>));
+                }
+                (7, _) => {
+                    let status = fs::metadata(one).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
+                    self.note(("stat", names), status);
+                }
+                (8..=10, _) | (_, None) => {
+                    let flags = [2, 4, 4, 4, 6].map(|n| self.below(n) == 0);
+                    let mut options = OpenOptions::new();
+                    options.read(flags[0] || flags[1]).write(!flags[1]).create(!flags[1]);
+                    options.append(flags[2]).truncate(flags[3]).create_new(flags[4]);
+                    let opened = options.open(one).map(|file| {
+                        // Offsets in a directory depend on the file system.
+                        open[slot] = file.metadata().unwrap().is_file().then_some(file);
+                    });
+                    self.note(("open", names, flags), opened);
+                }
+                (11 | 12, Some(file)) => self.note("write", file.write(&bytes)),
+                (13, Some(file)) => self.note("pwrite", file.write_at(&bytes, at)),
+                (14, Some(file)) => self.read("read", |buffer| file.read(buffer)),
+                (15, Some(file)) => self.read("pread", |buffer| file.read_at(buffer, at)),
+                (16, Some(file)) => self.note("seek", file.seek(SeekFrom::End(at as i64 - 10))),
+                (17, Some(file)) => self.note("truncate", file.set_len(at)),
+                (18, Some(file)) => self.note("lock", Ok(file.try_lock().is_ok())),
+                (19, Some(file)) => self.note("share", Ok(file.try_lock_shared().is_ok())),
+                (20, Some(file)) if at == 0 => self.note("sync", file.sync_data()),
+                (_, Some(file)) => self.note("position", file.stream_position()),
+            }
+        }
+    }
+
+    fn tcp(&mut self) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        self.note("bind again", TcpListener::bind(address).map(drop));
+        for _ in 0..4 {
+            let client = TcpStream::connect(address).unwrap();
+            let mut ends = [Some(client), Some(listener.accept().unwrap().0)];
+            ends.iter().flatten().for_each(|it| it.set_nonblocking(true).unwrap());
+            ends.iter().flatten().for_each(|it| it.set_nodelay(true).unwrap());
+            for _ in 0..25 {
+                let (side, bytes) = (self.below(2) as usize, self.bytes());
+                let Some(end) = &mut ends[side] else { continue };
+                self.note("side", Ok(side));
+                match self.below(20) {
+                    0..=4 => self.note("write", end.write(&bytes)),
+                    5..=9 => self.read("read", |buffer| end.read(buffer)),
+                    10 => self.read("peek", |buffer| end.peek(buffer)),
+                    11 => self.note("shutdown", end.shutdown(Shutdown::Write)),
+                    12 | 13 => self.note("close", Ok(ends[side].take().is_some())),
+                    14 => self.note("error", end.take_error().map(|it| it.map(|it| it.kind()))),
+                    15 => self.note("peer", end.peer_addr().map(drop)),
+                    _ => self.poll(end),
+                }
+                std::thread::sleep(self.patience);
+            }
+        }
+        listener.set_nonblocking(true).unwrap();
+        assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    }
+
+    fn udp(&mut self) {
+        let sockets = [(); 3].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let addresses = sockets.each_ref().map(|it| it.local_addr().unwrap());
+        sockets.iter().for_each(|it| it.set_nonblocking(true).unwrap());
+        for _ in 0..60 {
+            let (socket, to) = (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
+            let bytes = self.bytes();
+            match self.below(10) {
+                0..=2 => self.note("send to", socket.send_to(&bytes[1..], to)),
+                3 => self.note("send", socket.send(&bytes)),
+                4 => self.note("too long", socket.send_to(&[0; 65_508], to)),
+                5 => self.read("peek", |buffer| socket.peek(buffer)),
+                6 => self.poll(socket),
+                7 => self.read("receive", |buffer| socket.recv(buffer)),
+                _ => {
+                    let from = socket.recv_from(&mut [0; 4]);
+                    self.note("from", from.map(|(n, from)| (n, addresses.map(|it| it == from))));
+                }
+            }
+            std::thread::sleep(self.patience);
+        }
+    }
+
+    fn pair(&mut self) {
+        let mut ends: [UnixStream; 2] = UnixStream::pair().unwrap().into();
+        let (mut reader, mut writer) = io::pipe().unwrap();
+        ends.iter().for_each(|it| it.set_nonblocking(true).unwrap());
+        for _ in 0..40 {
+            let (end, bytes) = (&mut ends[self.below(2) as usize], self.bytes());
+            match self.below(20) {
+                0..=6 => self.note("write", end.write(&bytes)),
+                7..=12 => self.read("read", |buffer| end.read(buffer)),
+                13 => self.note("shutdown", end.shutdown(Shutdown::Write)),
+                14..=16 => self.note("write to pipe", writer.write(&bytes)),
+                _ => self.poll(end),
+            }
+        }
+        drop(writer);
+        let mut all = Vec::new();
+        self.note("drain pipe", reader.read_to_end(&mut all).map(|_| all));
+    }
+}
+
+fn results(layer: Layer, seed: u64, root: &Path, patience: Duration) -> Vec<String> {
+    let mut script = Script { state: seed, results: Vec::new(), patience };
+    match layer {
+        Layer::Files => script.files(root),
+        Layer::Tcp => script.tcp(),
+        Layer::Udp => script.udp(),
+        Layer::Pair => script.pair(),
+    }
+    script.results
+}
+
+#[data(Saved)]
+struct Simulated(Layer);
+
+impl Program for Simulated {
+    type Input = u64;
+    type Event = Vec<String>;
+
+    fn run(self, host: Host<Self>) {
+        host.emit(results(self.0, host.blocking_input(), Path::new("/tmp"), Duration::ZERO));
+    }
+}
+
+fn simulated(layer: Layer, seed: u64) -> Vec<String> {
+    let mut node = RawNode::new(Process::new(Simulated(layer), &["a"]), NodeId(0), 1);
+    let mut effects = node.on_input(seed);
+    loop {
+        if let Some(Output::Event(results)) = effects.events.pop() {
+            return results;
+        }
+        effects = node.on_timeout(Timer::Fsync);
+    }
+}
+
+fn compare(layer: Layer) {
+    for seed in 0..crate::effort(100, 3000) {
+        let simulated = simulated(layer, seed);
+        // Loopback delivers within the call, except under load; a lock can also linger in a child
+        // that another test is starting. So a difference counts only if it persists.
+        let mut real = Vec::new();
+        let agrees = [0, 1, 20].into_iter().any(|millis| {
+            let root = tempfile::tempdir().unwrap();
+            real = results(layer, seed, root.path(), Duration::from_millis(millis));
+            real == simulated
+        });
+        let at = real.iter().zip(&simulated).take_while(|(one, other)| one == other).count();
+        assert!(
+            agrees,
+            "seed {seed}: after {:#?}\nreal: {:?}\nsimulated: {:?}",
+            &real[at.saturating_sub(20)..at],
+            real.get(at),
+            simulated.get(at)
+        );
+    }
+}
+
+#[test]
+fn files_behave_like_real_ones() {
+    compare(Layer::Files);
+}
+
+#[test]
+fn tcp_behaves_like_loopback() {
+    compare(Layer::Tcp);
+}
+
+#[test]
+fn udp_behaves_like_loopback() {
+    compare(Layer::Udp);
+}
+
+#[test]
+fn socket_pairs_and_pipes_behave_like_real_ones() {
+    compare(Layer::Pair);
+}
