@@ -21,7 +21,10 @@ async fn noise() -> String {
     let (sender, receiver) = std::sync::mpsc::channel();
     let tasks = [0, 1].map(|number| {
         let sender = sender.clone();
-        tokio::task::spawn_blocking(move || sender.send(number).unwrap())
+        tokio::task::spawn_blocking(move || {
+            std::thread::yield_now();
+            sender.send(number).unwrap();
+        })
     });
     for task in tasks {
         task.await.unwrap();
@@ -31,7 +34,8 @@ async fn noise() -> String {
 }
 
 async fn talk(host: Host<Noisy>) {
-    let (listener, udp) = (TcpListener::bind("0.0.0.0:1").await, UdpSocket::bind("0.0.0.0:1").await);
+    let (listener, udp) =
+        (TcpListener::bind("0.0.0.0:1").await, UdpSocket::bind("0.0.0.0:1").await);
     let (listener, udp) = (listener.unwrap(), udp.unwrap());
     tokio::spawn(async move {
         loop {

@@ -32,7 +32,11 @@ fn make_link() {
 }
 
 fn recurse(depth: u64) -> u64 {
-    if std::hint::black_box(true) { recurse(std::hint::black_box([depth; 64])[7] + 1) + 1 } else { 0 }
+    if std::hint::black_box(true) {
+        recurse(std::hint::black_box([depth; 64])[7] + 1) + 1
+    } else {
+        0
+    }
 }
 
 impl Program for Obedient {

@@ -34,7 +34,10 @@ impl Program for Probe {
             Probe::Ports { tcp, udp } => {
                 let refused = TcpStream::connect(("127.0.0.1", tcp)).unwrap_err();
                 assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
-                UdpSocket::bind("127.0.0.1:0").unwrap().send_to(b"node", ("127.0.0.1", udp)).unwrap();
+                UdpSocket::bind("127.0.0.1:0")
+                    .unwrap()
+                    .send_to(b"node", ("127.0.0.1", udp))
+                    .unwrap();
             }
             Probe::Spin => {
                 host.blocking_input();
@@ -69,7 +72,9 @@ fn a_node_does_not_reach_the_sockets_of_the_test_which_keep_working() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let (tcp, udp) = (listener.local_addr().unwrap(), socket.local_addr().unwrap());
-    crate::scenario(Probe::Ports { tcp: tcp.port(), udp: udp.port() }, &["a"]).explore().assert_holds();
+    crate::scenario(Probe::Ports { tcp: tcp.port(), udp: udp.port() }, &["a"])
+        .explore()
+        .assert_holds();
 
     // Whatever the node had sent would be first in these queues.
     let mut buffer = [0; 4];

@@ -99,10 +99,15 @@ fn the_correct_server_holds() {
 #[test]
 fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
     let folder = tempfile::tempdir().unwrap();
-    for (bug, shortest) in [(Bug::NoFileSync, 6), (Bug::NoDirectorySync, 6), (Bug::WritesInPlace, 9)] {
+    for (bug, shortest) in
+        [(Bug::NoFileSync, 6), (Bug::NoDirectorySync, 6), (Bug::WritesInPlace, 9)]
+    {
         let scenario = tickets(Some(bug));
-        for (engine, checked) in [("search", scenario.explore()), ("run", scenario.simulate(2000, 1))] {
-            let (file, text) = (checked.assert_violates("kept"), checked.story().unwrap().to_text());
+        for (engine, checked) in
+            [("search", scenario.explore()), ("run", scenario.simulate(2000, 1))]
+        {
+            let (file, text) =
+                (checked.assert_violates("kept"), checked.story().unwrap().to_text());
             assert_eq!(file.length(), shortest, "{bug:?} by {engine}:\n{text}");
             assert!(text.contains(r#"log "issued 1""#) && text.contains(r#""1\n""#), "{text}");
             file.save(&folder.path().join(format!("{bug:?}-{engine}.json"))).unwrap();

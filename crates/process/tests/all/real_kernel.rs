@@ -75,10 +75,14 @@ impl Script {
                 (5, _) => self.note(("read", names), fs::read(one)),
                 (6, _) => {
                     let names = fs::read_dir(one).map(|it| it.map(|it| it.unwrap().file_name()));
-                    self.note("list", names.map(Iterator::collect::<std::collections::BTreeSet<_>>));
+                    self.note(
+                        "list",
+                        names.map(Iterator::collect::<std::collections::BTreeSet<_>>),
+                    );
                 }
                 (7, _) => {
-                    let status = fs::metadata(one).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
+                    let status =
+                        fs::metadata(one).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
                     self.note(("stat", names), status);
                 }
                 (8..=10, _) | (_, None) => {
@@ -141,7 +145,8 @@ impl Script {
         let addresses = sockets.each_ref().map(|it| it.local_addr().unwrap());
         sockets.iter().for_each(|it| it.set_nonblocking(true).unwrap());
         for _ in 0..60 {
-            let (socket, to) = (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
+            let (socket, to) =
+                (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
             let bytes = self.bytes();
             match self.below(10) {
                 0..=2 => self.note("send to", socket.send_to(&bytes[1..], to)),

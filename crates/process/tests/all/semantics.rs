@@ -70,11 +70,16 @@ async fn echo(host: &Host<Case>, is_server: bool) {
     }
     let sent: Vec<u8> = (0..200).collect();
     loop {
-        let (mut from, mut to) = tokio::net::TcpStream::connect("server:1").await.unwrap().into_split();
+        let (mut from, mut to) =
+            tokio::net::TcpStream::connect("server:1").await.unwrap().into_split();
         let mut received = Vec::new();
         let write = async { to.write_all(&sent).await.and(to.shutdown().await) };
         tokio::try_join!(write, from.read_to_end(&mut received)).unwrap();
-        host.emit(if received == sent { Ok("echoed".into()) } else { Err(format!("{received:?}")) });
+        host.emit(if received == sent {
+            Ok("echoed".into())
+        } else {
+            Err(format!("{received:?}"))
+        });
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
 }
@@ -158,7 +163,12 @@ fn datagrams(host: &Host<Case>, is_server: bool) {
 #[test]
 fn datagrams_are_reordered_and_duplicated() {
     let scenario = case(Case::Datagrams).faults(Faults { duplicates: 1, ..Faults::NONE });
-    scenario.goal(reports!("12")).goal(reports!("21")).goal(reports!("11")).explore().assert_holds();
+    scenario
+        .goal(reports!("12"))
+        .goal(reports!("21"))
+        .goal(reports!("11"))
+        .explore()
+        .assert_holds();
 }
 
 /// A packet starts a sleep of 50 ms while one of 100 ms runs. Fails if the long one ends first.
