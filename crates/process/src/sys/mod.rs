@@ -13,7 +13,7 @@
 //! 1. **One real thread.** The origin never starts a thread, and the filter traps `clone`. The
 //!    threads of a node are stacks that `node` switches between. So `fork` is safe in the origin,
 //!    and the statics of `node` have no concurrent access.
-//! 2. **One borrow of the kernel.** Only `node::with_kernel` lends it, never twice at once and never
+//! 2. **One borrow of the kernel.** Only `node::with_node` lends it, never twice at once and never
 //!    across a switch of threads.
 //! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
 //!    the call does with it. A program that breaks this crashes its node instead of getting

@@ -31,6 +31,15 @@ struct Rights {
 }
 
 fn start() -> io::Result<UnixStream> {
+    // Each process takes two descriptors, which parallel tests must not run out of.
+    let mut limit = rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: both calls get a valid `rlimit`.
+    unsafe {
+        if getrlimit(RLIMIT_NOFILE, &mut limit) == 0 {
+            limit.rlim_cur = limit.rlim_cur.max(limit.rlim_max.min(1 << 16));
+            setrlimit(RLIMIT_NOFILE, &limit);
+        }
+    }
     let (ours, theirs) = UnixStream::pair()?;
     let mut command = Command::new("/proc/self/exe");
     command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");

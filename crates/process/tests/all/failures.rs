@@ -1,6 +1,7 @@
 //! Bugs of a program are violations, and limits of the harness are inconclusive.
 
 use splitbrain::engine::{Interrupt, Replay, Undisturbed, replay};
+use splitbrain::explore::{Limits, explore};
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
@@ -105,6 +106,15 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
         let why = why_inconclusive(obeying(&[input]).explore().verdict);
         assert!(why.contains(what), "{why}");
     }
+}
+
+#[test]
+fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
+    let inputs = [Do::Nothing, Do::Nothing, Do::Prepare, Do::Nothing, Do::Symlink];
+    let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
+    let limits = Limits { threads: 2, ..Limits::default() };
+    let explored = explore(&scenario, &limits, &mut Undisturbed).unwrap();
+    assert!(why_inconclusive(explored.evidence.verdict()).contains("`symlink`"));
 }
 
 #[test]

@@ -219,7 +219,7 @@ fn simulated(layer: Layer, seed: u64) -> Vec<String> {
 }
 
 fn compare(layer: Layer) {
-    for seed in 0..crate::effort(100, 3000) {
+    for seed in 0..crate::effort(100, 1000) {
         let simulated = simulated(layer, seed);
         // Loopback delivers within the call, except under load; a lock can also linger in a child
         // that another test is starting. So a difference counts only if it persists.

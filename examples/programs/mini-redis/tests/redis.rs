@@ -34,6 +34,8 @@ impl Program for Redis {
     #[tokio::main]
     async fn run(self, host: Host<Self>) {
         if host.name() == "redis" {
+            let logs = tracing_subscriber::fmt().without_time().with_ansi(false);
+            logs.with_env_filter("mini_redis::cmd::set=debug").init();
             let listener = tokio::net::TcpListener::bind("0.0.0.0:6379").await.unwrap();
             return server::run(listener, tokio::signal::ctrl_c()).await.unwrap();
         }
@@ -113,6 +115,7 @@ fn both_engines_find_the_client_that_keeps_its_connection() {
         let length = checked.assert_violates("own-writes").length();
         let text = checked.story().unwrap().to_text();
         println!("{text}");
+        assert!(text.contains("mini_redis::cmd::set"), "`tracing` output is missing:\n{text}");
         assert!(length <= 8 && text.contains(r#""+OK\r\n"#), "{text}");
     }
 }
