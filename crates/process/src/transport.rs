@@ -134,8 +134,8 @@ impl Transport {
         !self.owed.is_empty() || !self.unacknowledged.is_empty()
     }
 
-    /// Sends acknowledgements, and retransmits with exponential backoff. Doing both on a timer keeps
-    /// them out of shrunk traces.
+    /// Sends acknowledgements, and retransmits with exponential backoff. Doing both on a timer
+    /// keeps them out of shrunk traces.
     pub fn tick(&mut self) {
         for connection in std::mem::take(&mut self.owed) {
             let end = &self.endpoints[&connection];

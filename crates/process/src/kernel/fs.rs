@@ -258,7 +258,8 @@ impl Kernel {
         Ok(0)
     }
 
-    /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow it.
+    /// Returns the status of a path, or of its descriptor if the path is empty and `flags` allow
+    /// it.
     pub fn status(&mut self, path: Path<'_>, flags: i32) -> Result<Status> {
         let special = |kind| Ok(Status { inode: 0, mode: kind | 0o666, links: 1, size: 0 });
         let inode = match path {

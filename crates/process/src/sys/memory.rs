@@ -43,7 +43,8 @@ impl Pointer {
         if length == 0 {
             return &mut [];
         }
-        // SAFETY: invariant 3. The caller of the system call is suspended, so this is the only access.
+        // SAFETY: invariant 3. The caller of the system call is suspended, so this is the only
+        // access.
         unsafe { std::slice::from_raw_parts_mut(self.0 as _, length) }
     }
 

@@ -18,8 +18,8 @@
 //! 3. **Arguments are trusted.** A pointer in a system call is valid for what the manual page says
 //!    the call does with it. A program that breaks this crashes its node instead of getting
 //!    `EFAULT`. Only `calls` dereferences arguments, and it keeps no reference after the call.
-//! 4. **One executable.** The harness and the origin run the same file, so a function is at the same
-//!    distance from [`anchor`] in both.
+//! 4. **One executable.** The harness and the origin run the same file, so a function is at the
+//!    same distance from [`anchor`] in both.
 //! 5. **Closed by default.** The origin installs the filter before its first fork, and runs no node
 //!    if that fails. Afterwards a system call reaches the real kernel only if it manages anonymous
 //!    memory or comes from `filter::real`.

@@ -99,8 +99,8 @@ pub(super) fn prepare() {
     }));
 }
 
-/// Names a file by the end of its path, without the line. The reason of a violation is saved and compared
-/// on replay, so it should survive edits and another machine.
+/// Names a file by the end of its path, without the line. The reason of a violation is saved and
+/// compared on replay, so it should survive edits and another machine.
 fn short(location: &std::panic::Location<'_>) -> String {
     let mut parts: Vec<&str> = location.file().rsplit('/').take(3).collect();
     parts.reverse();

@@ -1,8 +1,9 @@
 //! Starts the processes of nodes.
 //!
-//! On first use, the test program executes itself again. That copy, the origin, stops before `main`,
-//! so no static has been touched. It forks a node for each pair of pipes that it receives. It exits
-//! when its socket closes, however the test program ends, and the kernel then kills its nodes.
+//! On first use, the test program executes itself again. That copy, the origin, stops before
+//! `main`, so no static has been touched. It forks a node for each pair of pipes that it receives.
+//! It exits when its socket closes, however the test program ends, and the kernel then kills its
+//! nodes.
 
 use std::ffi::CStr;
 use std::io::{self, PipeReader, PipeWriter, Write};
@@ -57,7 +58,8 @@ fn start() -> io::Result<UnixStream> {
     command.spawn().map(|_| ours)
 }
 
-/// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three results.
+/// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three
+/// results.
 fn with_message(
     mut offset: isize,
     pipes: [i32; 2],

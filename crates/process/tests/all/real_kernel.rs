@@ -2,10 +2,10 @@
 
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::io::{self, ErrorKind, IoSlice, IoSliceMut, Read, Seek, SeekFrom, Write};
 use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl Script {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
             let [one, other] = names.map(|name| root.join(name));
             let (slot, at, bytes) = (self.below(3) as usize, self.below(20), self.bytes());
-            match (self.below(22), &mut open[slot]) {
+            match (self.below(26), &mut open[slot]) {
                 (0, _) => self.note(("mkdir", names), fs::create_dir(one)),
                 (1, _) => self.note(("rmdir", names), fs::remove_dir(one)),
                 (2, _) => self.note(("unlink", names), fs::remove_file(one)),
@@ -90,6 +90,7 @@ impl Script {
                     let mut options = OpenOptions::new();
                     options.read(flags[0] || flags[1]).write(!flags[1]).create(!flags[1]);
                     options.append(flags[2]).truncate(flags[3]).create_new(flags[4]);
+                    options.custom_flags(if at == 0 { libc::O_SYNC } else { 0 });
                     let opened = options.open(one).map(|file| {
                         // Offsets in a directory depend on the file system.
                         open[slot] = file.metadata().unwrap().is_file().then_some(file);
@@ -105,6 +106,15 @@ impl Script {
                 (18, Some(file)) => self.note("lock", Ok(file.try_lock().is_ok())),
                 (19, Some(file)) => self.note("share", Ok(file.try_lock_shared().is_ok())),
                 (20, Some(file)) if at == 0 => self.note("sync", file.sync_data()),
+                (21, Some(file)) => self.note("fallocate", allocate(file, at)),
+                (22, Some(file)) => self.note("mmap", map(file)),
+                (23, Some(file)) => {
+                    self.note("writev", file.write_vectored(&[IoSlice::new(&bytes); 2]));
+                }
+                (24, Some(file)) => self.read("readv", |buffer| {
+                    let (first, second) = buffer.split_at_mut(1);
+                    file.read_vectored(&mut [first, second].map(IoSliceMut::new))
+                }),
                 (_, Some(file)) => self.note("position", file.stream_position()),
             }
         }
@@ -181,6 +191,33 @@ impl Script {
         drop(writer);
         let mut all = Vec::new();
         self.note("drain pipe", reader.read_to_end(&mut all).map(|_| all));
+    }
+}
+
+#[allow(unsafe_code)]
+fn allocate(file: &File, offset: u64) -> io::Result<()> {
+    // SAFETY: the call takes no pointer.
+    let result = unsafe { libc::fallocate(file.as_raw_fd(), 0, offset as i64, 4) };
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+/// Reads a file through a private mapping.
+#[allow(unsafe_code)]
+fn map(file: &File) -> io::Result<Vec<u8>> {
+    let (length, fd) = (file.metadata()?.len() as usize, file.as_raw_fd());
+    if length == 0 {
+        return Ok(Vec::new());
+    }
+    // SAFETY: the mapping is read only within the file's length, and before it is unmapped.
+    unsafe {
+        let at =
+            libc::mmap(std::ptr::null_mut(), length, libc::PROT_READ, libc::MAP_PRIVATE, fd, 0);
+        if at == libc::MAP_FAILED {
+            return Err(io::Error::last_os_error());
+        }
+        let bytes = std::slice::from_raw_parts(at.cast::<u8>(), length).to_vec();
+        libc::munmap(at, length);
+        Ok(bytes)
     }
 }
 

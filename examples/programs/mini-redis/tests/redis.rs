@@ -35,7 +35,7 @@ impl Program for Redis {
     async fn run(self, host: Host<Self>) {
         if host.name() == "redis" {
             let logs = tracing_subscriber::fmt().without_time().with_ansi(false);
-            logs.with_env_filter("mini_redis::cmd::set=debug").init();
+            logs.with_max_level(tracing_subscriber::filter::LevelFilter::DEBUG).init();
             let listener = tokio::net::TcpListener::bind("0.0.0.0:6379").await.unwrap();
             return server::run(listener, tokio::signal::ctrl_c()).await.unwrap();
         }

@@ -129,6 +129,9 @@ fn map(
     if flags as i32 & MAP_SHARED != 0 {
         return unsupported("a shared `mmap` of a file");
     }
+    if kernel.flags(fd as i32)? & O_ACCMODE == O_WRONLY {
+        return errno(EACCES);
+    }
     kernel.read_file(fd as i32, &mut [], Some(0))?;
     let (flags, writable) = (flags as i32 | MAP_ANONYMOUS, PROT_READ | PROT_WRITE);
     // SAFETY: the program asked for a mapping at this address (invariant 3).
