@@ -205,6 +205,7 @@ fn dependencies_point_one_way() {
         ("Cargo.toml", 1),
         ("crates/drive/Cargo.toml", 2),
         ("crates/hosts/Cargo.toml", 2),
+        ("crates/process/Cargo.toml", 2),
         ("async/Cargo.toml", 2),
         ("models/raft/Cargo.toml", 2),
         ("models/raft/check/Cargo.toml", 2),
