@@ -12,8 +12,8 @@ use crate::scenario::replica::ReplicaEvent;
 /// Use it as `scenario.refines(AppendOnlyLog { largest: 20 }, AppendOnlyLog::mapping())`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct AppendOnlyLog {
-    /// The largest entry that may be appended. If entries are terms, it must be at least the highest
-    /// term that the scenario reaches.
+    /// The largest entry that may be appended. If entries are terms, it must be at least the
+    /// highest term that the scenario reaches.
     pub largest: u64,
 }
 

@@ -326,8 +326,8 @@ impl<P: Protocol> Invariant<P> {
         self.lifted(inner_nodes)
     }
 
-    /// Like [`seen_through`](Self::seen_through), with a function that converts the global state for
-    /// an invariant that reads the messages in flight.
+    /// Like [`seen_through`](Self::seen_through), with a function that converts the global state
+    /// for an invariant that reads the messages in flight.
     pub(crate) fn lifted<O: Embeds<P>>(self, inner: fn(&World<O>) -> World<P>) -> Invariant<O> {
         let inner = if self.reads_messages() { inner } else { inner_nodes };
         let scope = match self.scope {

@@ -14,8 +14,8 @@ impl<F: Failing> Shrinker<'_, F> {
     /// Finds the smallest cluster that still fails, by removing nodes from the counterexample or by
     /// simulating the smaller cluster.
     pub(super) fn fewer_nodes(&mut self) {
-        // A specification may describe exactly this many nodes, so a smaller cluster could violate it
-        // without any bug.
+        // A specification may describe exactly this many nodes, so a smaller cluster could violate
+        // it without any bug.
         let violated = self.scenario.find_invariant(&self.violation.invariant);
         if violated.is_some_and(|invariant| invariant.refinement().is_some()) {
             return;

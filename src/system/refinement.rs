@@ -17,8 +17,8 @@ use crate::scenario::refinement::{AbstractState, RefinementKind};
 use crate::system::untested::Unmoved;
 use crate::verdict::Evidence;
 
-/// The abstract states that one state maps to, by monitor. A monitor has none if it is not a mapping
-/// of states, or is already violated.
+/// The abstract states that one state maps to, by monitor. A monitor has none if it is not a
+/// mapping of states, or is already violated.
 #[derive(PartialEq, Eq, Hash, Default)]
 pub(crate) struct MappedStates(Vec<Result<Option<Box<dyn AbstractState>>, Panicked>>);
 
@@ -110,8 +110,8 @@ pub(crate) fn see_action<P: Protocol>(watches: &mut [Watch<P>], action: &P::Time
 pub(crate) struct RunRefinement<'a, P: Protocol> {
     scenario: &'a Scenario<P>,
     last: MappedStates,
-    /// The state as a replay has it. It has messages only if a mapping reads them, and nodes only if
-    /// they have clocks.
+    /// The state as a replay has it. It has messages only if a mapping reads them, and nodes only
+    /// if they have clocks.
     shadow: World<P>,
     reads_messages: bool,
     /// The message that the current step delivers, with its sender.
@@ -232,8 +232,8 @@ pub(crate) enum CheckedBy {
     Simulation,
 }
 
-/// States in `evidence` what was checked of each refinement. One whose monitor is in `unmoved` never
-/// changed its abstract state, which makes the verdict vacuous.
+/// States in `evidence` what was checked of each refinement. One whose monitor is in `unmoved`
+/// never changed its abstract state, which makes the verdict vacuous.
 pub(crate) fn qualify_refinements<P: Protocol>(
     scenario: &Scenario<P>,
     (by, unmoved): (CheckedBy, &[usize]),
@@ -245,8 +245,8 @@ pub(crate) fn qualify_refinements<P: Protocol>(
         if unmoved.contains(&at) {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
-        // Exploration checks the fairness under a mapping of a transition system's state, or reports
-        // that as an omission.
+        // Exploration checks the fairness under a mapping of a transition system's state, or
+        // reports that as an omission.
         let is_complete = invariant.refinement() == Some(RefinementKind::State)
             && (by == CheckedBy::Exploration || invariant.claims(&scenario.protocol).is_none());
         if !is_complete {

@@ -21,8 +21,8 @@ impl<P: Protocol> Unmoved<P> {
         Unmoved { first, left }
     }
 
-    /// Removes the monitors that have left their initial state. A refinement mapping counts as moved
-    /// only when its abstract state changes, which [`remove`](Self::remove) records.
+    /// Removes the monitors that have left their initial state. A refinement mapping counts as
+    /// moved only when its abstract state changes, which [`remove`](Self::remove) records.
     pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
         let first = &self.first;
         self.left.retain(|&at| watches[at] == first[at] || first[at].monitor.maps_states());

@@ -1,7 +1,8 @@
 //! Compares all engines with a brute-force check, on random protocols.
 //!
-//! The brute-force check lists every abstract step of a protocol. A specification with exactly those
-//! steps must be refined. One that lacks a step must be violated, by a trace of the right length.
+//! The brute-force check lists every abstract step of a protocol. A specification with exactly
+//! those steps must be refined. One that lacks a step must be violated, by a trace of the right
+//! length.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -168,8 +169,8 @@ fn brute_force(
     Some(Behaviour { initial, steps })
 }
 
-/// Random scenarios. Half of them allow sleep sets, symmetry and discarding obsolete messages, which
-/// a constraint on messages turns off.
+/// Random scenarios. Half of them allow sleep sets, symmetry and discarding obsolete messages,
+/// which a constraint on messages turns off.
 fn implementations() -> impl Strategy<Value = Scenario<Table>> {
     (scenarios(), any::<[bool; 3]>()).prop_map(|(scenario, [reducible, symmetric, obsolete])| {
         let mut scenario = bare(scenario);
@@ -337,7 +338,8 @@ proptest! {
             let scenario = refining(exact);
             let (outcome, trace) = record(&scenario, &plan, (1, run), None);
             let violation = outcome.violation.expect("the missing step is noticed");
-            prop_assert_eq!(replay(&scenario, &trace, Some(NAME)), Replay::Breaks { steps, violation });
+            let replayed = replay(&scenario, &trace, Some(NAME));
+            prop_assert_eq!(replayed, Replay::Breaks { steps, violation });
         }
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Other checks run only in new states. A mapping constrains steps, including those into known
 //! states, so each expanded state is expanded once more for this check. The mapping is evaluated
-//! once for each combination of the parts that it reads, and the specification once for each pair of
-//! abstract states.
+//! once for each combination of the parts that it reads, and the specification once for each pair
+//! of abstract states.
 
 use std::cell::RefCell;
 
