@@ -19,7 +19,7 @@ use crate::scenario::rules::To;
 /// use splitbrain::NodeId;
 /// use splitbrain::foreign::{Document, documents};
 ///
-/// The characters typed so far, in order of arrival.
+/// /// The characters typed so far, in order of arrival.
 /// struct Typed(String);
 ///
 /// impl Document for Typed {

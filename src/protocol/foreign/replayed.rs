@@ -13,7 +13,7 @@ use crate::protocol::Data;
 /// ```
 /// use splitbrain::foreign::{Machine, Replayed};
 ///
-/// A type from another crate, without any derives.
+/// /// A type from another crate, without any derives.
 /// struct Account {
 ///     balance: u64,
 /// }
