@@ -25,7 +25,7 @@ use crate::protocol::Data;
 ///     }
 /// }
 ///
-/// The events that it handles.
+/// /// The events that it handles.
 /// #[splitbrain::data]
 /// enum Happens {
 ///     Withdraw(u64),
