@@ -2,7 +2,7 @@
 //!
 //! A refinement is a history invariant. For trace inclusion, its monitor is the set of states that
 //! the specification may be in. For a mapping, its monitor is the history variable, and the engines
-//! also compare the [`AbstractState`]s before and after every step (`system/refinement.rs`).
+//! also compare the [`AbstractState`]s before and after every step (`system/refinement/`).
 
 use std::any::Any;
 use std::cmp::Ordering;

@@ -15,7 +15,7 @@
 //!   parent. [`tree`] compresses wide keys, [`index`](mod@index) finds keys, [`found_states`]
 //!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
 //! - [`check`]: which states need their invariants and goals evaluated.
-//! - [`refinement`]: checking refinement mappings on every step.
+//! - [`step_check`]: checking refinement mappings on every step.
 //! - [`candidates`] and [`level`]: expanding a level in batches; [`merge`]: committing a batch.
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
@@ -43,10 +43,10 @@ mod merge;
 mod obsolete_messages;
 mod parents;
 mod place;
-mod refinement;
 mod rows;
 mod search;
 mod sleep;
+mod step_check;
 mod symmetry;
 mod tables;
 mod team;

@@ -16,7 +16,8 @@ use crate::scenario::invariant::{Goal, Sign, Violation, Watch};
 use crate::scenario::{Scenario, To};
 use crate::system::checks::Checks;
 use crate::system::monitors::{Audience, Shown};
-use crate::system::refinement::{RunParts, RunRefinement, see_action};
+use crate::system::refinement::along_run::{RunParts, RunRefinement};
+use crate::system::refinement::see_action;
 use crate::system::situation::{Look, first_watches, violations_of};
 use crate::system::untested::Unmoved;
 use crate::system::untyped::numbered_cluster::{
