@@ -129,8 +129,10 @@ pub(crate) fn qualify_refinements<P: Protocol>(
         if !is_complete {
             evidence.covered += &format!("; `{name}`: safety only");
         }
-    }
-    if by == CheckedBy::Exploration && scenario.maps_states() && scenario.nodes > 1 {
-        evidence.covered += "; a refinement mapping turns off symmetry reduction and sleep sets";
+        let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
+        if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
+            evidence.covered +=
+                &format!("; `{name}`: its mapping turns off symmetry reduction and sleep sets");
+        }
     }
 }
