@@ -5,10 +5,10 @@ use crate::explain::highlights::Highlights;
 use crate::explain::story::{Moment, StepKind, Story};
 use crate::shape::{Shape, folded};
 
-/// The maximum length of a step's effect. A longer event is shown by its name alone.
+/// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
 const GIST: usize = 24;
-/// The maximum length of a step's description.
-const LETTERS: usize = 60;
+/// The maximum length of a step's description and of its effect. The diagram widens to fit them.
+const LETTERS: usize = 160;
 
 /// The maximum length of an action of a transition system, and of its changes.
 const LINE: usize = 80;
@@ -204,7 +204,7 @@ impl Brief<'_> {
             StepKind::Duplicate => format!("{words} is duplicated"),
             StepKind::Start => "starts".to_string(),
         };
-        let came = folded(&self.gist(moment, before, after), GIST);
+        let came = folded(&self.gist(moment, before, after), LETTERS);
         let what = folded(&in_full(&words), LETTERS);
         let changed = after.epoch().filter(|epoch| Some(*epoch) != before.epoch());
         StepCaption { epoch: epoch.or(changed.cloned()), what, came }

@@ -6,10 +6,13 @@ use crate::explain::story::{Ending, Moment, StepKind, Story};
 use crate::explain::text::wrap;
 use crate::shape::{folded, shortened};
 
-/// The maximum width of a note, the maximum width of a message, and the maximum lines in a note.
+/// The widths at which a note and a message wrap.
 const COLUMNS: usize = 44;
 const MESSAGE: usize = 60;
-const LINES: usize = 5;
+/// The most events and changes in a note.
+const EFFECTS: usize = 5;
+/// The most characters of one message, event or change.
+const LETTERS: usize = 400;
 
 impl Story {
     /// Returns the steps as a [Mermaid](https://mermaid.js.org/syntax/sequenceDiagram.html)
@@ -55,11 +58,11 @@ impl Story {
     #[inline]
     fn signals(&self, moment: &Moment) -> Vec<String> {
         let (node, number) = (moment.node, self.number_of(moment.number));
-        let (subject, _) = shortened(&self.named(&moment.subject), MESSAGE);
+        let (subject, _) = shortened(&self.named(&moment.subject), LETTERS);
         let effects = self.events_of(moment).into_iter().chain(self.changes_of(moment));
-        let mut came: Vec<String> = effects.map(|line| folded(&line, COLUMNS)).collect();
-        if came.len() > LINES {
-            came.truncate(LINES - 1);
+        let mut came: Vec<String> = effects.map(|line| folded(&line, LETTERS)).collect();
+        if came.len() > EFFECTS {
+            came.truncate(EFFECTS - 1);
             came.push("…".to_string());
         }
         let arrow = match moment.kind {
@@ -70,13 +73,14 @@ impl Story {
         let mut signals = Vec::new();
         match (arrow, moment.from) {
             (Some(arrow), Some(from)) => {
-                let said = plain(&format!("{number}. {subject}"));
+                let said = in_lines(wrap(&format!("{number}. {subject}"), MESSAGE));
                 signals.push(format!("n{from}{arrow}n{node}: {said}"));
             }
-            _ => came.insert(0, format!("{number}. {}", folded(&self.label_of(moment), COLUMNS))),
+            _ => came.insert(0, format!("{number}. {}", folded(&self.label_of(moment), LETTERS))),
         }
         if !came.is_empty() {
-            signals.push(format!("Note over n{node}: {}", in_lines(came)));
+            let lines = came.iter().flat_map(|line| wrap(line, COLUMNS));
+            signals.push(format!("Note over n{node}: {}", in_lines(lines)));
         }
         signals
     }
@@ -111,6 +115,13 @@ mod tests {
     #[test]
     fn a_sequence_diagram_is_written_as_it_was() {
         golden("two-leaders.mmd", &tell(&scenario(3), &two_leaders(), None).to_mermaid());
+    }
+
+    #[test]
+    fn long_values_wrap_instead_of_being_cut_off() {
+        let mut story = tell(&scenario(3), &two_leaders(), None);
+        story.steps[0].changes = vec![format!("log: [] → [{}last]", "entry, ".repeat(12))];
+        assert!(story.to_mermaid().contains("last]"));
     }
 
     #[test]

@@ -279,7 +279,16 @@ impl<'a> Page<'a> {
         if moment.kind == StepKind::Duplicate {
             say("duplicated in flight", Ink::Faint);
         }
-        self.story.changes_of(moment).iter().for_each(|change| say(change, Ink::Plain));
+        for change in self.story.changes_of(moment) {
+            // Cancelled and set timers get a line each, so that no line ends in a lone sign.
+            match change.split_once("] + [").filter(|_| change.starts_with("timers: − [")) {
+                Some((cancelled, set)) => {
+                    say(&format!("{cancelled}]"), Ink::Plain);
+                    say(&format!("timers: + [{set}"), Ink::Plain);
+                }
+                None => say(&change, Ink::Plain),
+            }
+        }
         self.story.events_of(moment).iter().for_each(|event| say(event, Ink::Strong));
         said
     }

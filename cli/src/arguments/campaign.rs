@@ -13,7 +13,7 @@ use crate::values;
 /// When a long simulation stops, and which files it writes.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct CampaignFlags {
-    /// Run for this much wall-clock time, instead of a number of runs: 90s, 10m, 2h, 3d
+    /// Run for this much wall-clock time instead of a number of runs, such as 90s, 10m, 2h or 3d
     #[arg(
         long = "for",
         value_name = "TIME",
@@ -21,7 +21,7 @@ pub(crate) struct CampaignFlags {
         conflicts_with_all = ["runs", "virtual_time", "time"]
     )]
     pub(crate) for_time: Option<Duration>,
-    /// Run until the total virtual time reaches TIME: 12h, 30d
+    /// Run until the simulated time of all runs adds up to TIME, such as 12h or 30d
     #[arg(
         long,
         alias = "virtual",
@@ -30,17 +30,17 @@ pub(crate) struct CampaignFlags {
         conflicts_with = "runs"
     )]
     pub(crate) virtual_time: Option<Duration>,
-    /// Continue after a failure, and keep and shrink up to N different failures (--keep-going keeps
-    /// 5)
+    /// Like --keep-going, but report up to N different failures instead of 5
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) failures: Option<u16>,
     /// Save progress to FILE, and resume from it if it exists
     #[arg(long, value_name = "FILE")]
     pub(crate) campaign: Option<PathBuf>,
-    /// Run only shard K of N, and save it to the --campaign file
+    /// Split the runs into N shards, run only shard K, and save its results to the --campaign file
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
-    /// Merge the files of all shards into one report; pass the same flags as to the shards
+    /// Merge the --campaign files of all shards into one report. Pass the same other flags as when
+    /// you ran the shards
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub(crate) merge: Vec<PathBuf>,
     /// Write an HTML report with charts to PATH

@@ -17,28 +17,31 @@ pub(crate) struct CheckLog {
     /// The scenario [default: the first one meant for simulation]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
-    /// Enable this bug in the model; if the log conforms only then, the system has the bug
+    /// Enable this bug in the model. A log that conforms with the bug, but not without it, shows
+    /// that the system has the bug
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// The log's names for the nodes n0, n1 and so on: a,b,c
+    /// The names that the log uses for the nodes n0, n1 and so on, such as a,b,c
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) names: Vec<String>,
-    /// What is always logged, even if this log has no example of it: all, send, send:KIND [default:
-    /// every kind that appears in the log]
+    /// The kinds of events that the system always logs, so that a missing line means that the event
+    /// did not happen. Examples: `all`, `receive,timeout`, or `send:vote` for sending a Vote
+    /// message; see docs/logs.md [default: every kind that appears in the log]
     #[arg(long, alias = "always", value_name = "WHAT", value_delimiter = ',')]
     pub(crate) always_logged: Vec<String>,
-    /// What may happen without being logged, even if this log has examples of it: send, send:KIND,
-    /// life (restarts)
+    /// The kinds of events that the system does not always log. Examples: `send`, `send:vote`, or
+    /// `life` for node crashes and restarts
     #[arg(long, alias = "sometimes", value_name = "WHAT", value_delimiter = ',')]
     pub(crate) sometimes_logged: Vec<String>,
-    /// Fields to skip when comparing: host, state.commit, vote.id; FIELD=VALUE skips the lines with
-    /// that value
+    /// Do not compare these fields of the log with the model, for example `host,state.commit`. An
+    /// entry of the form FIELD=VALUE instead skips every line in which FIELD has that value
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
-    /// Allow at most N unlogged steps before each line
+    /// Allow the model at most N steps that the log does not show before each line of the log
     #[arg(long, value_name = "N")]
     pub(crate) unlogged: Option<u32>,
-    /// Give up after trying N steps without matching another line [default: 1000000]
+    /// Give up after trying N steps of the model without matching another line of the log [default:
+    /// 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) effort: Option<u64>,
     #[command(flatten)]
@@ -54,12 +57,12 @@ pub(crate) struct GenTests {
     /// Write the tests to DIR/tests and their traces to DIR/runs
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// The scenarios [default: all explored scenarios with the same nodes and protocol as the
-    /// first]
+    /// The scenarios to generate tests from [default: the first one meant for exploration, and the
+    /// others that have the same nodes and protocol settings]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) scenario: Vec<String>,
-    /// Visit at most N states of each scenario, and take at most N random steps to find late
-    /// deliveries
+    /// Explore at most N states of each scenario. N also limits the steps of a random search for
+    /// tests in which a message arrives long after it was sent
     #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub(crate) states: u64,

@@ -23,7 +23,7 @@ pub(super) fn with_help(mut command: clap::Command, catalog: &Catalog) -> clap::
         ))
         .after_help(format!(
             "Start here:\n  {name} list\n  {name} show MODEL\n  {name} check MODEL\n\nExit codes: \
-             0 holds, 1 violated, 2 invalid input, 3 inconclusive, 4 vacuous"
+             0 holds, 1 violated, 2 invalid input, 3 inconclusive, 4 vacuous (a goal was never reached)"
         ));
     let first = catalog.models().next();
     let model = first.map_or("MODEL", |model| model.name());

@@ -22,15 +22,17 @@ pub(crate) struct Linearize {
     /// Ignore reads of nil, as Knossos does; by default nil means that there was no value
     #[arg(long)]
     pub(crate) nil_is_unknown: bool,
-    /// What `"ok": false` means in a record that holds a whole operation [default: a cas, acquire
-    /// or release was refused; any other operation has an unknown outcome]
+    /// How to read `"ok": false` in histories that have one record per operation, rather than
+    /// separate records for its call and its return. Without this flag, it means "refused" for a
+    /// cas, acquire or release, and "outcome unknown" for any other operation
     #[arg(long, value_name = "MEANING", value_enum)]
     pub(crate) ok_false: Option<OkFalse>,
-    /// Treat a cas, acquire, release or dequeue that failed without an error as refused, and check
-    /// that the refusal was correct
+    /// Read a `fail` record without an `error` field as a refusal (a cas saw another value, a lock
+    /// was taken, a queue was empty), and check that the refusal was correct. By default, failed
+    /// operations are ignored
     #[arg(long)]
     pub(crate) fail_is_refusal: bool,
-    /// Sort the events by `index`, or else by `time`
+    /// Sort the records by their `index` field, or by `time` if they have none
     #[arg(long)]
     pub(crate) sort: bool,
     /// Stop after visiting N states
@@ -42,8 +44,8 @@ pub(crate) struct Linearize {
 
 #[derive(Args, Debug)]
 pub(crate) struct CheckIsolation {
-    /// The history: list or register transactions in Elle's format, as JSON, EDN or a log; - is
-    /// standard input
+    /// The history, as JSON, EDN or a Jepsen log; - is standard input. It holds transactions on
+    /// lists or registers, in the format of Jepsen's checker Elle
     pub(crate) history: PathBuf,
     /// The isolation level to check
     #[arg(long = "as", value_name = "LEVEL", value_enum, default_value_t = Level::Serializable)]
@@ -51,8 +53,9 @@ pub(crate) struct CheckIsolation {
     /// The initial value of each register [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub(crate) initial: Option<String>,
-    /// Search at most N steps for a write order at each level; 0 checks only the dependencies that
-    /// the reads show [default: 10 million, plus 1,000 per transaction]
+    /// If the reads do not reveal the order of the writes to a key, search for a valid order for at
+    /// most N steps per isolation level. 0 disables the search [default: 10 million, plus 1,000 per
+    /// transaction]
     #[arg(long, value_name = "N")]
     pub(crate) steps: Option<u64>,
     #[command(flatten)]

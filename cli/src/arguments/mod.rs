@@ -56,7 +56,7 @@ pub struct Common {
     /// Print the result as one JSON document on standard output
     #[arg(long, global = true, help_heading = "Global options")]
     pub json: bool,
-    /// Log what the engines are doing; -vv logs more (RUST_LOG works too)
+    /// Log what the checker is doing; -vv logs more (RUST_LOG works too)
     #[arg(short, long, global = true, help_heading = "Global options", action = clap::ArgAction::Count)]
     pub verbose: u8,
     /// Do not show progress
@@ -73,7 +73,7 @@ pub(crate) enum Command {
     Show(Show),
     /// Explore and simulate all scenarios of a model, or find one of its known bugs
     Check(Check),
-    /// Find every known bug with both engines, and report the effort
+    /// Find every known bug by exploration and by simulation, and count the work
     Bugs(Bugs),
     /// Check every schedule of one scenario, breadth first
     Explore(Explore),
@@ -173,10 +173,10 @@ pub(crate) struct Saving {
 /// The limits on time and memory.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ResourceLimits {
-    /// Stop each check after this long: 500ms, 60s, 5m, 2h
+    /// The time limit for each check, such as 500ms, 60s, 5m or 2h
     #[arg(long, value_parser = values::span)]
     pub(crate) time: Option<Duration>,
-    /// The memory limit: 512M, 8G [default: three quarters of the available memory]
+    /// The memory limit, such as 512M or 8G [default: three quarters of the available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
     pub(crate) memory: Option<u64>,
 }
@@ -234,21 +234,23 @@ pub(crate) struct Explore {
     /// Check only this invariant
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
-    /// Find up to N counterexamples for each violated invariant that differ in their reason,
-    /// messages, timers or faults
+    /// Find up to N different counterexamples for each violated invariant. Two are different if
+    /// their reasons, messages, timers or faults are
     #[arg(long, alias = "ways", value_name = "N")]
     pub(crate) distinct: Option<usize>,
     /// The number of threads, which does not affect the result [default: 1]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Do not discard the messages that the model declares obsolete
+    /// Keep messages in flight even when the model says that their receiver will always ignore
+    /// them. By default they are discarded, to save states
     #[arg(long, alias = "full")]
     pub(crate) keep_obsolete: bool,
-    /// Disable symmetry reduction
+    /// Disable symmetry reduction, which merges states that differ only by a renaming of nodes
     #[arg(long, alias = "by-name")]
     pub(crate) no_symmetry: bool,
-    /// Check that these nodes are symmetric: n0,n1,n2. Violated if a run shows that they differ,
-    /// inconclusive if there is no proof
+    /// Check that the protocol treats these nodes the same, such as n0,n1,n2. The verdict is
+    /// violated if swapping their names changes a run, and inconclusive if symmetry can be neither
+    /// proved nor refuted
     #[arg(
         long,
         alias = "alike",
@@ -260,18 +262,19 @@ pub(crate) struct Explore {
     /// Use the slow reference search, against which the default search is tested
     #[arg(long, hide = true)]
     pub(crate) reference: bool,
-    /// Store 64-bit or 128-bit fingerprints if exact states are larger. This saves memory, and the
-    /// report gives the probability of a missed state
+    /// Save memory by storing a hash of each state, of 64 or 128 bits. A hash collision can hide a
+    /// state; the report gives the probability of that
     #[arg(long, value_name = "BITS", value_parser = values::fingerprint, conflicts_with = "web")]
     pub(crate) fingerprint: Option<Fingerprint>,
-    /// Also report coverage: handler calls, what never happened, states by depth, and what makes
-    /// the state space large
+    /// Also report how often each handler ran, what never happened, the number of states at each
+    /// depth, and what makes the state space large
     #[arg(long, conflicts_with_all = ["reference", "web"])]
     pub(crate) coverage: bool,
     /// Also print the goals, all parameters and the search's statistics
     #[arg(long)]
     pub(crate) details: bool,
-    /// Serve Stateright's Explorer at ADDR instead: 127.0.0.1:3000
+    /// Browse the states in Stateright's Explorer instead of checking them. It is served at ADDR,
+    /// such as 127.0.0.1:3000
     #[arg(long, value_name = "ADDR", conflicts_with = "json")]
     pub(crate) web: Option<SocketAddr>,
     #[command(flatten)]
@@ -304,30 +307,33 @@ pub(crate) struct Simulate {
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
-    /// Sample fault plans from a preset, within what the scenario allows: calm, flaky, partitions,
-    /// crashes, clocks, storm, jepsen
+    /// Choose the mix of faults: calm, flaky, partitions, crashes, clocks, storm or jepsen. Only
+    /// faults that the scenario allows are injected
     #[arg(long, value_name = "NAME", value_parser = values::preset, conflicts_with = "plan")]
     pub(crate) preset: Option<Preset>,
-    /// Use the fault plan in this TOML file for every run; anything it leaves open is still random
+    /// Use the fault plan (which faults happen, and when) in this TOML file for every run. Anything
+    /// that it does not specify is still random
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<String>,
     /// Print the fault plan of the first run as TOML, without running it
     #[arg(long)]
     pub(crate) print_plan: bool,
-    /// Mutate the plans of earlier runs that showed rare behaviour; a fifth of the runs stays
-    /// unguided
+    /// Search like a coverage-guided fuzzer: keep the fault plans that led to rare behaviour, and
+    /// mutate them for later runs. One run in five stays purely random
     #[arg(long, conflicts_with_all = ["campaign", "plan"])]
     pub(crate) guided: bool,
-    /// Load the corpus of --guided from DIR, and save new entries there
+    /// Save the fault plans that --guided keeps in DIR, and start from those already there
     #[arg(long, value_name = "DIR", requires = "guided", conflicts_with = "no_save")]
     pub(crate) corpus: Option<PathBuf>,
-    /// Continue after a failure, and count the failed runs
+    /// Do not stop at the first failed run: count all failed runs, and report up to 5 different
+    /// failures
     #[arg(long)]
     pub(crate) keep_going: bool,
-    /// Repeat every run, and report a violation if the two differ
+    /// Execute every run twice, and report a violation if the two executions differ
     #[arg(long, alias = "twice")]
     pub(crate) check_determinism: bool,
-    /// Also print the goals, all parameters, latency, availability and the runs' fingerprint
+    /// Also print the goals, all parameters, latency, availability, and a hash of all runs for
+    /// comparing two simulations
     #[arg(long)]
     pub(crate) details: bool,
     /// Do not shrink the failed run
@@ -349,7 +355,8 @@ pub(crate) struct Shrink {
     /// Write the result to PATH, which may be FILE itself [default: next to FILE, as .shrunk.json]
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
-    /// Replay at most N candidate traces, or repeat a stalled run at most N/100 times
+    /// Try at most N shorter traces. For a liveness failure from simulation, each attempt is a
+    /// whole run and counts as 100 tries
     #[arg(long, value_name = "N")]
     pub(crate) tries: Option<u64>,
     /// Search at most N states for a shorter trace
@@ -389,7 +396,7 @@ pub(crate) struct Reach {
     pub(crate) model: String,
     /// The goal; `show MODEL` lists them
     pub(crate) goal: String,
-    /// The scenario [default: the first explored one that has the goal]
+    /// The scenario [default: the first one that is meant for exploration and has the goal]
     #[arg(long)]
     pub(crate) scenario: Option<String>,
     /// The output format

@@ -67,7 +67,8 @@ pub(crate) fn command(
 
 /// Describes a parameter and its range.
 fn in_words(one: &Parameter) -> String {
-    format!("{} {} to {}, default {}", one.about, one.range.start(), one.range.end(), one.default)
+    let (least, most) = (one.range.start(), one.range.end());
+    format!("{} [range: {least} to {most}, default: {}]", one.about, one.default)
 }
 
 /// Adds the parameters of all models as flags. The catalog later rejects those of other models.
@@ -157,7 +158,8 @@ fn with_parameters_of_named_model(
             {
                 None => sub,
                 Some(named) => sub.after_help(format!(
-                    "With the parameters of a model: {named} --help\n\n{examples}"
+                    "A model's parameters are flags too. To list them, name the model: {named} \
+                     --help\n\n{examples}"
                 )),
             };
             sub.mut_args(|arg| {

@@ -6,13 +6,16 @@ use super::ResourceLimits;
 
 #[derive(Args, Debug, Default)]
 pub(crate) struct RecheckFlags {
-    /// If a file no longer shows its violation, search up to N states for it [default: 1000000]
+    /// If a file's steps no longer violate its invariant, explore up to N states to look for other
+    /// steps that do [default: 1000000]
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
-    /// Then sample N runs [default: 20 times the runs that found it, at least 1000]
+    /// If that exploration hits its limit, also simulate N random runs [default: 20 times as many
+    /// as it took to find the violation, at least 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
-    /// Count the violation as fixed if the search is incomplete and no sampled run shows it
+    /// Count the violation as fixed if neither the exploration nor the random runs find it, even
+    /// though the exploration hit its limit
     #[arg(long)]
     pub(crate) accept_sample: bool,
     #[command(flatten)]

@@ -18,7 +18,7 @@ use crate::files::text_of;
 use crate::print::check::Summary;
 use crate::print::command::Command;
 use crate::print::simulate::Context;
-use crate::print::{self, Page, measures, report};
+use crate::print::{self, Page, measures, report, wording};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, code_of, exit};
 
@@ -219,8 +219,15 @@ pub(super) fn answer(
     let of_first = commands.first().cloned().unwrap_or_default();
     let instead = instead(program, model, request, &report.verdict);
     let unserved = report.unserved.map_or(String::new(), |run| rerun((report.seed, run), None));
-    let beside =
-        Context { asked, again: of_first, saved: first, unserved: &unserved, instead: &instead };
+    let ignored = ignored_bounds(model, request);
+    let beside = Context {
+        asked,
+        again: of_first,
+        saved: first,
+        unserved: &unserved,
+        instead: &instead,
+        ignored: &ignored,
+    };
     print::simulate::simulated(&mut page, &report, &beside, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
@@ -257,6 +264,27 @@ pub(super) fn answer(
         value["other_failures"][place]["saved"] = json!(path);
     }
     Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report)))
+}
+
+/// Warns of each given parameter that changes a budget of faults, timeouts or inputs. Those bound
+/// only an exploration.
+fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
+    // In other scenarios, the simulation's settings may be derived from the budgets.
+    let given = model.describe(request).ok().filter(|_| is_simulated(model, &request.scenario));
+    let Some(given) = given else { return Vec::new() };
+    let warning = |(name, value): (&String, &u64)| {
+        let mut without = request.clone();
+        without.parameters.remove(name);
+        let without = model.describe(&without).ok()?;
+        let changed = given.bounds.iter().filter(|bound| !without.bounds.contains(bound));
+        let budgets: Vec<String> =
+            changed.filter(|bound| wording::is_budget(bound)).cloned().collect();
+        (!budgets.is_empty() && given.assumptions == without.assumptions).then(|| {
+            let budgets = wording::bounds(&budgets).join("; ");
+            format!("--{name} {value} sets a bound for exploration ({budgets}), which simulation ignores")
+        })
+    };
+    request.parameters.iter().filter_map(warning).collect()
 }
 
 /// Returns the commands to suggest if a scenario that is meant for exploration does not hold.

@@ -4,7 +4,7 @@
 use splitbrain::catalog::Engine;
 use splitbrain::report::{ExploreReport, SimulateReport, SystemReport};
 
-use super::{Mood, Page, explore, of, progress_goal, simulate};
+use super::{Mood, Page, explore, of, simulate, wording};
 
 /// A labelled piece of a report.
 type Fact = (&'static str, String);
@@ -21,7 +21,7 @@ pub(crate) struct Summary {
 
 impl Summary {
     pub(crate) fn of_exploration(report: &ExploreReport) -> Summary {
-        let mut notes = labelled("after faults", &report.recovery);
+        let mut notes = labelled("after faults", &wording::recovery(&report.recovery));
         notes.extend(labelled("note", &explore::notes(report)));
         let size = format!("{}, depth {}", of(report.states as u64, "state"), report.depth);
         Summary { system: report.system.clone(), simulated: false, size, notes }
@@ -32,7 +32,10 @@ impl Summary {
         let kinds: Vec<&str> = kinds.filter(|kind| kind.0 > 0).map(|kind| kind.2).collect();
         let kinds = if kinds.is_empty() { "none".to_string() } else { kinds.join(", ") };
         let mut notes = vec![("faults", kinds)];
-        notes.extend(labelled("note", &report.untested));
+        notes.extend(report.system.progress.iter().map(|(name, _, within)| {
+            ("after faults", format!("`{name}` becomes true within {within}"))
+        }));
+        notes.extend(labelled("note", &wording::notes(&report.untested)));
         let (runs, steps) = (of(report.runs, "run"), of(report.tally.steps, "step"));
         let size = format!("{runs} (seed {}), {steps}", report.seed);
         Summary { system: report.system.clone(), simulated: true, size, notes }
@@ -45,8 +48,7 @@ fn labelled(label: &'static str, texts: &[String]) -> Vec<Fact> {
 
 /// Returns the size of a check's cluster, and its other bounds and assumptions.
 fn bounds(system: &SystemReport, simulated: bool) -> (String, Vec<String>) {
-    let mut bounds = if simulated { &system.assumptions } else { &system.bounds }.clone();
-    bounds.extend(progress_goal(system).filter(|_| simulated));
+    let mut bounds = wording::bounds(if simulated { &system.assumptions } else { &system.bounds });
     // The first one describes the nodes and the links, unless this is a transition system.
     match bounds.first().cloned().unwrap_or_default().split_once("; ") {
         Some((nodes, links)) => {
@@ -139,7 +141,7 @@ impl Overview {
             for ((_, text), checks) in facts.iter().filter(|((of, _), _)| *of == label) {
                 match rows.iter_mut().find(|(known, _)| known == checks) {
                     Some((_, texts)) => texts.push(text.clone()),
-                    None => rows.push((checks, vec![format!("{}: {text}", self.scope(checks))])),
+                    None => rows.push((checks, vec![format!("in {}: {text}", self.scope(checks))])),
                 }
             }
             for (number, (_, texts)) in rows.iter().enumerate() {
@@ -164,9 +166,9 @@ impl Overview {
             checks.iter().map(|&index| self.name(index)).collect::<Vec<_>>().join(", ")
         };
         match others.len() {
-            0 if checks.len() > 1 => "all".to_string(),
-            _ if by_engine(false) => "explored".to_string(),
-            _ if by_engine(true) => "simulated".to_string(),
+            0 if checks.len() > 1 => "all checks".to_string(),
+            _ if by_engine(false) => "exploration".to_string(),
+            _ if by_engine(true) => "simulation".to_string(),
             fewer if (1..checks.len()).contains(&fewer) => format!("all but {}", names(&others)),
             _ => names(checks),
         }
@@ -177,9 +179,9 @@ impl Overview {
         let Summary { system, simulated, .. } = &self.passed[index];
         let same = self.passed.iter().filter(|other| other.system.scenario == system.scenario);
         match (same.count(), simulated) {
-            (1, _) => system.scenario.clone(),
-            (_, true) => format!("{} (simulated)", system.scenario),
-            (_, false) => format!("{} (explored)", system.scenario),
+            (1, _) => format!("`{}`", system.scenario),
+            (_, true) => format!("`{}` (simulated)", system.scenario),
+            (_, false) => format!("`{}` (explored)", system.scenario),
         }
     }
 }

@@ -1,17 +1,18 @@
 //! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
 use splitbrain::counterexample::FoundBy;
+use splitbrain::explain::{Ending, StepKind, Story};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
 use super::command::Command;
-use super::{Page, of};
+use super::{Page, of, wording};
 
 /// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
     match &counterexample.minimality {
-        Minimality::Shortest { within } => {
-            format!("the shortest possible ({})", within.join("; "))
+        Minimality::Shortest { .. } => {
+            "the shortest possible within the following bounds".to_string()
         }
         Minimality::LocallyMinimal if counterexample.plan.is_some() => {
             "with a shrunk fault plan".to_string()
@@ -30,7 +31,7 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
     // The report of an exploration prints the bounds anyway.
     let short = match (&counterexample.minimality, &counterexample.found_by) {
         (Minimality::Shortest { .. }, FoundBy::Explore) => {
-            "the shortest within these bounds".to_string()
+            "the shortest within the scenario's bounds".to_string()
         }
         _ => minimality(counterexample),
     };
@@ -40,6 +41,11 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
             page.row("run", &format!("{steps}, {nodes}; {short}"));
             page.row("outlook", later.in_words());
         }
+    }
+    if let Minimality::Shortest { within } = &counterexample.minimality
+        && !matches!(counterexample.found_by, FoundBy::Explore)
+    {
+        page.list("", &wording::bounds(within), " · ");
     }
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
@@ -56,6 +62,25 @@ pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
         false => counterexample.story.to_text(),
     };
     page.block(&text);
+    page.gap();
+    page.list("legend", &legend(&counterexample.story), " · ");
+}
+
+/// Explains the symbols that a diagram uses without a label.
+fn legend(story: &Story) -> Vec<String> {
+    let has = |kind| story.steps.iter().any(|step| step.kind == kind);
+    let changes = || story.steps.iter().flat_map(|step| &step.changes);
+    let entries = [
+        (has(StepKind::Deliver), "an arrow is drawn when its message arrives, not when it is sent"),
+        (has(StepKind::Input), "▼ a client's request arrives (c0 is the first client)"),
+        (has(StepKind::Timeout), "⏱ a timer fires"),
+        (changes().any(|it| it.starts_with("timers: ")), "timers: + set, − cancelled"),
+        (
+            matches!(story.ending, Ending::Breaks { .. }),
+            "✗ after a step's number marks the violation",
+        ),
+    ];
+    entries.iter().filter(|(used, _)| *used).map(|(_, entry)| entry.to_string()).collect()
 }
 
 /// Prints the path of the file, and the command that replays it.

@@ -4,7 +4,7 @@ use splitbrain::Verdict;
 use splitbrain::explore::{DeadMail, Fingerprint, Searched, Symmetry};
 use splitbrain::report::ExploreReport;
 
-use super::{Page, Style, count, counterexample, headline, of, reasons, system};
+use super::{Page, Style, count, counterexample, headline, of, reasons, system, wording};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
 pub(crate) fn explored(
@@ -21,13 +21,13 @@ pub(crate) fn explored(
         page.row("searched", &searched(&report.searched));
     }
     system(page, &report.system, style);
-    page.list("bounds", &report.system.bounds, " · ");
-    page.list("cut off by", &report.cut, " · ");
+    page.list("bounds", &wording::bounds(&report.system.bounds), " · ");
+    page.list("bounds hit", &wording::bounds(&report.cut), " · ");
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
-    page.list("after faults", &report.recovery, " · ");
-    page.row("bug lines", &marks(report));
+    page.list("after faults", &wording::recovery(&report.recovery), " · ");
+    page.row("bug code", &marks(report));
     page.list("note", &notes(report), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints =
@@ -38,7 +38,7 @@ pub(crate) fn explored(
 /// Returns what qualifies the verdict: what may not have been tested, and how the search differed
 /// from an exact one with all reductions.
 pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
-    let mut notes = report.untested.clone();
+    let mut notes = wording::notes(&report.untested);
     if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict
         && report.searched.fingerprint.is_some()
     {
@@ -93,7 +93,10 @@ fn covered(report: &ExploreReport) -> String {
         (true, _) => "every schedule within the bounds".to_string(),
         (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
         (false, _) => match report.completed {
-            Some(depth) => format!("every schedule of up to {}", of(u64::from(depth), "step")),
+            Some(depth) => format!(
+                "incomplete, but includes every schedule of up to {}",
+                of(u64::from(depth), "step")
+            ),
             None => "incomplete".to_string(),
         },
     };
@@ -156,7 +159,8 @@ fn goals(goals: &[(String, Option<u32>)]) -> Vec<String> {
 
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &ExploreReport) -> String {
-    let parts = report.marks.iter().map(|(mark, times)| format!("{mark} {}", of(*times, "time")));
+    let parts =
+        report.marks.iter().map(|(mark, times)| format!("{mark} ran {}", of(*times, "time")));
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),

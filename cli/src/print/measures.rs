@@ -30,7 +30,10 @@ fn taken(page: &mut Page, report: &SimulateReport) {
     let requests = report.tally.requests;
     let each = (requests * 10).checked_div(report.runs).unwrap_or(0);
     if requests > 0 {
-        page.row("requests", &format!("{}, {} per run", count(requests), tenths_in_words(each)));
+        page.row(
+            "requests",
+            &format!("{} sent, {} per run", count(requests), tenths_in_words(each)),
+        );
     }
 }
 
@@ -41,6 +44,10 @@ fn outcomes(requests: &Requests) -> String {
         count(requests.answered),
         count(requests.given_up)
     );
+    let pending = requests.asked.saturating_sub(requests.answered + requests.given_up);
+    if pending > 0 {
+        parts.push_str(&format!(", {} still pending when their run ended", count(pending)));
+    }
     if let Some(tenths) = requests.tenths_of_messages_each {
         parts.push_str(&format!("; {} messages per answer", tenths_in_words(tenths)));
     }

@@ -23,6 +23,7 @@ pub(crate) mod shrink;
 pub(crate) mod simulate;
 #[cfg(feature = "histories")]
 mod timeline;
+pub(crate) mod wording;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::Parameter;
@@ -227,7 +228,7 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
         Verdict::Violated { invariant, reason } => {
             page.row("violated", &format!("{invariant}: {reason}"));
         }
-        Verdict::Inconclusive { why, .. } => page.row("why", why),
+        Verdict::Inconclusive { why, .. } => page.row("why", &wording::why(why)),
         Verdict::Vacuous { missing } => {
             page.row("why", &format!("never reached: {}", missing.join(", ")));
         }
@@ -250,7 +251,7 @@ pub(crate) fn system(page: &mut Page, system: &SystemReport, style: &Style) {
 /// Describes the progress goal of a simulation in a few words.
 pub(crate) fn progress_goal(system: &SystemReport) -> Option<String> {
     let (name, _, within) = system.progress.as_ref()?;
-    Some(format!("{name} within {within} after faults stop"))
+    Some(format!("`{name}` must become true within {within} after faults stop"))
 }
 
 /// Returns the name and the full description of the progress goal.

@@ -7,6 +7,7 @@ use splitbrain::simulate::{Guided, Tally};
 use super::measures::measured;
 use super::{
     Page, Style, count, counterexample, headline, of, progress_goal, reasons, system, tries_of,
+    wording,
 };
 
 /// The number of lines that are printed of a fault plan.
@@ -24,6 +25,8 @@ pub(crate) struct Context<'a> {
     pub(crate) unserved: &'a str,
     /// The commands to suggest if a scenario that is meant for exploration does not hold.
     pub(crate) instead: &'a [String],
+    /// A warning for each given parameter that sets a bound which simulation ignores.
+    pub(crate) ignored: &'a [String],
 }
 
 /// Prints a simulation, with any counterexample first.
@@ -34,7 +37,13 @@ pub(crate) fn simulated(
     style: &Style,
 ) {
     headline(page, "simulated", &report.system, &report.verdict);
-    reasons(page, &report.verdict);
+    // Shrinking can change the reason. The one at the top must describe the diagram below it.
+    match (&report.verdict, report.failure.as_ref().and_then(|it| it.counterexample.as_ref())) {
+        (Verdict::Violated { invariant, .. }, Some(one)) if one.invariant == *invariant => {
+            page.row("violated", &format!("{invariant}: {}", one.reason));
+        }
+        (verdict, _) => reasons(page, verdict),
+    }
     suggest_instead(page, beside.instead);
     if let Some(failure) = &report.failure {
         failed(page, failure, beside, style);
@@ -42,14 +51,15 @@ pub(crate) fn simulated(
     }
     page.row("covered", &covered(report, beside.asked));
     system(page, &report.system, style);
+    page.list("warning", beside.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
-    page.list("assuming", &report.system.assumptions, " · ");
+    page.list("bounds", &wording::bounds(&report.system.assumptions), " · ");
     page.row("faults", &faults(&report.tally));
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
-    page.row("bug lines", &marks(report));
-    page.list("note", &report.untested, " · ");
+    page.row("bug code", &marks(report));
+    page.list("note", &wording::notes(&report.untested), " · ");
     if !beside.unserved.is_empty() {
         page.whole_row("such a run", beside.unserved);
     }
@@ -87,7 +97,9 @@ fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style:
             page.gap();
         }
     }
-    page.row("failed", &format!("run {run} of seed {seed}{}", steps(failure)));
+    let is_shrunk = counterexample.is_some_and(|one| one.steps < failure.steps);
+    let when = if is_shrunk { " before shrinking" } else { "" };
+    page.row("failed", &format!("run {run} of seed {seed}{}{when}", steps(failure)));
     page.whole_row("rerun", &beside.again);
     // Without a counterexample, the plan is all there is to see.
     if style.details || counterexample.is_none() {
@@ -233,7 +245,7 @@ fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &SimulateReport) -> String {
     let parts = report.marks.iter().map(|(mark, (runs, times))| {
-        format!("{mark} {} in {}", of(*times, "time"), of(*runs, "run"))
+        format!("{mark} ran {} in {}", of(*times, "time"), of(*runs, "run"))
     });
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {

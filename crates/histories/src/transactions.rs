@@ -50,11 +50,12 @@ pub enum Level {
     StrongSnapshotIsolation,
     /// Each snapshot includes the earlier transactions of its process
     StrongSessionSnapshotIsolation,
-    /// Serializable, except that a transaction may miss its own writes
+    /// Like serializable, but a transaction need not see its own writes. This is stronger than what
+    /// most databases call repeatable read
     RepeatableRead,
     /// Each sees all or none of the writes of another
     ReadAtomic,
-    /// All keys order the committed writes in the same way
+    /// No dirty writes: transactions do not overwrite each other in a cycle
     ReadUncommitted,
 }
 

@@ -55,14 +55,14 @@ pub(super) const NODES: Parameter =
     Parameter { name: "nodes", about: "Servers.", default: 3, range: 1..=9 };
 pub(super) const ELECTIONS: Parameter = Parameter {
     name: "elections",
-    about: "Election timeouts, at any server; `turns` replaces it.",
+    about: "Election timeouts, in total over all servers. Ignored if `turns` is set.",
     default: 2,
     range: 0..=20,
 };
 pub(super) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "The servers whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any \
-            server.",
+    about: "The order in which servers time out and start elections, as digits, where 1 stands for \
+            n0: 121 means n0, then n1, then n0. 0 allows any order.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -76,7 +76,8 @@ pub(super) const COMMANDS: Parameter = Parameter {
 };
 pub(super) const AT: Parameter = Parameter {
     name: "at",
-    about: "The servers that receive the commands, one digit each: 12 is n0, n1. 0 is any leader.",
+    about: "The server that receives each command, as digits, where 1 stands for n0: 12 sends the \
+            first command to n0 and the second to n1. 0 sends them to any leader.",
     default: 0,
     range: 0..=999_999_999,
 };
