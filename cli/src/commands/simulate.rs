@@ -266,8 +266,7 @@ pub(super) fn answer(
     Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report)))
 }
 
-/// Warns of each given parameter that changes a budget of faults, timeouts or inputs. Those bound
-/// only an exploration.
+/// Warns of each given parameter that changes a budget which limits only an exploration.
 fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
     // In other scenarios, the simulation's settings may be derived from the budgets.
     let given = model.describe(request).ok().filter(|_| is_simulated(model, &request.scenario));
@@ -276,12 +275,11 @@ fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
         let mut without = request.clone();
         without.parameters.remove(name);
         let without = model.describe(&without).ok()?;
-        let changed = given.bounds.iter().filter(|bound| !without.bounds.contains(bound));
-        let budgets: Vec<String> =
-            changed.filter(|bound| wording::is_budget(bound)).cloned().collect();
-        (!budgets.is_empty() && given.assumptions == without.assumptions).then(|| {
-            let budgets = wording::bounds(&budgets).join("; ");
-            format!("--{name} {value} sets a bound for exploration ({budgets}), which simulation ignores")
+        let mut changed = given.bounds.iter().filter(|bound| !without.bounds.contains(bound));
+        let is_ignored = given.assumptions == without.assumptions
+            && changed.any(|bound| wording::is_exploration_budget(bound, &given.assumptions));
+        is_ignored.then(|| {
+            format!("--{name} {value} is a bound for exploration; it does not limit simulated runs")
         })
     };
     request.parameters.iter().filter_map(warning).collect()

@@ -23,16 +23,20 @@ pub(crate) fn bounds(bounds: &[String]) -> Vec<String> {
     bounds.iter().map(reword).collect()
 }
 
-/// Returns whether a bound is a budget of faults, timeouts or inputs.
-pub(crate) fn is_budget(bound: &str) -> bool {
+/// Returns whether a bound is a budget of faults, timeouts or inputs that does not limit a
+/// simulation with these `assumptions`.
+pub(crate) fn is_exploration_budget(bound: &str, assumptions: &[String]) -> bool {
     let is_fault = |part: &str| {
         let kind = part.trim_start_matches(|it: char| it.is_ascii_digit());
         let kinds = [" crash", " restart", " wiped disk", " drop", " duplicate"];
         kinds.iter().any(|it| matches!(kind.strip_prefix(it), Some("" | "s" | "es")))
     };
-    let signs =
-        [" fire at most ", " fire in turns at ", " never fire", " input in all", " inputs in all"];
-    bound.split(", ").all(is_fault) || signs.iter().any(|sign| bound.contains(sign))
+    let timeouts = [" fire at most ", " fire in turns at ", " never fire"];
+    // A simulation without clients of its own sends the inputs of the exploration.
+    let has_clients = assumptions.last().is_some_and(|last| last.starts_with("up to "));
+    bound.split(", ").all(is_fault)
+        || timeouts.iter().any(|sign| bound.contains(sign))
+        || (has_clients && bound.ends_with(" in all"))
 }
 
 fn turns(bound: &str) -> Option<String> {
