@@ -15,7 +15,7 @@ enum Message {
 }
 
 impl Protocol for Lock {
-    type State = bool; // The server has granted the lock, or a client holds it.
+    type State = bool; // Per node: the server has granted the lock; a client holds it.
     type Message = Message;
     type Timer = Nothing;
     type Input = Nothing;
