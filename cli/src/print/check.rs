@@ -22,7 +22,7 @@ pub(crate) struct Summary {
 impl Summary {
     pub(crate) fn of_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &wording::recovery(&report.recovery));
-        notes.extend(labelled("note", &explore::notes(report)));
+        notes.extend(labelled("note", &wording::notes(&explore::notes(report))));
         let size = format!("{}, depth {}", of(report.states as u64, "state"), report.depth);
         Summary { system: report.system.clone(), simulated: false, size, notes }
     }

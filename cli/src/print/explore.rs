@@ -28,7 +28,7 @@ pub(crate) fn explored(
     }
     page.list("after faults", &wording::recovery(&report.recovery), " · ");
     page.row("bug code", &marks(report));
-    page.list("note", &notes(report), " · ");
+    page.list("note", &wording::notes(&notes(report)), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints =
         waypoints.map(|(name, steps)| format!("{name} (after {})", of(*steps as u64, "step")));
@@ -38,7 +38,7 @@ pub(crate) fn explored(
 /// Returns what qualifies the verdict: what may not have been tested, and how the search differed
 /// from an exact one with all reductions.
 pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
-    let mut notes = wording::notes(&report.untested);
+    let mut notes = report.untested.clone();
     if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict
         && report.searched.fingerprint.is_some()
     {

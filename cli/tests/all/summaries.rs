@@ -27,7 +27,10 @@ fn check_raft_takes_at_most_30_lines_and_has_every_bound_and_note() {
             }
         }
     }
-    assert!(summary.contains("all but crash: set links"), "{summary}");
+    assert!(
+        summary.contains("in all but `crash`: links may reorder, lose or duplicate"),
+        "{summary}"
+    );
 }
 
 #[test]

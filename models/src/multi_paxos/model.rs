@@ -44,7 +44,7 @@ pub(crate) const NODES: Parameter =
     Parameter { name: "nodes", about: "Replicas.", default: 3, range: 1..=9 };
 pub(crate) const ELECTIONS: Parameter = Parameter {
     name: "elections",
-    about: "Election timeouts, at any replica; `turns` replaces it.",
+    about: "Election timeouts, in total over all replicas. Ignored if `turns` is set.",
     default: 2,
     range: 0..=20,
 };

@@ -174,7 +174,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter { name: "nodes", about: "Servers.", default: 3, range: 2..=9 },
     Parameter {
         name: "elections",
-        about: "Election timeouts, at any server; `turns` replaces it.",
+        about: "Election timeouts, in total over all servers. Ignored if `turns` is set.",
         default: 0,
         range: 0..=20,
     },
