@@ -105,9 +105,12 @@ impl<P: Program> Host<P> {
     /// Emits an event. Invariants and goals see it as [`Output::Event`].
     ///
     /// # Panics
-    /// If the event cannot be serialized as JSON.
+    /// If the event cannot be serialized as JSON, or is read back as another value, as `Some(())` is.
     pub fn emit(&self, event: P::Event) {
-        sys::report(Effect::Event(to_json(&event)));
+        let json = to_json(&event);
+        let read: P::Event = from_json(&json);
+        assert!(read == event, "{event:?} would reach the test through JSON as {read:?}");
+        sys::report(Effect::Event(json));
     }
 
     /// Waits for the next input. This works on any runtime, and is cancel safe.
@@ -147,7 +150,7 @@ pub(crate) fn enter<P: Program>(program: &[u8], me: NodeId, names: &[String]) {
     from_json::<P>(program).run(Host { me, names: names.into(), program: PhantomData });
 }
 
-pub(crate) fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
+fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
     serde_json::to_vec(value).unwrap_or_else(|error| {
         panic!("`{}` cannot be serialized as JSON: {error}", std::any::type_name::<T>())
     })

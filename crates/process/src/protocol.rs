@@ -1,18 +1,20 @@
 //! A program as a protocol.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::Written;
+use splitbrain::engine::{Data, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
 
 use crate::files::{Image, PowerFailure};
 use crate::machine::{Action, Context, Machine};
 use crate::packet::Packet;
-use crate::program::{Output, Program, enter, from_json, to_json};
+use crate::program::{Output, Program, enter, from_json};
 use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
 
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that threads switch only at system calls, that computing takes no time, \
+    that clocks have no offset, drift or jumps, \
     that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
     never gives up, that peers notice a killed process only at its restart, and that directory \
     changes, and the writes to each file, reach the disk in order";
@@ -128,7 +130,18 @@ impl<P: Program> Process<P> {
     }
 
     fn boot(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
-        self.handle(machine, out, |it, context| it.boot(to_json(&self.program), context));
+        self.handle(machine, out, |it, context| it.boot(to_exact_json(&self.program), context));
+    }
+}
+
+/// Encodes a value for a node. If the node would get another value, it would check something other
+/// than the scenario says, so the check is abandoned.
+fn to_exact_json<T: Data + Serialize + DeserializeOwned>(value: &T) -> Vec<u8> {
+    let both = serde_json::to_vec(value).and_then(|it| Ok((serde_json::from_slice::<T>(&it)?, it)));
+    match both {
+        Ok((read, json)) if read == *value => json,
+        Ok((read, _)) => abandon(format!("{value:?} would reach a node through JSON as {read:?}")),
+        Err(error) => abandon(format!("{value:?} cannot reach a node through JSON: {error}")),
     }
 }
 
@@ -214,7 +227,7 @@ impl<P: Program> Protocol for Process<P> {
 
     fn on_input(&self, machine: &mut Machine, input: P::Input, out: &mut Outbox<Self>) {
         machine.read_time(out.choices());
-        let input = Stimulus::Input(to_json(&input));
+        let input = Stimulus::Input(to_exact_json(&input));
         self.handle(machine, out, |it, context| it.deliver(input, context));
     }
 

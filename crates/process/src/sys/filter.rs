@@ -15,12 +15,13 @@ use seccompiler::{
 const MARK: u64 = 0x7370_6c69_7462_726e;
 
 /// The calls that pass if they have the mark. None of them opens a file or a socket.
-const OWN_CALLS: [c_long; 10] = [
+const OWN_CALLS: [c_long; 11] = [
     SYS_read,
     SYS_write,
     SYS_close,
     SYS_recvmsg,
     SYS_fork,
+    SYS_wait4,
     SYS_prctl,
     SYS_getppid,
     SYS_setitimer,
@@ -48,7 +49,7 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
     Ok(seccompiler::apply_filter(&BpfProgram::try_from(filter)?)?)
 }
 
-/// Makes one of [`OWN_CALLS`] in the real kernel. Errors are negative.
+/// Makes one of [`OWN_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are negative.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
@@ -66,6 +67,7 @@ pub(super) unsafe fn real(call: c_long, [a, b, c]: [usize; 3]) -> isize {
             in("rdi") a,
             in("rsi") b,
             in("rdx") c,
+            in("r10") 0usize,
             out("r9") _,
             out("rcx") _,
             out("r11") _,

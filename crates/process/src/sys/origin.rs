@@ -4,13 +4,18 @@
 //! `main`, so no static has been touched. It forks a node for each pair of pipes that it receives.
 //! It exits when its socket closes, however the test program ends, and the kernel then kills its
 //! nodes.
+//!
+//! The origin waits for its nodes, and a test program that exits waits for the origin. So `time`
+//! and `getrusage` count the CPU time of nodes.
 
 use std::ffi::CStr;
 use std::io::{self, PipeReader, PipeWriter, Write};
+use std::net::Shutdown;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::ptr::null_mut;
 use std::sync::LazyLock;
 
 use libc::*;
@@ -22,7 +27,13 @@ use crate::wire::{self, End, Entry, Reply};
 /// The `argv[0]` that makes a program the origin.
 pub(super) const NAME: &CStr = c"splitbrain-node";
 
-static ORIGIN: LazyLock<io::Result<UnixStream>> = LazyLock::new(start);
+struct Origin {
+    socket: UnixStream,
+    /// Also the id of the process group of the origin and its nodes.
+    pid: pid_t,
+}
+
+static ORIGIN: LazyLock<io::Result<Origin>> = LazyLock::new(start);
 
 /// A control message with the node's ends of its two pipes.
 #[repr(C)]
@@ -31,7 +42,7 @@ struct Rights {
     pipes: [i32; 2],
 }
 
-fn start() -> io::Result<UnixStream> {
+fn start() -> io::Result<Origin> {
     // Each process takes two descriptors, which parallel tests must not run out of.
     let mut limit = rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls get a valid `rlimit`.
@@ -45,7 +56,7 @@ fn start() -> io::Result<UnixStream> {
     let mut command = Command::new("/proc/self/exe");
     command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");
     command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
-    command.stdin(OwnedFd::from(theirs)).stdout(Stdio::null());
+    command.stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).process_group(0);
     // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
     // to test run. Some containers forbid this, which only matters to such programs.
     // SAFETY: `personality` is a plain system call, so it is safe between `fork` and `exec`.
@@ -55,7 +66,37 @@ fn start() -> io::Result<UnixStream> {
             Ok(())
         })
     };
-    command.spawn().map(|_| ours)
+    let pid = command.spawn()?.id() as pid_t;
+    // SAFETY: the function may run on any thread.
+    unsafe { atexit(stop) };
+    Ok(Origin { socket: ours, pid })
+}
+
+/// Ends the origin and its nodes, and waits for them.
+extern "C" fn stop() {
+    let Ok(Origin { socket, pid }) = &*ORIGIN else { return };
+    // SAFETY: the status of the child is not requested.
+    unsafe {
+        // Only the id of a running child is sure to name the origin, and only its parent gets 0.
+        if waitpid(*pid, null_mut(), WNOHANG) == 0 {
+            kill(-pid, SIGHUP);
+            // An origin that is still starting may ignore the signal.
+            let _ = socket.shutdown(Shutdown::Both);
+            waitpid(*pid, null_mut(), 0);
+        }
+    }
+}
+
+/// Handles the signal from [`stop`]. A node has no children, so it exits at once.
+extern "C" fn on_hangup(_: c_int) {
+    reap(0);
+    filter::exit()
+}
+
+/// Collects the nodes that have ended. Without `WNOHANG`, it waits for all of them.
+fn reap(options: c_int) {
+    // SAFETY: neither the status nor the resource usage is requested.
+    while unsafe { real(SYS_wait4, [-1isize as usize, 0, options as usize]) } > 0 {}
 }
 
 /// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three
@@ -83,7 +124,7 @@ pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
     let offset = (entry as usize).wrapping_sub(anchor()) as isize;
     let pipes = [its_requests.as_raw_fd(), its_replies.as_raw_fd()];
     // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.
-    let send = |message| unsafe { sendmsg(origin.as_raw_fd(), message, MSG_NOSIGNAL) };
+    let send = |message| unsafe { sendmsg(origin.socket.as_raw_fd(), message, MSG_NOSIGNAL) };
     while with_message(offset, pipes, |message| send(message)).0 < 0 {
         let error = io::Error::last_os_error();
         if error.kind() != io::ErrorKind::Interrupted {
@@ -101,8 +142,10 @@ pub(super) extern "C" fn serve() -> ! {
         std::env::set_var("NO_COLOR", "1");
         // Threads are not real, so more arenas would only cost memory.
         mallopt(M_ARENA_MAX, 1);
-        // Nobody waits for nodes.
-        signal(SIGCHLD, SIG_IGN);
+        // Ignored and blocked signals are inherited from the thread that started the origin.
+        signal(SIGCHLD, SIG_DFL);
+        signal(SIGHUP, on_hangup as *const () as usize);
+        sigprocmask(SIG_SETMASK, &std::mem::zeroed(), null_mut());
         prctl(PR_SET_NAME, NAME.as_ptr());
         getpid() as isize
     };
@@ -132,6 +175,7 @@ pub(super) extern "C" fn serve() -> ! {
         }
         requests.close();
         replies.close();
+        reap(WNOHANG);
     }
 }
 

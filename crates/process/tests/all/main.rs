@@ -2,6 +2,7 @@
 
 #![cfg(supported)]
 
+mod boundary;
 mod determinism;
 mod failures;
 mod isolation;
